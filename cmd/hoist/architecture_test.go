@@ -97,6 +97,8 @@ var architecture = []rule{
 	{folder: "transport/wire", imports: []string{"transport/api", "evaluator", "fsm"}, modules: []string{protobuf}},
 	{folder: "transport/stream", imports: []string{"transport/api", "transport/wire", "evaluator"}, modules: []string{protobuf, connect}},
 	{folder: "transport/sealed"},
+	{folder: "transport/kube", modules: []string{"k8s.io/client-go"}},
+	{folder: "transport/kube/kubetest", imports: []string{"cluster/freeport"}, modules: []string{"github.com/stretchr/testify"}},
 	{folder: "transport/certificate"},
 	{folder: "transport/web", imports: []string{"fsm"}},
 	{folder: "transport/signon", imports: []string{"transport/apierror", "fsm"}, modules: []string{"github.com/coreos/go-oidc/v3", "golang.org/x/oauth2"}},
@@ -116,6 +118,8 @@ var architecture = []rule{
 		telemetry, telemetry + "/sdk", telemetry + "/exporters/otlp/otlptrace/otlptracegrpc", telemetry + "/exporters/otlp/otlptrace/otlptracehttp",
 		"github.com/armon/go-metrics"}}, // raft's and memberlist's own measurements
 	{folder: "cmd/hoist/internal/flagfiles", imports: append(shared, "evaluator", "fsm", "transport/api"), modules: []string{cobra}},
+	{folder: "cmd/hoist/internal/operator", imports: append(shared, "fsm", "transport/api", "transport/client", "transport/kube"), modules: []string{
+		cobra, connect, protobuf, "k8s.io/client-go", "k8s.io/apimachinery"}},
 	{folder: "cmd/hoist/internal/processes", imports: append(shared, "cluster", "transport/api")},
 	{folder: "cmd/hoist/internal/command", imports: append(shared, "fsm", "transport/api", "transport/client"), modules: []string{cobra, pflag, connect, protobuf, uuid}},
 	{folder: "cmd/hoist/internal/remote", imports: append(shared, "transport/api", "transport/client"), modules: []string{connect, pflag, yaml}},

@@ -1,0 +1,85 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+
+	"connectrpc.com/connect"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
+)
+
+func protected(err error) bool { return client.Info(err).GetCode() == "ENV_PROTECTED" }
+
+// origin tells readers of the audit log and of change requests where a write came from.
+func origin(set *flagSet) string { return fmt.Sprintf("%.160s, generation %d", set, set.Generation) }
+
+func (o *operator) write(ctx context.Context, set *flagSet, call write) error {
+	_, err := command.Send(ctx, o.app, &command.Writing{Comment: origin(set)}, call)
+	return err
+}
+
+// writeOrPropose writes at once where it may. In a protected environment it collects the writes of a FlagSet in one change request.
+func (o *operator) writeOrPropose(ctx context.Context, set *flagSet, call write) error {
+	proposal := &command.Writing{EditChange: set.Status.Change.ID}
+	if proposal.EditChange == "" {
+		if err := o.write(ctx, set, call); !protected(err) {
+			return err
+		}
+		proposal.Change = origin(set)
+	}
+	done, err := command.Send(ctx, o.app, proposal, call)
+	if err == nil {
+		set.Status.Change = changeRequest{ID: done.GetReceipt().GetChangeId(), Generation: set.Generation}
+	}
+	return err
+}
+
+// waiting returns an error while the FlagSet has a change request.
+func waiting(set *flagSet) error {
+	if id := set.Status.Change.ID; id != "" {
+		return notReady{"WaitingForApproval", fmt.Sprintf("change request %s is waiting; see hoist change get %s", id, id)}
+	}
+	return nil
+}
+
+// followChange applies the change request of a FlagSet once it is approved, and cancels one that is outdated. It returns nil when there
+// is none any more.
+func (o *operator) followChange(ctx context.Context, set *flagSet) error {
+	id := set.Status.Change.ID
+	if id == "" {
+		return nil
+	}
+	got, err := o.hoist.Changes.Get(ctx, &hoistv1.GetChangeRequest{Id: id, Read: current})
+	if err != nil && connect.CodeOf(err) != connect.CodeNotFound {
+		return err
+	}
+	move := func(name string) error {
+		return o.write(ctx, set, func(ctx context.Context, options *hoistv1.WriteOptions) (written, error) {
+			return o.hoist.Changes.Move(ctx, &hoistv1.MoveChangeRequest{Id: id, Move: name, Write: options})
+		})
+	}
+	outdated := set.Status.Change.Generation != set.Generation
+	switch status := got.GetChange().GetStatus(); status {
+	case "REJECTED":
+		if !outdated {
+			return notReady{"Rejected", fmt.Sprintf("change request %s was rejected; edit the spec to ask again", id)}
+		}
+	case "PENDING", "CHANGES_REQUESTED", "SCHEDULED", "APPROVED":
+		switch {
+		case outdated:
+			err = move("cancel")
+		case status == "APPROVED":
+			err = move("apply")
+		default:
+			err = waiting(set)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	set.Status.Change = changeRequest{}
+	return nil
+}

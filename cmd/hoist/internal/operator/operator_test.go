@@ -1,0 +1,149 @@
+package operator_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/transport/kube/kubetest"
+)
+
+const root = "../../../../"
+
+// cluster is a real API server, used through kubectl as people do.
+type cluster struct{ *kubetest.Server }
+
+func (k cluster) declare(t *testing.T, name, spec string) {
+	t.Helper()
+	k.Kubectl(t, fmt.Sprintf("apiVersion: hoistflags.github.io/v1\nkind: FlagSet\nmetadata: {name: %s}\nspec: {%s}", name, spec), "apply", "-f", "-")
+}
+
+// await waits until the present generation of a FlagSet has this reason, and returns the message.
+func (k cluster) await(t *testing.T, name, reason string) (message string) {
+	t.Helper()
+	require.EventuallyWithT(t, func(t *assert.CollectT) {
+		out, err := k.Try("", "get", "flagset", name, "-o",
+			"jsonpath={.metadata.generation}|{.status.observedGeneration}|{.status.conditions[0].reason}|{.status.conditions[0].message}")
+		require.NoError(t, err, out)
+		parts := strings.SplitN(out, "|", 4)
+		require.Equal(t, []string{parts[0], reason}, parts[1:3], out)
+		message = parts[3]
+	}, 40*time.Second, 100*time.Millisecond)
+	return message
+}
+
+// operate runs the operator, with the rights that its manifest gives it, until the test ends.
+func (k cluster) operate(t *testing.T, interval string) {
+	t.Helper()
+	args := []string{"operator", "--kubeconfig", k.KubeconfigOf(t, "default", "hoist-operator"), "--interval", interval,
+		"--token", hoisttest.Second(t, "kubernetes", "editor")}
+	ctx, stop := context.WithCancel(context.Background())
+	var log hoisttest.Buffer
+	done := make(chan int)
+	go func() { done <- hoisttest.Program(ctx, args, io.Discard, &log) }()
+	t.Cleanup(func() {
+		stop()
+		assert.Zero(t, <-done)
+		assert.NotContains(t, log.String(), "forbidden")
+		if t.Failed() {
+			t.Log(&log)
+		}
+	})
+}
+
+func config(key, value string) string {
+	return fmt.Sprintf("{key: %s, kind: config, type: string, value: %s}", key, value)
+}
+
+func exported(t *testing.T, env string) string { return hoisttest.Does(t, "export", "-e", env) }
+
+func TestFlagSetsOfARealAPIServer(t *testing.T) {
+	k := cluster{kubetest.Start(t)}
+	hoisttest.Dev(t)
+	hoisttest.Refuses(t, 1, "kubectl apply -f deploy/kubernetes/flagset-crd.yaml", "operator", "--kubeconfig", k.Kubeconfig)
+	k.Define(t, root+"deploy/kubernetes/flagset-crd.yaml")
+	k.Kubectl(t, "", "apply", "-f", root+"deploy/kubernetes")
+	hoisttest.Refuses(t, 1, "ClusterRole", "operator", "-A", "--kubeconfig", k.KubeconfigOf(t, "default", "hoist-operator"))
+
+	t.Run("the example of the manual is applied, a kill stays, and all goes with it", func(t *testing.T) {
+		k.operate(t, "200ms")
+		page, err := os.ReadFile(root + "docs/kubernetes.md")
+		require.NoError(t, err)
+		k.Kubectl(t, strings.TrimPrefix(strings.Split(string(page), "```")[1], "yaml"), "apply", "-f", "-")
+		require.Equal(t, "1 flag(s) and 1 segment(s) applied to dev", k.await(t, "checkout", "Applied"))
+		k.Kubectl(t, "", "wait", "flagset/checkout", "--for=condition=Ready")
+		require.Contains(t, hoisttest.Does(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "true")
+
+		hoisttest.Does(t, "flag", "kill", "new-checkout", "--reason", "errors")
+		hoisttest.Does(t, "flag", "disable", "new-checkout")
+		hoisttest.Eventually(t, "the edit by hand is overwritten", func() bool { return strings.Contains(exported(t, "dev"), "enabled: true") })
+		require.Contains(t, hoisttest.Does(t, "eval", "new-checkout", "-c", "targetingKey=user-7"), "false")
+
+		k.Kubectl(t, "", "delete", "flagset", "checkout", "--timeout=40s")
+		require.NotContains(t, exported(t, "dev"), "beta")
+	})
+
+	t.Run("an error or suspend changes nothing, and without prune nothing is deleted", func(t *testing.T) {
+		k.operate(t, "1h")
+		k.declare(t, "a", "environment: dev, flags: ["+config("a", "first")+"]")
+		k.await(t, "a", "Applied")
+		k.declare(t, "a", "environment: dev, prune: true, flags: ["+config("b", "second")+", {key: c, kind: config, type: string, valeu: x}]")
+		require.Regexp(t, "flag c: .*valeu", k.await(t, "a", "Invalid"))
+		k.declare(t, "a", "environment: dev, suspend: true, flags: ["+config("a", "second")+"]")
+		k.await(t, "a", "Suspended")
+		k.declare(t, "a", "environment: dev")
+		k.await(t, "a", "Applied")
+		require.Contains(t, exported(t, "dev"), "first")
+		require.NotContains(t, exported(t, "dev"), "second")
+
+		out, _ := k.Try("", "patch", "flagset", "a", "--type=merge", "-p", `{"spec":{"environment":"staging"}}`)
+		require.Contains(t, out, "cannot be changed")
+		k.declare(t, "lost", "environment: nowhere, prune: true, flags: ["+config("a", "x")+"]")
+		require.Contains(t, k.await(t, "lost", "Failed"), "nowhere")
+		k.Kubectl(t, "", "delete", "flagset", "a", "lost", "--timeout=40s")
+	})
+
+	t.Run("a flag has one owner and moves to another without being deleted", func(t *testing.T) {
+		k.operate(t, "1h")
+		k.declare(t, "from", "environment: staging, prune: true, flags: ["+config("shared", "mine")+"]")
+		k.await(t, "from", "Applied")
+		k.declare(t, "to", "environment: staging, flags: ["+config("shared", "yours")+"]")
+		require.Contains(t, k.await(t, "to", "Conflict"), "flag shared is managed by FlagSet default/from")
+		require.Contains(t, exported(t, "staging"), "mine")
+		k.Kubectl(t, "", "delete", "flagset", "from", "--timeout=40s")
+		k.await(t, "to", "Applied")
+		require.Contains(t, exported(t, "staging"), "yours")
+		require.NotContains(t, hoisttest.Does(t, "audit", "list", "-e", "staging"), "delete")
+	})
+
+	t.Run("a protected environment changes with an approval only", func(t *testing.T) {
+		k.operate(t, "200ms")
+		propose := func(flags string) string {
+			k.declare(t, "live", "environment: production, prune: true, flags: ["+flags+"]")
+			return strings.Fields(k.await(t, "live", "WaitingForApproval"))[2]
+		}
+		outdated := propose(config("old", "first"))
+		rejected := propose(config("old", "second"))
+		require.Contains(t, hoisttest.Does(t, "change", "get", outdated, "-o", "json"), "CANCELLED")
+		hoisttest.Does(t, "change", "reject", rejected, "--comment", "no")
+		k.await(t, "live", "Rejected")
+		require.NotContains(t, exported(t, "production"), "old")
+
+		hoisttest.Does(t, "change", "approve", propose(config("old", "third")))
+		k.await(t, "live", "Applied")
+		both := propose(config("new", "fourth"))
+		require.Contains(t, exported(t, "production"), "third")
+		hoisttest.Does(t, "change", "approve", both)
+		k.await(t, "live", "Applied")
+		require.Contains(t, exported(t, "production"), "fourth")
+		require.NotContains(t, exported(t, "production"), "third")
+	})
+}

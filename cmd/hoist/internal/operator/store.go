@@ -1,0 +1,124 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	kubejson "k8s.io/apimachinery/pkg/util/json"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/transport/kube"
+)
+
+var resource = schema.GroupVersionResource{Group: "hoistflags.github.io", Version: "v1", Resource: "flagsets"}
+
+// finalizer keeps a deleted FlagSet until its flags are deleted too.
+const finalizer = "hoistflags.github.io/prune"
+
+// store reads and writes FlagSets in Kubernetes.
+type store struct {
+	api       dynamic.NamespaceableResourceInterface
+	namespace string        // empty: all
+	timeout   time.Duration // of one call
+}
+
+// list returns all FlagSets, the oldest first, and the version from which to watch for changes.
+func (k store) list(ctx context.Context) (sets []*flagSet, version string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+	defer cancel()
+	list, err := k.api.Namespace(k.namespace).List(ctx, metav1.ListOptions{})
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil, "", failure.New("kubectl apply -f deploy/kubernetes/flagset-crd.yaml", "this Kubernetes cluster does not know the kind FlagSet")
+	case apierrors.IsForbidden(err):
+		return nil, "", failure.New("the rules of deploy/kubernetes/operator.yaml; for --all-namespaces as a ClusterRole", "%v", err)
+	case err != nil:
+		return nil, "", failure.New("kubectl get flagsets", "cannot list FlagSets: %v", err)
+	}
+	for _, item := range list.Items {
+		set, err := decode(&item)
+		if err != nil {
+			return nil, "", fmt.Errorf("cannot read FlagSet %s/%s: %w", item.GetNamespace(), item.GetName(), err)
+		}
+		sets = append(sets, set)
+	}
+	slices.SortStableFunc(sets, func(a, b *flagSet) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	return sets, list.GetResourceVersion(), nil
+}
+
+func decode(item runtime.Object) (*flagSet, error) {
+	data, err := json.Marshal(item)
+	if err != nil {
+		return nil, err
+	}
+	set := &flagSet{}
+	return set, kubejson.Unmarshal(data, set) // keeps large whole numbers exact
+}
+
+// awaitEdit reports whether somebody created, edited or deleted a FlagSet after a version of the list. It waits for that until ctx or the
+// watch ends. Writes of a status do not count, or the operator would wake itself.
+func (k store) awaitEdit(ctx context.Context, version string) (bool, error) {
+	events, err := k.api.Namespace(k.namespace).Watch(ctx, metav1.ListOptions{ResourceVersion: version})
+	if err != nil {
+		return false, err
+	}
+	defer events.Stop()
+	for event := range events.ResultChan() {
+		if event.Type == watch.Error {
+			return false, apierrors.FromObject(event.Object)
+		}
+		set, err := decode(event.Object)
+		if err != nil {
+			return false, err
+		}
+		if event.Type == watch.Deleted || set.Generation != set.Status.ObservedGeneration {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// setFinalizer adds or removes the finalizer. The list is shared with other controllers, so the write fails after any edit in between.
+func (k store) setFinalizer(ctx context.Context, set *flagSet, wanted bool) error {
+	if slices.Contains(set.Finalizers, finalizer) == wanted {
+		return nil
+	}
+	list := slices.DeleteFunc(append([]string{}, set.Finalizers...), func(name string) bool { return name == finalizer })
+	if wanted {
+		list = append(list, finalizer)
+	}
+	return k.patch(ctx, set, []operation{{"replace", "/metadata/resourceVersion", set.ResourceVersion}, {"add", "/metadata/finalizers", list}})
+}
+
+// saveStatus also succeeds when the spec was edited meanwhile: what has been written to hoist must not be forgotten.
+func (k store) saveStatus(ctx context.Context, set *flagSet) error {
+	return k.patch(ctx, set, []operation{{"test", "/metadata/uid", set.UID}, {"add", "/status", set.Status}}, "status")
+}
+
+// operation is one step of a JSON patch.
+type operation struct {
+	Op    string `json:"op"`
+	Path  string `json:"path"`
+	Value any    `json:"value"`
+}
+
+func (k store) patch(ctx context.Context, set *flagSet, operations []operation, subresource ...string) error {
+	data, err := json.Marshal(operations)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, k.timeout)
+	defer cancel()
+	_, err = k.api.Namespace(set.Namespace).Patch(ctx, set.Name, types.JSONPatchType, data, metav1.PatchOptions{FieldManager: kube.FieldManager}, subresource...)
+	return err
+}

@@ -1,0 +1,49 @@
+# Runs "hoist operator" for the FlagSets of one namespace. Set the image. The address and the Secret with the authority are those that
+# "helm install flags deploy/helm/hoist" makes in the same namespace.
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: hoist-operator}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {name: hoist-operator}
+rules:
+  - {apiGroups: [hoistflags.github.io], resources: [flagsets], verbs: [list, watch, patch]}
+  - {apiGroups: [hoistflags.github.io], resources: [flagsets/status], verbs: [patch]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {name: hoist-operator}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: hoist-operator}
+subjects: [{kind: ServiceAccount, name: hoist-operator}]
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: hoist-operator}
+spec:
+  replicas: 1
+  strategy: {type: Recreate} # two at once would open each change request twice
+  selector:
+    matchLabels: {app.kubernetes.io/name: hoist-operator}
+  template:
+    metadata:
+      labels: {app.kubernetes.io/name: hoist-operator}
+    spec:
+      serviceAccountName: hoist-operator
+      enableServiceLinks: false # variables that begin with HOIST_ are settings
+      securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+      containers:
+        - name: operator
+          image: registry.example.com/hoist:v1.2.3
+          args: [operator]
+          env:
+            - {name: HOIST_ADDR, value: "https://flags-hoist:7700"}
+            - {name: HOIST_CA_FILE, value: /etc/hoist/tls/ca.crt}
+            - {name: HOIST_TOKEN, valueFrom: {secretKeyRef: {name: hoist-operator, key: token}}}
+          resources:
+            requests: {cpu: 10m, memory: 64Mi}
+            limits: {memory: 256Mi}
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          volumeMounts: [{name: authority, mountPath: /etc/hoist/tls, readOnly: true}]
+      volumes:
+        - {name: authority, secret: {secretName: flags-hoist-tls, items: [{key: ca.crt, path: ca.crt}]}}

@@ -46,6 +46,7 @@ var shared = []string{"cmd/hoist/internal/build", "cmd/hoist/internal/command", 
 // each other, then fsm, then evaluator.
 var architecture = []rule{
 	{folder: "evaluator", modules: []string{semver, murmur, strictJSON}, pure: true},
+	{folder: "evaluator/randomcases", imports: []string{"evaluator"}},
 	{folder: "fsm", imports: []string{"evaluator", "fsm/model"}, modules: []string{semver, strictJSON}, pure: true},
 	{folder: "fsm/model", imports: []string{"evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "fsm/zone"}, // the program's time zones: schedules and requests mean the same ones on every machine

@@ -2,6 +2,7 @@ package main
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"context"
 	"encoding/json"
@@ -57,6 +58,30 @@ func backedUp(t *testing.T, path string) (m cluster.Manifest) {
 	return m
 }
 
+// timeless is what a backup holds, apart from how far the schedule of the flag "banner" has come: it is due every weekday, and a server
+// that starts catches up with it. So this gives the schedule's definition, and the hash of everything else.
+func timeless(t *testing.T, path string) [2]string {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	_, state, err := cluster.ReadBackup(data)
+	require.NoError(t, err)
+	scope := fsm.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
+	env, _ := state.Environment(scope.Tenant, scope.Environment)
+	require.Len(t, env.Overrides("banner"), 1)
+	schedule := env.Overrides("banner")[0].Schedule
+
+	var saved bytes.Buffer
+	require.NoError(t, state.Save(&saved))
+	store := fsm.NewStore()
+	require.NoError(t, store.Load(&saved))
+	drop, err := fsm.EncodeCommand(fsm.DropSchedule{Scope: scope, Flag: "banner", ID: schedule.ID})
+	require.NoError(t, err)
+	proposal := fsm.Proposal{RequestID: "drop", Actor: fsm.Actor{Kind: fsm.ActorAnonymous}, Command: drop}
+	require.NoError(t, store.Apply([]fsm.Entry{{Index: state.Index() + 1, Data: proposal.Encode()}})[0].Err)
+	return [2]string{string(schedule.Record()), store.State().DomainHash()}
+}
+
 // servedBy lists what an environment of the release serves, record by record.
 func servedBy(t *testing.T, s *evaluator.Snapshot) (records []string) {
 	t.Helper()
@@ -97,12 +122,12 @@ func opensWhole(t *testing.T, released string) {
 			dev(t, "--data-dir", unpacked(t, released, store), "--insecure-no-auth")
 			again := filepath.Join(t.TempDir(), "again")
 			does(t, "cluster", "backup", again)
-			require.Equal(t, i.State.DomainHash(), backedUp(t, again).DomainHash, "a server serves all of it")
+			require.Equal(t, timeless(t, backup), timeless(t, again), "a server serves all of it")
 			does(t, "flag", "create", "after-the-upgrade")
 			does(t, "audit", "verify")
 			does(t, "cluster", "restore", backup, "--yes")
 			does(t, "cluster", "backup", again)
-			require.Equal(t, i.State.DomainHash(), backedUp(t, again).DomainHash, "as does one that took the backup")
+			require.Equal(t, timeless(t, backup), timeless(t, again), "as does one that took the backup")
 		})
 	}
 	dev, ok := state.Environment(fsm.DefaultTenant, "dev")

@@ -241,7 +241,7 @@ func recoveryDefects() []defect {
 	)
 	return []defect{
 		{name: "old-addresses-dialled", breaks: "servers are dialled where the configuration says, whatever gossip knows", in: "cluster",
-			edits: []edit{{`a := n.gossip.peerAddress(id); a != ""`, `a := n.gossip.peerAddress(id); a != "" && !PLANTED`}}, test: addresses},
+			edits: []edit{{`a := ps.node.gossip.peerAddress(id); a != ""`, `a := ps.node.gossip.peerAddress(id); a != "" && !PLANTED`}}, test: addresses},
 		{name: "old-addresses-kept", breaks: "new addresses do not get into the configuration", in: "cluster",
 			edits: []edit{never("address != string(s.Address) && (r.healthy(now)")}, test: addresses},
 		{name: "members-forgotten", breaks: "a node does not remember whom it met", in: "cluster",

@@ -51,7 +51,7 @@ func (as *archives) open() error {
 // config connects one archive with this node. kind is the question with which other servers are asked for missing rows.
 func (as *archives) config(kind byte) archiver.Config {
 	n := as.node
-	return archiver.Config{DataDir: n.cfg.DataDir, Store: n.cfg.Store, Log: n.log, Peers: n.otherServers, Ask: n.asker(kind)}
+	return archiver.Config{DataDir: n.cfg.DataDir, Store: n.cfg.Store, Log: n.log, Peers: n.peers.otherServers, Ask: n.peers.asker(kind)}
 }
 
 // run fills both archives until the node is closed.

@@ -9,7 +9,7 @@ import (
 // OpenEvents opens the files in which all servers keep the events of experiments. received gets what other servers append. The caller
 // closes the journal, before the node.
 func (n *Node) OpenEvents(dir string, received func(records []byte)) (*journal.Journal, error) {
-	j, err := journal.Open(journal.Config{Dir: dir, Server: n.id(), Log: n.log, Peers: n.otherServers, Ask: n.asker(kindEvents), Received: received})
+	j, err := journal.Open(journal.Config{Dir: dir, Server: n.id(), Log: n.log, Peers: n.peers.otherServers, Ask: n.peers.asker(kindEvents), Received: received})
 	if err != nil {
 		return nil, err
 	}
@@ -18,9 +18,9 @@ func (n *Node) OpenEvents(dir string, received func(records []byte)) (*journal.J
 }
 
 // otherServers returns the ids of the other servers.
-func (n *Node) otherServers() (ids []string) {
-	if n.network != nil {
-		for id := range n.peers.ids() {
+func (ps *peers) otherServers() (ids []string) {
+	if ps.node.network != nil {
+		for id := range ps.ids() {
 			ids = append(ids, id)
 		}
 	}
@@ -28,8 +28,8 @@ func (n *Node) otherServers() (ids []string) {
 }
 
 // asker asks other servers questions of one kind.
-func (n *Node) asker(kind byte) func(ctx context.Context, server string, question []byte) ([]byte, error) {
+func (ps *peers) asker(kind byte) func(ctx context.Context, server string, question []byte) ([]byte, error) {
 	return func(ctx context.Context, server string, question []byte) ([]byte, error) {
-		return n.network.Ask(ctx, server, n.addressOf(server), kind, question)
+		return ps.node.network.Ask(ctx, server, ps.addressOf(server), kind, question)
 	}
 }

@@ -294,10 +294,10 @@ func (k *keyring) ask(ctx context.Context, id string, o keyOrder) (s ServerKeys)
 	body, err := json.Marshal(o)
 	if err == nil {
 		order := body
-		body, err = k.node.network.Ask(ctx, id, k.node.addressOf(id), kindKeyring, order)
+		body, err = k.node.network.Ask(ctx, id, k.node.peers.addressOf(id), kindKeyring, order)
 		// A removed key ends the connections that began with it. What was done before is done again without harm.
 		if errors.Is(err, peer.ErrNoAnswer) && ctx.Err() == nil {
-			body, err = k.node.network.Ask(ctx, id, k.node.addressOf(id), kindKeyring, order)
+			body, err = k.node.network.Ask(ctx, id, k.node.peers.addressOf(id), kindKeyring, order)
 		}
 	}
 	if err == nil {

@@ -59,7 +59,7 @@ func (ms *membership) toLeader(ctx context.Context, o order) error {
 	if err != nil {
 		return err
 	}
-	reply, err := ms.node.network.Ask(ctx, string(leader), ms.node.addressOf(string(leader)), kindOrder, body)
+	reply, err := ms.node.network.Ask(ctx, string(leader), ms.node.peers.addressOf(string(leader)), kindOrder, body)
 	if errors.Is(err, peer.ErrNotSent) {
 		return &fsm.Error{Kind: fsm.KindNotLeader, Op: o.Verb, Detail: "the leader could not be reached: try again", Err: err}
 	}

@@ -45,7 +45,7 @@ func (ms *membership) admit(ctx context.Context, r joinRequest) joinAnswer {
 		_, id := ms.node.raft().LeaderWithID()
 		a := joinAnswer{Error: "this server does not lead", Leader: string(id)}
 		if id != "" {
-			a.Address = ms.node.addressOf(string(id))
+			a.Address = ms.node.peers.addressOf(string(id))
 		}
 		return a
 	}
@@ -87,7 +87,7 @@ func (ms *membership) checkVersion(id string) error {
 func (ms *membership) replace(ctx context.Context, old raft.Server) error {
 	if string(old.ID) == ms.node.id() || ms.node.peers.reports.get(string(old.ID)).healthy(time.Now()) {
 		// The old server has moved to another address, and the configuration does not show it yet.
-		if ms.node.addressOf(string(old.ID)) != string(old.Address) {
+		if ms.node.peers.addressOf(string(old.ID)) != string(old.Address) {
 			return ms.clearAddress(ctx, old)
 		}
 		return fmt.Errorf("the address %s belongs to server %s, which is running: give this server another address (--peer-advertise)", old.Address, old.ID)
@@ -143,7 +143,7 @@ func (ms *membership) updateMembers(ctx context.Context, l *leadership) error {
 		if string(s.ID) == ms.node.id() && string(s.Address) == ms.node.network.Address() {
 			continue
 		}
-		address := ms.node.addressOf(string(s.ID))
+		address := ms.node.peers.addressOf(string(s.ID))
 		r := ms.node.peers.reports.get(string(s.ID))
 		if address != string(s.Address) && (r.healthy(now) || string(s.ID) == ms.node.id()) {
 			// Raft allows each address once, so whoever still has it in the configuration gives it up first.

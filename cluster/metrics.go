@@ -43,7 +43,7 @@ func newMetrics() *metrics {
 }
 
 // register adds all metrics to r. Without r they are kept, but nobody reads them.
-func (n *Node) register(r prometheus.Registerer) error {
+func (n startup) register(r prometheus.Registerer) error {
 	if r == nil {
 		return nil
 	}
@@ -57,7 +57,7 @@ func (n *Node) register(r prometheus.Registerer) error {
 		return 0
 	}
 	n.collectors = []prometheus.Collector{
-		newMemberMetrics(n),
+		newMemberMetrics(n.Node),
 		n.metrics.fsync, n.metrics.apply, n.metrics.unknown, n.metrics.fenced, n.metrics.abandoned, n.metrics.offset, n.metrics.restarts,
 		gauge("hoist_raft_term",
 			"Term of raft, which grows with each election. If it keeps growing, look at the network between servers and at their load.",

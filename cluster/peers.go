@@ -64,7 +64,7 @@ func (ps *peers) describe() peerState {
 	leads := l != nil && ps.node.raft().State() == raft.Leader && ps.node.raft().CurrentTerm() == l.term
 	state := ps.node.cfg.Store.State()
 	var raisesIn time.Duration
-	if u := ps.node.upgrade(); leads && u.Next > u.Version {
+	if u := ps.upgrade(); leads && u.Next > u.Version {
 		raisesIn = ps.node.terms.downgradeEnds(l, u.Next)
 	}
 	return peerState{
@@ -198,7 +198,7 @@ func (ps *peers) poll(id string) (s peerState, ok bool) {
 }
 
 func (ps *peers) askState(ctx context.Context, id string) (s peerState, err error) {
-	body, err := ps.node.network.Ask(ctx, id, ps.node.addressOf(id), kindPeers, nil)
+	body, err := ps.node.network.Ask(ctx, id, ps.addressOf(id), kindPeers, nil)
 	if err != nil {
 		return s, err
 	}
@@ -404,4 +404,25 @@ func (ps *peers) missed(ctx context.Context, leader string) (entries uint64, kno
 	}
 	until := ps.absence.until.Load()
 	return until - min(until, ps.node.cfg.Store.State().Index()), ps.absence.known.Load()
+}
+
+// addressOf is the peer address of a server: the one it last told by gossip, else that in raft's configuration; empty: not
+// known.
+func (ps *peers) addressOf(id string) string {
+	if id == ps.node.id() {
+		return ps.node.network.Address()
+	}
+	if a := ps.node.gossip.peerAddress(id); a != "" {
+		return a
+	}
+	r := ps.node.raft()
+	if r == nil {
+		return ""
+	}
+	for _, s := range r.GetConfiguration().Configuration().Servers {
+		if string(s.ID) == id {
+			return string(s.Address)
+		}
+	}
+	return ""
 }

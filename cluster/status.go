@@ -72,9 +72,9 @@ func (n *Node) Status() Status {
 			s.GossipAddr = own.gossip
 		}
 	}
-	s.Upgrade = n.upgrade()
+	s.Upgrade = n.peers.upgrade()
 	if u := &s.Upgrade; u.Next > u.Version {
-		u.At = n.raisesAt(string(leader), u.Next)
+		u.At = n.terms.raisesAt(string(leader), u.Next)
 	}
 	s.Members = n.membership.members()
 	// For a server that no configuration names yet: it asks to join, or waits for others to create a cluster with.

@@ -35,18 +35,18 @@ func (u Upgrade) Words() string {
 }
 
 // upgrade compares what the servers know. At is left out.
-func (n *Node) upgrade() Upgrade {
-	u := Upgrade{Version: n.cfg.Store.State().ClusterVersion()}
+func (ps *peers) upgrade() Upgrade {
+	u := Upgrade{Version: ps.node.cfg.Store.State().ClusterVersion()}
 	u.Next = u.Version
 	known, silent := []versions{{fsm.OldestStateVersion, fsm.StateVersion}}, false
-	for _, s := range n.servers() {
+	for _, s := range ps.node.servers() {
 		id := string(s.ID)
-		if id == n.id() {
+		if id == ps.node.id() {
 			continue
 		}
-		r := n.peers.reports.get(id)
+		r := ps.reports.get(id)
 		if r.state.LawHigh < fsm.StateVersion { // 0 while it has not answered
-			u.Lacking = append(u.Lacking, cmp.Or(n.membership.nameOf(id), id))
+			u.Lacking = append(u.Lacking, cmp.Or(ps.node.membership.nameOf(id), id))
 		}
 		silent = silent || r.at.IsZero()
 		known = append(known, versions{r.state.LawLow, r.state.LawHigh})
@@ -81,11 +81,11 @@ func (t *terms) downgradeEnds(l *leadership, next int) time.Duration {
 }
 
 // raisesAt is when the next state version comes into force, as the leader says; zero: it has not said so.
-func (n *Node) raisesAt(leader string, next int) time.Time {
-	if l := n.lead.Load(); l != nil {
-		return time.Now().Add(n.terms.downgradeEnds(l, next))
+func (t *terms) raisesAt(leader string, next int) time.Time {
+	if l := t.node.lead.Load(); l != nil {
+		return time.Now().Add(t.downgradeEnds(l, next))
 	}
-	r := n.peers.reports.get(leader)
+	r := t.node.peers.reports.get(leader)
 	if r.state.RaisesIn == 0 {
 		return time.Time{}
 	}
@@ -94,7 +94,7 @@ func (n *Node) raisesAt(leader string, next int) time.Time {
 
 // raiseVersion puts the newest state version in force that every server supports, once nobody may go back any more.
 func (t *terms) raiseVersion(ctx context.Context, l *leadership) error {
-	u := t.node.upgrade()
+	u := t.node.peers.upgrade()
 	if u.Next == u.Version {
 		return nil
 	}
@@ -117,7 +117,7 @@ func (n *Node) Finalize(ctx context.Context) error {
 
 // finalize is Finalize on the leader.
 func (t *terms) finalize(ctx context.Context, l *leadership) error {
-	u := t.node.upgrade()
+	u := t.node.peers.upgrade()
 	switch {
 	case u.Next > u.Version:
 		t.node.log.Info("the upgrade is completed on request", "cluster_version", u.Next)

@@ -42,6 +42,14 @@ chaos: build ## Break a cluster of real processes and judge its history: make ch
 test: ## Run all tests, and the OpenFeature conformance suite where its data is present
 	@$(MAKE) --no-print-directory -j 2 units conformance
 
+# Servers that tests run against and that Debian does not have.
+TEST_SERVERS = $(CURDIR)/bin/test-servers
+export PATH := $(PATH):$(TEST_SERVERS)/bin
+.PHONY: test-servers
+test-servers: ## Install a Kubernetes API server, Helm and MinIO for the tests (needs micromamba)
+	micromamba create -q -y -p $(TEST_SERVERS) -c conda-forge \
+		kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0 etcd=3.4.16 minio-server=2025.01.20.14.49.07
+
 units:
 	$(GO) test $(PARALLEL) $(PACKAGES) -timeout 10m ./...
 
@@ -52,13 +60,9 @@ check: ## Format, vet, lint and test the packages that changed since the last co
 dist: ## Build archives, packages and images of a release into dist/ (PLATFORMS=linux/amd64 for some of them)
 	@VERSION='$(VERSION)' COMMIT='$(COMMIT)' tools/package/build.sh
 
-HELM = bin/helm-v3.22.2
-$(HELM):
-	GOBIN=$(CURDIR)/bin $(GO) install helm.sh/helm/v3/cmd/helm@$(HELM:bin/helm-%=%) && mv bin/helm $@
-
 .PHONY: chart
-chart: $(HELM) ## Check the Helm chart: lint it, render it, and compare the result with the schemas of Kubernetes (needs Python)
-	@tools/package/chart.sh $(HELM)
+chart: ## Check the Helm chart: lint it, render it, and compare the result with the schemas of Kubernetes (needs Helm and Python)
+	@tools/package/chart.sh helm
 
 .PHONY: promises release
 promises: build ## Check that programs, scripts and data of every release still work with this hoist
@@ -106,6 +110,15 @@ web: ## Build the page at /ui/ from transport/web/app, and run the tests of its 
 checkweb: web build ## Use the page in a real browser as people do (needs Chromium), and fail when the committed page is not what its sources give
 	git diff --exit-code -- transport/web/dist
 	cd transport/web/app && node --test browser/
+
+KEYCLOAK_HOME = bin/keycloak-26.7.3
+$(KEYCLOAK_HOME):
+	mvn -q -B dependency:copy -Dartifact=org.keycloak:keycloak-quarkus-dist:$(@:bin/keycloak-%=%):zip -DoutputDirectory=bin
+	unzip -q -d bin bin/keycloak-quarkus-dist-*.zip && rm bin/keycloak-quarkus-dist-*.zip
+
+.PHONY: keycloak
+keycloak: web build $(KEYCLOAK_HOME) ## Run the tests of signing in against Keycloak (needs Java 17, Maven, Node and Chromium)
+	cd transport/web/app && KEYCLOAK=$(CURDIR)/$(KEYCLOAK_HOME) node --test browser/sign-on.test.mjs
 
 screenshots: build ## Take the pictures of the README and docs anew (needs Node and Chromium)
 	mkdir -p docs/pictures

@@ -13,29 +13,59 @@ import (
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/stretchr/testify/require"
 
 	backup "github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/freeport"
 )
 
-// A server keeps its newest backups in a bucket, each as a restore reads it, and leaves what others put there.
-func TestBackupsGoToAStoreThatSpeaksS3(t *testing.T) {
-	store := s3mem.New()
-	require.NoError(t, store.CreateBucket("backups"))
-	at := httptest.NewServer(gofakes3.New(store).Server())
-	t.Cleanup(at.Close)
-	const foreign = "hoist/hoist-two-20260102T030405.000Z.backup"
-	_, err := store.PutObject("backups", foreign, nil, strings.NewReader("x"), 1, nil)
+// startMinIO runs a real store until the test ends. Servers that the test starts get its keys.
+func startMinIO(t *testing.T) *minio.Client {
+	t.Helper()
+	if _, err := exec.LookPath("minio"); err != nil {
+		t.Skip("minio is not on the PATH; CONTRIBUTING.md says how to get it")
+	}
+	const user, secret = "hoist", "only for tests"
+	t.Setenv("AWS_ACCESS_KEY_ID", user)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", secret)
+	at, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	t.Setenv("AWS_ACCESS_KEY_ID", "hoist")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "only for tests")
+	process := exec.CommandContext(t.Context(), "minio", "server", "--quiet", "--address", at[0], t.TempDir())
+	process.Env = []string{"HOME=" + t.TempDir(), "MINIO_ROOT_USER=" + user, "MINIO_ROOT_PASSWORD=" + secret, "MINIO_BROWSER=off", "MINIO_UPDATE=off"}
+	require.NoError(t, process.Start())
+	t.Cleanup(func() { process.Wait() })
+	store, err := minio.New(at[0], &minio.Options{Creds: credentials.NewStaticV4(user, secret, "")})
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		_, err := store.ListBuckets(t.Context())
+		return err == nil
+	}, time.Minute, 100*time.Millisecond, "MinIO did not start")
+	return store
+}
+
+// A server keeps its newest backups in a bucket, each as a restore reads it, and leaves what others put there.
+func TestBackupsGoToMinIO(t *testing.T) {
+	store := startMinIO(t)
+	require.NoError(t, store.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{}))
+	const foreign = "hoist/hoist-two-20260102T030405.000Z.backup"
+	_, err := store.PutObject(t.Context(), "backups", foreign, strings.NewReader("x"), 1, minio.PutObjectOptions{})
+	require.NoError(t, err)
+	list := func(prefix string) (keys []string) {
+		for object := range store.ListObjects(t.Context(), "backups", minio.ListObjectsOptions{Prefix: prefix}) {
+			require.NoError(t, object.Err)
+			keys = append(keys, object.Key)
+		}
+		return keys
+	}
 
 	path, err := binary()
 	require.NoError(t, err)
 	dir := t.TempDir()
 	server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
 		"--node-name", "one", "--data-dir", filepath.Join(dir, "data"), "--stop-with-stdin", "--log-level", "warn",
-		"--backup-dir", filepath.Join(dir, "kept here too"), "--backup-s3", at.URL+"/backups/hoist", "--backup-every", "100ms", "--backup-keep", "2")
+		"--backup-dir", filepath.Join(dir, "kept here too"), "--backup-s3", store.EndpointURL().String()+"/backups/hoist", "--backup-every", "100ms", "--backup-keep", "2")
 	var said strings.Builder
 	server.Stderr = &said
 	stdin, err := server.StdinPipe()
@@ -44,32 +74,24 @@ func TestBackupsGoToAStoreThatSpeaksS3(t *testing.T) {
 
 	seen := map[string]bool{}
 	require.Eventually(t, func() bool {
-		list, err := store.ListBucket("backups", &gofakes3.Prefix{HasPrefix: true, Prefix: "hoist/hoist-one-"}, gofakes3.ListBucketPage{})
-		require.NoError(t, err)
-		for _, object := range list.Contents {
-			seen[object.Key] = true
+		keys := list("hoist/hoist-one-")
+		for _, key := range keys {
+			seen[key] = true
 		}
-		return len(seen) > 4 && len(list.Contents) <= 3
+		return len(seen) > 4 && len(keys) <= 3
 	}, 30*time.Second, 10*time.Millisecond)
 	require.NoError(t, stdin.Close())
 	require.NoError(t, server.Wait(), said.String())
 
-	list, err := store.ListBucket("backups", &gofakes3.Prefix{HasPrefix: true, Prefix: "hoist/"}, gofakes3.ListBucketPage{})
-	require.NoError(t, err)
-	keys := map[string]bool{}
-	for _, object := range list.Contents {
-		keys[object.Key] = true
-		if object.Key == foreign {
-			continue
-		}
-		stored, err := store.GetObject("backups", object.Key, nil)
+	for _, key := range list("hoist/hoist-one-") {
+		stored, err := store.GetObject(t.Context(), "backups", key, minio.GetObjectOptions{})
 		require.NoError(t, err)
-		data, err := io.ReadAll(stored.Contents)
+		data, err := io.ReadAll(stored)
 		require.NoError(t, err)
 		_, _, err = backup.ReadBackup(data)
 		require.NoError(t, err)
 	}
-	require.Contains(t, keys, foreign)
+	require.Contains(t, list("hoist/"), foreign)
 	local, err := filepath.Glob(filepath.Join(dir, "kept here too", "*.backup"))
 	require.NoError(t, err)
 	require.NotEmpty(t, local)

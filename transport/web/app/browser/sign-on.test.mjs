@@ -1,37 +1,23 @@
 // Signing in with the account of an organisation, in a real browser at a certified issuer.
 import assert from "node:assert/strict";
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { Provider } from "oidc-provider";
-import { chromium } from "playwright-core";
-import { freePorts } from "./hoist.mjs";
-
-const binary = process.env.HOIST_BINARY ?? "../../../bin/hoist";
-const groups = { ann: ["operators", "staff"], vic: ["staff"], zed: [] };
+import { binary, freePorts, launch } from "./hoist.mjs";
+import { startIssuer } from "./issuers.mjs";
 
 let issuer, server, browser, url;
 
 before(async () => {
   const [login, http, peer, gossip] = await freePorts(4);
   url = `http://127.0.0.1:${http}`;
-  const at = `http://127.0.0.1:${login}`;
-  const provider = new Provider(at, {
-    clients: [{ client_id: "hoist", client_secret: "a secret", redirect_uris: [`${url}/ui/callback`] }],
-    findAccount: (_, id) => groups[id] && { accountId: id, claims: () => ({ sub: id, email: `${id}@example.com`, groups: groups[id] }) },
-    claims: { openid: ["sub", "groups"], email: ["email"], profile: [] },
-    conformIdTokenClaims: false,
-    cookies: { keys: ["only for tests"] },
-  });
-  issuer = await new Promise((resolve) => {
-    const s = provider.listen(login, "127.0.0.1", () => resolve(s));
-  });
+  issuer = await startIssuer(login, `${url}/ui/callback`);
   const folder = mkdtempSync(join(tmpdir(), "hoist-sign-on-"));
   writeFileSync(join(folder, "secret"), "a secret\n");
-  writeFileSync(join(folder, "oidc.yaml"), `issuer: ${at}
+  writeFileSync(join(folder, "oidc.yaml"), `issuer: ${issuer.url}
 client_id: hoist
 client_secret_file: ${join(folder, "secret")}
 url: ${url}
@@ -45,21 +31,13 @@ roles:
   while (!(await fetch(`${url}/readyz`).then((r) => r.ok, () => false))) {
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
-  const name = [process.env.CHROMIUM, "chromium", "chromium-browser", "google-chrome"].filter(Boolean).map((n) => {
-    try {
-      return execFileSync("which", [n], { encoding: "utf8" }).trim();
-    } catch {
-      return "";
-    }
-  }).find(Boolean);
-  browser = await chromium.launch({ executablePath: name, args: ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"] });
+  browser = await launch();
 });
 
 after(async () => {
   await browser?.close();
   server?.stdin.end();
-  issuer?.closeAllConnections();
-  issuer?.close();
+  issuer?.stop();
 });
 
 /** signIn goes from the page through the issuer's own forms. */
@@ -80,10 +58,7 @@ async function open(t, address) {
 
 /** identify fills in the issuer's own forms. */
 async function identify(page, who) {
-  await page.locator("input[name=login]").fill(who);
-  await page.locator("input[name=password]").fill("any");
-  await page.keyboard.press("Enter");
-  await page.getByRole("button", { name: "Continue" }).click();
+  await issuer.identify(page, who);
   return page;
 }
 

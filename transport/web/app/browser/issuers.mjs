@@ -1,0 +1,66 @@
+// Real issuers of OpenID Connect with the same people and the same client: a certified library, or Keycloak where KEYCLOAK names its folder.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { Provider } from "oidc-provider";
+
+const groups = { ann: ["operators", "staff"], vic: ["staff"], zed: [] };
+const password = "only for tests";
+
+async function library(port, callback) {
+  const url = `http://127.0.0.1:${port}`;
+  const provider = new Provider(url, {
+    clients: [{ client_id: "hoist", client_secret: "a secret", redirect_uris: [callback] }],
+    findAccount: (_, id) => groups[id] && { accountId: id, claims: () => ({ sub: id, email: `${id}@example.com`, groups: groups[id] }) },
+    claims: { openid: ["sub", "groups"], email: ["email"], profile: [] },
+    conformIdTokenClaims: false,
+    cookies: { keys: ["only for tests"] },
+  });
+  const server = await new Promise((resolve) => {
+    const s = provider.listen(port, "127.0.0.1", () => resolve(s));
+  });
+  const identify = async (page, who) => {
+    await submit(page, "login", who);
+    await page.getByRole("button", { name: "Continue" }).click();
+  };
+  return { url, identify, stop: () => server.close().closeAllConnections() };
+}
+
+/** keycloak is set up as docs/sign-in.md says. */
+async function keycloak(port, callback) {
+  const home = process.env.KEYCLOAK ?? "";
+  const mapper = { name: "groups", protocol: "openid-connect", protocolMapper: "oidc-group-membership-mapper",
+    config: { "claim.name": "groups", "full.path": "false", "id.token.claim": "true" } };
+  const realm = join(home, "data/import/hoist-test.json");
+  mkdirSync(join(home, "data/import"), { recursive: true });
+  writeFileSync(realm, JSON.stringify({
+    realm: "hoist",
+    enabled: true,
+    groups: [{ name: "operators" }, { name: "staff" }],
+    clients: [{ clientId: "hoist", secret: "a secret", redirectUris: [callback], protocolMappers: [mapper] }],
+    users: Object.entries(groups).map(([name, groups]) => ({ username: name, enabled: true, email: `${name}@example.com`, emailVerified: true,
+      firstName: name, lastName: name, credentials: [{ type: "password", value: password }], groups })),
+  }));
+  const server = spawn(join(home, "bin/kc.sh"), ["start-dev", "--db=dev-mem", "--import-realm", "--http-host=127.0.0.1", `--http-port=${port}`,
+    "--spi-storage--sssd--enabled=false", "--log-level=error"], {
+    stdio: ["ignore", "ignore", "inherit"],
+    env: { ...process.env, JAVA_OPTS_APPEND: "-XX:TieredStopAtLevel=1" }, // it starts sooner
+  });
+  const url = `http://127.0.0.1:${port}/realms/hoist`;
+  while (!(await fetch(`${url}/.well-known/openid-configuration`).then((r) => r.ok, () => false))) {
+    assert.equal(server.exitCode, null, "Keycloak did not start");
+    await new Promise((resolve) => setTimeout(resolve, 500));
+  }
+  rmSync(realm);
+  return { url, identify: (page, who) => submit(page, "username", who), stop: () => server.kill() };
+}
+
+async function submit(page, field, who) {
+  await page.locator(`input[name=${field}]`).fill(who);
+  await page.locator("input[name=password]").fill(password);
+  await page.keyboard.press("Enter");
+}
+
+/** startIssuer gives the issuer's URL, a way to fill in its own forms, and one to stop it. */
+export const startIssuer = process.env.KEYCLOAK ? keycloak : library;

@@ -65,15 +65,16 @@ func (m *changeMove) hold(commands []Command, since uint64) error {
 	if m.c.Required == 0 {
 		m.c.Status = ChangeApproved
 	}
-	return m.d.trial(func(t *draft) error {
+	_, err = m.d.trial(func(t *draft) error {
 		t.since = since
 		return t.batch(m.c.detail.commands)
 	})
+	return err
 }
 
-// trial runs something on a copy of everything, to see whether it could be done. The lists that states share are clipped: what
-// the trial appends goes into arrays of its own.
-func (d *draft) trial(do func(*draft) error) error {
+// trial runs something on a copy of everything, to see whether it could be done and what would be served then. The lists that states
+// share are clipped: what the trial appends goes into arrays of its own.
+func (d *draft) trial(do func(*draft) error) (evaluator.Changes, error) {
 	work := *d.state
 	work.audit.rows, work.audit.news = slices.Clip(work.audit.rows), slices.Clip(work.audit.news)
 	work.records.rows, work.records.news = slices.Clip(work.records.rows), slices.Clip(work.records.news)
@@ -81,10 +82,9 @@ func (d *draft) trial(do func(*draft) error) error {
 	env.deletedOrder = slices.Clip(env.deletedOrder)
 	t := &draft{state: &work, proposal: d.proposal, before: d.before, env: env, byNode: map[string]*touch{}, folded: map[string][]*touch{}}
 	if err := do(t); err != nil {
-		return err
+		return evaluator.Changes{}, err
 	}
-	_, err := t.validate()
-	return err
+	return t.validate()
 }
 
 // unmoved refuses to apply a change when one of its objects was written after the revision that it was made from. The error shows

@@ -21,3 +21,30 @@ func (e *Environment) Preview(f *evaluator.Flag) (*evaluator.Snapshot, error) {
 	}
 	return e.snapshot.With(evaluator.Changes{Revision: e.snapshot.Revision() + 1, At: e.snapshot.ChangedAt(), Flags: []*evaluator.Compiled{compiled}}), nil
 }
+
+// PreviewChange is what an environment would serve if a change request or a promotion that waits in it were applied now, whoever has
+// approved it so far. Nothing changes, and it may run beside Apply.
+func PreviewChange(s *State, e *Environment, id string) (*evaluator.Snapshot, error) {
+	move := MoveChange{Scope: Scope{Tenant: e.tenant, Environment: e.key}, ID: id, Move: ChangeMoveApply}
+	c, ok := e.Change(id)
+	if !ok {
+		return nil, &Error{Kind: KindNotFound, Op: "preview", Target: id, Detail: e.key + " has no such change request; name its environment"}
+	}
+	if !c.Open() || c.Kind == ChangeReview {
+		return nil, &Error{Kind: KindState, Op: "preview", Target: id, Detail: "it has nothing left to apply"}
+	}
+	next := *s
+	next.index++
+	d := &draft{state: &next, proposal: &Proposal{Actor: c.Author}, before: e, env: e}
+	changes, err := d.trial(func(t *draft) error {
+		if c.Kind == ChangePromotion {
+			own := *c
+			return (&changeMove{d: t, cmd: move, old: c, c: &own, move: move.Move}).execute()
+		}
+		return t.batch(c.Commands())
+	})
+	if err != nil {
+		return nil, err
+	}
+	return e.snapshot.With(changes), nil
+}

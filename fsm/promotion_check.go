@@ -79,7 +79,7 @@ func (m *changeMove) look(p *passage) {
 	if slices.ContainsFunc(p.findings, func(f Finding) bool { return f.Severity == SeverityError }) {
 		return // the trial would say the same again, and only the first of it
 	}
-	err := m.d.trial(func(t *draft) error {
+	_, err := m.d.trial(func(t *draft) error {
 		c := *m.c
 		_, err := (&changeMove{d: t, cmd: m.cmd, old: m.old, c: &c}).carryAll(p)
 		return err

@@ -177,7 +177,7 @@ func (e *edge) Past(fsm.Scope, string, uint64) (*evaluator.Snapshot, error) {
 	return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Op: "look back", Detail: "an edge does not hold the past; ask a server"}
 }
 
-func (e *edge) Preview(fsm.Scope, *evaluator.Flag) (before, after *evaluator.Snapshot, err error) {
+func (e *edge) Preview(fsm.Scope, source.Draft) (before, after *evaluator.Snapshot, err error) {
 	return nil, nil, &fsm.Error{Kind: apierror.KindUnimplemented, Op: "preview a change", Detail: "an edge changes no flags; ask a server"}
 }
 

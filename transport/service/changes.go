@@ -283,6 +283,12 @@ func proposed(env *fsm.Environment, c *fsm.Change, command fsm.Command) *hoistv1
 		}
 		m.Lines = append(someKeys("adds", p.Add), someKeys("removes", p.Remove)...)
 		return m
+	case fsm.SetEnabled:
+		m.After = switched(m.Before, func(f *evaluator.Flag) { f.Enabled = p.Enabled })
+		return m
+	case fsm.SetArchived:
+		m.After = switched(m.Before, func(f *evaluator.Flag) { f.Archived = p.Archived })
+		return m
 	case fsm.Restore:
 		m.After = restored(env, p)
 	case fsm.PutSchedule:
@@ -299,4 +305,14 @@ func proposed(env *fsm.Environment, c *fsm.Change, command fsm.Command) *hoistv1
 	}
 	m.Lines = linesOf(object, m.Key, m.Before, m.After)
 	return m
+}
+
+// switched is the record of a flag after a switch; nil where an earlier write of the change makes the flag.
+func switched(record []byte, set func(*evaluator.Flag)) []byte {
+	if record == nil {
+		return nil
+	}
+	f := (&fsm.FlagRecord{Record: record}).Flag()
+	set(f)
+	return f.Canonical()
 }

@@ -11,10 +11,11 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-// mostExamples bounds how many people a preview names.
+// mostExamples bounds how many people, and how many groups of them, a preview names.
 const mostExamples = 200
 
 // previewTime is how long a preview may try people. Costly expressions get less far, which the answer says.
@@ -51,7 +52,7 @@ func inTime(people [][]byte) iter.Seq[[]byte] {
 	}
 }
 
-// Preview says who would get another value from a draft of a flag.
+// Preview says who would get another value from a draft of a flag, or from a change request.
 func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewRequest) (*hoistv1.PreviewResponse, error) {
 	who, err := s.subject(ctx, r.GetEnvironment(), nil, r.GetRead())
 	if err != nil {
@@ -65,7 +66,7 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 	if caller.May(namesPeople, r.GetEnvironment()) == nil {
 		named = mostExamples
 	}
-	draft, err := wire.DecodeFlag(r.GetFlag())
+	draft, err := draftOf(r)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +80,7 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 	}
 	_, at := s.Places.Snapshot(who.place)
 	out := &hoistv1.PreviewResponse{Off: who.place.People == nil, Position: positionMessage(at)}
-	groups := map[previewed]uint32{}
+	keys, groups := affected(draft, before, after), map[previewed]uint32{}
 	for text := range inTime(who.place.People.Contexts()) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -89,24 +90,61 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 			return nil, err
 		}
 		out.People++
-		was, is := before.Evaluate(draft.Key, &person), after.Evaluate(draft.Key, &person)
-		if was.HasValue == is.HasValue && was.Value.Equal(is.Value) && was.Variant == is.Variant {
-			continue
-		}
-		groups[previewed{is.RuleID, was.Variant, is.Variant}]++
-		if out.Changed++; len(out.GetExamples()) < named {
-			out.Examples = append(out.Examples, &hoistv1.PreviewedPerson{Key: person.TargetingKey,
-				Before: wire.EncodeResult(draft.Key, nil, was), After: wire.EncodeResult(draft.Key, nil, is)})
+		counted := false
+		for _, key := range keys {
+			was, is := before.Evaluate(key, &person), after.Evaluate(key, &person)
+			if was.HasValue == is.HasValue && was.Value.Equal(is.Value) && was.Variant == is.Variant {
+				continue
+			}
+			groups[previewed{key, is.RuleID, was.Variant, is.Variant}]++
+			if counted {
+				continue
+			}
+			counted = true
+			if out.Changed++; len(out.GetExamples()) < named {
+				out.Examples = append(out.Examples, &hoistv1.PreviewedPerson{Key: person.TargetingKey,
+					Before: wire.EncodeResult(key, nil, was), After: wire.EncodeResult(key, nil, is)})
+			}
 		}
 	}
 	for g, people := range groups {
-		out.Groups = append(out.Groups, &hoistv1.PreviewedGroup{RuleId: g.rule, Before: g.before, After: g.after, People: people})
+		out.Groups = append(out.Groups, &hoistv1.PreviewedGroup{Flag: g.flag, RuleId: g.rule, Before: g.before, After: g.after, People: people})
 	}
 	slices.SortFunc(out.Groups, func(a, b *hoistv1.PreviewedGroup) int {
-		return cmp.Or(cmp.Compare(b.GetPeople(), a.GetPeople()), cmp.Compare(a.GetRuleId(), b.GetRuleId()), cmp.Compare(a.GetBefore()+" "+a.GetAfter(), b.GetBefore()+" "+b.GetAfter()))
+		return cmp.Or(cmp.Compare(b.GetPeople(), a.GetPeople()), cmp.Compare(a.GetFlag(), b.GetFlag()), cmp.Compare(a.GetRuleId(), b.GetRuleId()),
+			cmp.Compare(a.GetBefore()+" "+a.GetAfter(), b.GetBefore()+" "+b.GetAfter()))
 	})
+	out.Groups = out.Groups[:min(len(out.Groups), mostExamples)]
 	return out, nil
 }
 
 // previewed is what happens to somebody.
-type previewed struct{ rule, before, after string }
+type previewed struct{ flag, rule, before, after string }
+
+func draftOf(r *hoistv1.PreviewRequest) (draft source.Draft, err error) {
+	switch draft.Change = r.GetChangeId(); {
+	case draft.Change == "":
+		draft.Flag, err = wire.DecodeFlag(r.GetFlag())
+	case r.GetFlag() != nil:
+		err = evaluator.Problems{{Field: "/changeId", Code: "preview.subject", Message: "is given beside a flag; send one of the two"}}
+	}
+	return draft, err
+}
+
+// affected lists the flags to compare: a draft's own, or those that a change request writes, deletes, or reaches through references.
+func affected(draft source.Draft, before, after *evaluator.Snapshot) (keys []string) {
+	if draft.Flag != nil {
+		return []string{draft.Flag.Key}
+	}
+	for _, f := range after.Flags() {
+		if after.ClosureRevision(f.Key()) > before.Revision() {
+			keys = append(keys, f.Key())
+		}
+	}
+	for _, f := range before.Flags() {
+		if _, _, stays := after.Flag(f.Key()); !stays {
+			keys = append(keys, f.Key())
+		}
+	}
+	return keys
+}

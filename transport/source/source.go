@@ -24,8 +24,8 @@ type Source interface {
 	Await(ctx context.Context, scope fsm.Scope, revision uint64) error
 	// Past is what a flag depended on at an older revision.
 	Past(scope fsm.Scope, flag string, revision uint64) (*evaluator.Snapshot, error)
-	// Preview is what an environment serves now, and what it would serve with a draft of one of its flags.
-	Preview(scope fsm.Scope, draft *evaluator.Flag) (before, after *evaluator.Snapshot, err error)
+	// Preview is what an environment serves now, and what it would serve with a draft.
+	Preview(scope fsm.Scope, draft Draft) (before, after *evaluator.Snapshot, err error)
 	// Age is how long ago the position was known to be current.
 	Age(scope fsm.Scope) time.Duration
 	// Current returns when what is served is at least as new as the call.
@@ -131,13 +131,24 @@ func (c Local) Past(scope fsm.Scope, flag string, revision uint64) (*evaluator.S
 	return e.Past(flag, revision)
 }
 
+// Draft is what has not been written yet: one of the two.
+type Draft struct {
+	Flag   *evaluator.Flag
+	Change string // id of a change request or a promotion
+}
+
 // Preview implements Source.
-func (c Local) Preview(scope fsm.Scope, draft *evaluator.Flag) (before, after *evaluator.Snapshot, err error) {
-	e, err := FindEnvironment(c.Store.State(), scope)
+func (c Local) Preview(scope fsm.Scope, draft Draft) (before, after *evaluator.Snapshot, err error) {
+	state := c.Store.State()
+	e, err := FindEnvironment(state, scope)
 	if err != nil {
 		return nil, nil, err
 	}
-	after, err = e.Preview(draft)
+	if draft.Flag != nil {
+		after, err = e.Preview(draft.Flag)
+	} else {
+		after, err = fsm.PreviewChange(state, e, draft.Change)
+	}
 	return e.Snapshot(), after, err
 }
 

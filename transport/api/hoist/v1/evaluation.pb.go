@@ -807,7 +807,10 @@ type PreviewRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	// The draft, as FlagService.Put takes it.
-	Flag          *Flag        `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
+	Flag *Flag `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
+	// Instead of a flag: a change request or promotion that waits in this environment. Every flag that it affects is compared, also
+	// through segments and prerequisites.
+	ChangeId      string       `protobuf:"bytes,3,opt,name=change_id,json=changeId,proto3" json:"change_id,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -857,6 +860,13 @@ func (x *PreviewRequest) GetFlag() *Flag {
 	return nil
 }
 
+func (x *PreviewRequest) GetChangeId() string {
+	if x != nil {
+		return x.ChangeId
+	}
+	return ""
+}
+
 func (x *PreviewRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -870,7 +880,7 @@ type PreviewResponse struct {
 	People uint32 `protobuf:"varint,1,opt,name=people,proto3" json:"people,omitempty"`
 	// How many of them would get another value.
 	Changed uint32 `protobuf:"varint,2,opt,name=changed,proto3" json:"changed,omitempty"`
-	// The same people by what happens to them, the largest group first.
+	// The same people by what happens to them, the largest group first; 200 groups at most.
 	Groups []*PreviewedGroup `protobuf:"bytes,3,rep,name=groups,proto3" json:"groups,omitempty"`
 	// Some of them, 200 at most, for admins of the whole tenant.
 	Examples []*PreviewedPerson `protobuf:"bytes,4,rep,name=examples,proto3" json:"examples,omitempty"`
@@ -959,9 +969,11 @@ type PreviewedGroup struct {
 	// The rule of the draft that decides for them; empty for the default.
 	RuleId string `protobuf:"bytes,1,opt,name=rule_id,json=ruleId,proto3" json:"rule_id,omitempty"`
 	// Variants; empty where the value of the application's own code is served.
-	Before        string `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
-	After         string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
-	People        uint32 `protobuf:"varint,4,opt,name=people,proto3" json:"people,omitempty"`
+	Before string `protobuf:"bytes,2,opt,name=before,proto3" json:"before,omitempty"`
+	After  string `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`
+	People uint32 `protobuf:"varint,4,opt,name=people,proto3" json:"people,omitempty"`
+	// Key of the flag. Somebody for whom several flags change is in a group of each.
+	Flag          string `protobuf:"bytes,5,opt,name=flag,proto3" json:"flag,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1022,6 +1034,13 @@ func (x *PreviewedGroup) GetPeople() uint32 {
 		return x.People
 	}
 	return 0
+}
+
+func (x *PreviewedGroup) GetFlag() string {
+	if x != nil {
+		return x.Flag
+	}
+	return ""
 }
 
 // PreviewedPerson is somebody who would get another value.
@@ -1299,10 +1318,11 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x04unit\x18\x05 \x01(\x05R\x04unit\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\a \x01(\x04R\x02to\x12\x18\n" +
-	"\avariant\x18\b \x01(\tR\avariant\"\x81\x01\n" +
+	"\avariant\x18\b \x01(\tR\avariant\"\x9e\x01\n" +
 	"\x0ePreviewRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
-	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12)\n" +
+	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1b\n" +
+	"\tchange_id\x18\x03 \x01(\tR\bchangeId\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xee\x01\n" +
 	"\x0fPreviewResponse\x12\x16\n" +
 	"\x06people\x18\x01 \x01(\rR\x06people\x12\x18\n" +
@@ -1310,12 +1330,13 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x06groups\x18\x03 \x03(\v2\x18.hoist.v1.PreviewedGroupR\x06groups\x125\n" +
 	"\bexamples\x18\x04 \x03(\v2\x19.hoist.v1.PreviewedPersonR\bexamples\x12\x10\n" +
 	"\x03off\x18\x05 \x01(\bR\x03off\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"o\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x83\x01\n" +
 	"\x0ePreviewedGroup\x12\x17\n" +
 	"\arule_id\x18\x01 \x01(\tR\x06ruleId\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\tR\x06before\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\x12\x16\n" +
-	"\x06people\x18\x04 \x01(\rR\x06people\"}\n" +
+	"\x06people\x18\x04 \x01(\rR\x06people\x12\x12\n" +
+	"\x04flag\x18\x05 \x01(\tR\x04flag\"}\n" +
 	"\x0fPreviewedPerson\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
 	"\x06before\x18\x02 \x01(\v2\x14.hoist.v1.EvaluationR\x06before\x12*\n" +

@@ -54,3 +54,33 @@ test("typing on ends the question before", async (t) => {
   await page.keyboard.press("Tab");
   await page.locator("body[data-preview=ended]").waitFor({ timeout: 5000 });
 });
+
+test("a review says whom it touches, also through a segment, and a switch is no deletion", async (t) => {
+  const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
+  const rules = [{ id: "beta", if: [{ operator: "segment", values: ["beta"] }], then: { variant: "on" } }];
+  const own = await serve({ flags: [flag("search", { rules }), flag("chat", { rules }), flag("banner"), flag("killed")], segments: [{ key: "beta", include: ["user-0"] }] });
+  t.after(own.stop);
+  for (const i of [0, 1, 2]) {
+    await own.served("search", { targetingKey: `user-${i}` });
+  }
+  await own.call("FlagService/Kill", { key: "killed", reason: "errors" });
+  const { changeId } = (await own.call("SegmentService/EditMembers", { key: "beta", add: ["user-1"], write: { changeTitle: "One more tester" } })).receipt;
+  await own.call("FlagService/SetEnabled", { key: "banner", enabled: false, write: { changeId } });
+  await own.call("FlagService/Unkill", { key: "killed", write: { changeId } });
+
+  const { page } = await visit(t, browser, own.url, own.admin, `?env=dev&review=${changeId}`);
+  assert.match(await page.getByRole("article", { name: "banner" }).innerText(), /Turned off/);
+  assert.match(await page.getByRole("article", { name: "killed" }).innerText(), /no longer killed/);
+  await page.locator("output", { hasText: /^1$/ }).waitFor();
+  await page.getByRole("row", { name: "search off → on 1" }).waitFor();
+  await page.getByRole("row", { name: "chat off → on 1" }).waitFor();
+  assert.equal(await own.served("search"), "off", "nothing is applied yet");
+
+  await own.call("EvaluationService/EvaluateAll", { environment: "staging", context: { targetingKey: "user-0" } });
+  const { promotion } = await own.call("PromotionService/Create", { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "FULL" });
+  const promoted = await own.call("EvaluationService/Preview", { environment: "staging", changeId: promotion.id });
+  assert.deepEqual(promoted.groups.map((g) => `${g.flag} ${g.after}`), ["banner off", "chat on", "killed off", "search on"]);
+  await assert.rejects(own.call("EvaluationService/Preview", { environment: "staging", changeId }), /staging has no such change request/);
+  await own.call("ChangeService/Move", { id: changeId, move: "apply" });
+  await assert.rejects(own.call("EvaluationService/Preview", { environment: "dev", changeId }), /nothing left to apply/);
+});

@@ -9,6 +9,7 @@ import { Act } from "../parts/act";
 import { Fact, Icon, person, WhatPeopleGet, When } from "../parts/basics";
 import { reason, toast } from "../parts/dialog";
 import { loadReviews, reviews } from "../store";
+import { Touched, useTouched } from "./touched";
 
 const statuses: Record<string, string> = {
   PENDING: "Waits for approval",
@@ -24,15 +25,18 @@ const statuses: Record<string, string> = {
 const status = (c: ChangeJson) => statuses[c.status ?? ""] ?? c.status;
 
 function Item({ item }: { item: ChangedItemJson }) {
-  const flag = item.kind !== "segment";
+  const flag = item.kind === "flag" || item.kind === "config";
   const [before, after] = [definition(item.before), definition(item.after)];
+  // A kill or its end leaves the definition alone, so it comes without one. That is no deletion.
+  const sides = flag && (after !== undefined || item.change === "removed");
+  const lines = item.change === "removed" ? ["Deleted"] : item.lines;
   return (
     <article class="change" aria-label={item.key}>
       <header>
         <h3>{flag ? <a href={screen({ flag: item.key })}>{item.key}</a> : item.key}</h3>
-        <span class="muted small">{flag ? difference(before, after).join("; ") : item.lines?.join("; ")}</span>
+        <span class="muted small">{(sides ? difference(before, after) : lines)?.join("; ")}</span>
       </header>
-      {flag && (
+      {sides && (
         <div class="sides">
           <div>
             <p class="label">Today</p>
@@ -44,7 +48,7 @@ function Item({ item }: { item: ChangedItemJson }) {
           </div>
         </div>
       )}
-      {flag && (
+      {sides && (
         <details>
           <summary>Every line that changes</summary>
           <pre tabIndex={0} role="region" aria-label={`Lines of ${item.key}`}>
@@ -54,6 +58,16 @@ function Item({ item }: { item: ChangedItemJson }) {
       )}
     </article>
   );
+}
+
+function Who({ change }: { change: ChangeJson }) {
+  const answer = useTouched(change.environment ?? "", { changeId: change.id ?? "" }, change.kind !== "review" && Boolean(change.allowed?.includes("cancel")));
+  return answer ? (
+    <section class="panel stack" aria-labelledby="who">
+      <h2 id="who">Who gets something else</h2>
+      <Touched answer={answer} />
+    </section>
+  ) : null;
 }
 
 const done: Record<string, string> = { approve: "Approved", "request-changes": "Sent back", reject: "Rejected", apply: "Done", cancel: "Withdrawn" };
@@ -172,6 +186,7 @@ export function Review() {
           {items.map((item) => (
             <Item key={`${item.kind} ${item.key}`} item={item} />
           ))}
+          <Who key={change.diffHash} change={change} />
         </section>
         <aside class="stack sticky" aria-labelledby="decide">
           <Decide

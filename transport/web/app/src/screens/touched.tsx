@@ -1,4 +1,4 @@
-// Whom a draft touches, before somebody saves it.
+// Whom a draft touches, before somebody saves or approves it.
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
 import type { PreviewResponseJson } from "../api/hoist/v1/evaluation_pb";
@@ -10,15 +10,15 @@ import { lacking } from "../rights";
 const pause = 250;
 
 /** useTouched asks whom a draft touches; undefined until that is known, and where it cannot be. */
-export function useTouched(env: string, flag: FlagJson, complete: boolean): PreviewResponseJson | undefined {
+export function useTouched(env: string, draft: { flag: FlagJson } | { changeId: string }, complete: boolean): PreviewResponseJson | undefined {
   const [answer, setAnswer] = useState<PreviewResponseJson | undefined>();
-  const text = JSON.stringify(flag);
+  const text = JSON.stringify(draft);
   const may = complete && !lacking("flag.preview", env);
   useEffect(() => {
     const typedOn = new AbortController(); // the server stops working on what nobody waits for
     const ask = async () => {
       // What is wrong with a draft is said when it is saved, and servers of an older release do not know whom it touches.
-      const next = await api.preview({ environment: env, flag }, typedOn.signal).catch(() => undefined);
+      const next = await api.preview({ environment: env, ...draft }, typedOn.signal).catch(() => undefined);
       if (!typedOn.signal.aborted) {
         setAnswer(next);
       }
@@ -37,7 +37,8 @@ const count = (n: number | undefined) => (n ?? 0).toLocaleString("en");
 /** most people are named; the numbers above count everybody. */
 const most = 20;
 
-export function Touched({ flag, answer }: { flag: FlagJson; answer: PreviewResponseJson }) {
+/** Touched groups people by the rules of a flag, or without one by flag. */
+export function Touched({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJson }) {
   const { people = 0, changed = 0, groups = [], examples = [] } = answer;
   if (people === 0) {
     return (
@@ -47,8 +48,8 @@ export function Touched({ flag, answer }: { flag: FlagJson; answer: PreviewRespo
     );
   }
   const who = (rule: string | undefined) => {
-    const found = flag.rules?.find((r) => r.id === rule);
-    return found ? ruleName(found) : flag.rules?.length ? "Everybody else" : "Everybody";
+    const found = flag?.rules?.find((r) => r.id === rule);
+    return found ? ruleName(found) : flag?.rules?.length ? "Everybody else" : "Everybody";
   };
   const variant = (v: string | undefined) => v || "the value in your code";
   return (
@@ -63,7 +64,7 @@ export function Touched({ flag, answer }: { flag: FlagJson; answer: PreviewRespo
         <table class="table">
           <thead>
             <tr>
-              <th scope="col">Who</th>
+              <th scope="col">{flag ? "Who" : "Flag"}</th>
               <th scope="col">Today, then</th>
               <th scope="col" class="num">
                 People
@@ -72,10 +73,10 @@ export function Touched({ flag, answer }: { flag: FlagJson; answer: PreviewRespo
           </thead>
           <tbody>
             {groups.slice(0, 6).map((g) => (
-              <tr key={`${g.ruleId} ${g.before} ${g.after}`}>
-                <th scope="row">{who(g.ruleId)}</th>
+              <tr key={`${g.flag} ${g.ruleId} ${g.before} ${g.after}`}>
+                <th scope="row">{flag ? who(g.ruleId) : g.flag}</th>
                 <td>
-                  {variant(g.before)} → <b>{variant(g.after)}</b>
+                  {g.before === g.after ? <b>another value</b> : <>{variant(g.before)} → <b>{variant(g.after)}</b></>}
                 </td>
                 <td class="num">{count(g.people)}</td>
               </tr>
@@ -83,6 +84,7 @@ export function Touched({ flag, answer }: { flag: FlagJson; answer: PreviewRespo
           </tbody>
         </table>
       )}
+      {groups.length > 6 && <p class="small muted">These are the six largest groups.</p>}
       {examples.length > 0 && (
         <details>
           <summary>{examples.length > most ? `${most} of them` : "Who they are"}</summary>

@@ -89,7 +89,7 @@ export function Unsaved({ env, state, draft, why, setWhy, error, busy, save }: U
   const open = unfinished(draft.flag);
   const flag = finished(draft);
   const changes = difference(draft.base.flag, flag);
-  const touched = useTouched(env, flag, open.length === 0);
+  const touched = useTouched(env, { flag }, open.length === 0);
   return (
     <form
       class="panel stack"

@@ -26,6 +26,7 @@ type Followed struct {
 	Tenant      string // empty: fsm.DefaultTenant
 	Environment string
 	Replica     *client.Replica // open; it stays the caller's
+	Others      *source.Others  // sources that answer for some keys instead; nil: none
 }
 
 // EdgeConfig says what an edge serves. Followed is required; the other fields are those of Config.
@@ -53,7 +54,7 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 	if len(cfg.Followed) == 0 {
 		return nil, errors.New("transport: EdgeConfig.Followed: name at least one environment")
 	}
-	e := &edge{replicas: map[fsm.Scope]*client.Replica{}}
+	e := &edge{replicas: map[fsm.Scope]*client.Replica{}, others: map[fsm.Scope]*source.Others{}}
 	for _, f := range cfg.Followed {
 		if f.Tenant == "" {
 			f.Tenant = fsm.DefaultTenant
@@ -63,6 +64,9 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 			return nil, fmt.Errorf("transport: EdgeConfig.Followed: %q needs a name, a replica and one place in the list", f.Environment)
 		}
 		e.replicas[scope], e.order = f.Replica, append(e.order, scope)
+		if f.Others != nil {
+			e.others[scope] = f.Others
+		}
 	}
 	if cfg.Keyring == nil && !cfg.NoAuth {
 		return nil, errors.New("transport: EdgeConfig.Keyring: an edge needs the tokens of its clients, or NoAuth")
@@ -82,6 +86,7 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.places.Others = e.others
 	s.auth.Defaults = &auth.Defaults{Tenant: []string{e.order[0].Tenant}, Environment: []string{e.order[0].Environment}}
 	err = s.mount(func(d *routeTable) { s.edgeRoutes(d, cfg.Keyring) })
 	return s, errors.Join(err, s.cfg.Registry.Register(newEdgeMeters(e)))
@@ -91,6 +96,7 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 // stream.
 type edge struct {
 	replicas map[fsm.Scope]*client.Replica
+	others   map[fsm.Scope]*source.Others
 	order    []fsm.Scope   // as they were given; the first is the default
 	keyring  *auth.Keyring // nil: everybody is let in
 }
@@ -234,7 +240,7 @@ func (e *edge) Health() (ok bool, detail string, age time.Duration) {
 				text += fmt.Sprintf(" and %d others", len(unread)-5)
 			}
 		}
-		all = append(all, text)
+		all = append(append(all, text), e.others[scope].Troubles()...)
 	}
 	if e.keyring != nil {
 		known, text := e.keyring.Health()

@@ -131,7 +131,7 @@ func (p *fastEvaluation) answer(j *fastJob, r *http.Request, who auth.Caller, js
 		return false
 	}
 	place, err := p.server.places.Get(who.Scope(environment))
-	if err != nil {
+	if err != nil || p.server.places.Others[place.Scope] != nil {
 		return false
 	}
 	snapshot, at := p.server.places.Snapshot(place)

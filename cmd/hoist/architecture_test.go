@@ -87,6 +87,7 @@ var architecture = []rule{
 	{folder: "transport/source", imports: []string{"transport/api", "transport/apierror", "transport/client", "transport/metrics", "transport/trace", "transport/wire", "evaluator", "fsm"}},
 	{folder: "transport/auth", imports: []string{"transport/api", "transport/apierror", "transport/client", "transport/limit", "transport/sealed", "transport/source", "fsm"},
 		modules: []string{connect, strictJSON, "golang.org/x/time"}},
+	{folder: "transport/federation", imports: []string{"transport/client", "transport/limit", "transport/source", "evaluator", "fsm/manifest"}, modules: []string{prometheus}},
 	{folder: "transport/ofrep", imports: []string{"transport/apierror", "transport/auth", "transport/limit", "transport/metrics", "transport/source", "evaluator", "fsm"},
 		modules: []string{strictJSON}},
 	{folder: "transport/decision", imports: []string{"transport/apierror", "transport/auth", "transport/metrics", "transport/source", "evaluator", "fsm"}},

@@ -27,6 +27,7 @@ const (
 	KindFlagNotFound  fsm.Kind = "FLAG_NOT_FOUND"        // evaluating an unknown or archived flag
 	KindUndecidable   fsm.Kind = "INVALID_CONTEXT"       // as evaluator.ErrorInvalidContext: a context that cannot be read, or lacks what a split goes by
 	KindKeyMissing    fsm.Kind = "TARGETING_KEY_MISSING" // as evaluator.ErrorTargetingKeyMissing
+	KindSourceFailed  fsm.Kind = "GENERAL"               // as evaluator.ErrorGeneral: another source of an edge cannot evaluate the flag
 	KindMethod        fsm.Kind = "METHOD_NOT_ALLOWED"
 	KindUnimplemented fsm.Kind = "UNIMPLEMENTED"       // an edge, for example, has no state to manage
 	KindPrecondition  fsm.Kind = "PRECONDITION_FAILED" // If-Match or If-None-Match does not hold
@@ -88,6 +89,7 @@ var failures = map[fsm.Kind]failure{
 	KindFlagNotFound:       {connect.CodeNotFound, http.StatusNotFound, "There is no such flag", 0},
 	KindUndecidable:        {connect.CodeInvalidArgument, http.StatusBadRequest, "The context cannot be decided on", 0},
 	KindKeyMissing:         {connect.CodeInvalidArgument, http.StatusBadRequest, "The context has no bucketing key", 0},
+	KindSourceFailed:       {connect.CodeUnknown, http.StatusBadGateway, "The source of the flag cannot evaluate it", 0},
 	KindMethod:             {connect.CodeUnimplemented, http.StatusMethodNotAllowed, "The method is not possible here", 0},
 	KindUnimplemented:      {connect.CodeUnimplemented, http.StatusNotImplemented, "Not available on this server", 0},
 }

@@ -44,6 +44,10 @@ func (o *Handler) bulk(w http.ResponseWriter, r *http.Request, v caller) {
 	p.People.Saw(&j.context)
 	snapshot := p.Live.Snapshot()
 	token := streamTokenOf(v, time.Now())
+	if others := o.Places.Others[scope]; others != nil {
+		o.bulkOf(others, w, r, v, p, token, j)
+		return
+	}
 	tag := o.tag(j, token, snapshot)
 	w.Header()["Etag"] = []string{tag}
 	if Matches(r.Header["If-None-Match"], tag) {
@@ -114,15 +118,23 @@ func Matches(header []string, tag string) bool {
 // appendBulk appends {"flags","metadata","eventStreams"}. One flag that fails fails nothing else.
 func (o *Handler) appendBulk(j *job, p *source.Place, s *evaluator.Snapshot, v caller, token streamToken) []byte {
 	p.Use.Whole()
-	revision := s.ScopeRevision(v.Client)
 	dst := append(j.out[:0], `{"flags":[`...)
 	if page := o.page(p, s, v); page != nil {
 		dst = page.append(dst, p, &j.context)
 	} else {
 		dst = appendOneByOne(dst, p, s, v, &j.context)
 	}
+	return o.appendBulkEnd(dst, s, v, token, "")
+}
+
+// appendBulkEnd appends what follows the last flag. unavailable names the sources of an edge that did not answer.
+func (o *Handler) appendBulkEnd(dst []byte, s *evaluator.Snapshot, v caller, token streamToken, unavailable string) []byte {
+	revision := s.ScopeRevision(v.Client)
 	dst = append(dst, `],"metadata":{"hoist.revision":`...)
 	dst = strconv.AppendUint(dst, revision, 10)
+	if unavailable != "" {
+		dst = evaluator.String(unavailable).AppendJSON(append(dst, `,"hoist.unavailable":`...))
+	}
 	dst = append(dst, `},"eventStreams":[{"type":"sse","endpoint":{"requestUri":`...)
 	// since is where this answer stands, so the stream begins with an event if something has changed by the time it opens.
 	uri := o.Prefix + Prefix + streamPath + "?st=" + o.signed(v, token, s.Epoch()) +

@@ -51,7 +51,7 @@ func (o *Handler) events(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	start := auth.Header(r.Header, "Last-Event-Id", query.Get("since"))
 	o.openStream(paced, v.place.Scope, askAgain)
-	s := eventStream{out: paced, client: v.client, notified: o.Meters.Notified.Observe,
+	s := eventStream{out: paced, client: v.client, notified: o.Meters.Notified.Observe, polls: o.Places.Others[v.place.Scope] != nil,
 		cutOff: func() bool { return o.Places.Source.Age(v.place.Scope) > cutOffAfter }}
 	s.run(ctx, v.place.Live, start)
 }
@@ -120,6 +120,7 @@ func (o *Handler) openStream(w *limit.Writer, scope fsm.Scope, retry int) {
 type eventStream struct {
 	out      *limit.Writer
 	client   bool // hears of client-visible flags only
+	polls    bool // other sources change unnoticed, so the client is told to ask again in place of each comment
 	buffer   []byte
 	epoch    string
 	sent     uint64 // Scope revision that the client knows of
@@ -159,7 +160,11 @@ func (s *eventStream) run(ctx context.Context, live *evaluator.Live, start strin
 			if alone = s.cutOff(); alone && !was {
 				return
 			}
-			s.write([]byte(":\n\n"))
+			if s.polls {
+				s.notify(snapshot)
+			} else {
+				s.write([]byte(":\n\n"))
+			}
 		default:
 			continue
 		}

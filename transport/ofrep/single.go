@@ -25,6 +25,10 @@ func (o *Handler) single(w http.ResponseWriter, r *http.Request, v caller, key s
 		o.refuse(w, scope, key, err)
 		return
 	}
+	if other := o.Places.Others[scope].Of(key); other != nil {
+		o.singleOf(other, w, r, v, key, j)
+		return
+	}
 	p, err := o.ready(r, scope)
 	if err != nil {
 		o.unavailable(w, scope, key, err)

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 
 	"connectrpc.com/connect"
@@ -28,6 +29,7 @@ type subject struct {
 	source.View
 	person  bool // who tries flags, see auth.Caller
 	place   *source.Place
+	others  *source.Others // of an edge with several sources
 	context evaluator.Context
 }
 
@@ -49,6 +51,7 @@ func (s EvaluationService) subject(ctx context.Context, environment string, attr
 	if err := source.Await(ctx, s.Places.Source, scope, read); err != nil {
 		return subject{}, err
 	}
+	out.others = s.Places.Others[scope]
 	out.place, err = s.Places.Get(scope)
 	return out, err
 }
@@ -64,6 +67,13 @@ func (s EvaluationService) Evaluate(ctx context.Context, r *hoistv1.EvaluateRequ
 		return nil, err
 	}
 	snapshot, at := s.Places.Snapshot(who.place)
+	if other := who.others.Of(r.GetKey()); other != nil {
+		a, err := other.Evaluate(ctx, who.View, r.GetKey(), &who.context)
+		if err := cmp.Or(err, source.EvaluationError(r.GetKey(), a.Result)); err != nil {
+			return nil, err
+		}
+		return &hoistv1.EvaluateResponse{Evaluation: answerMessage(a), Position: positionMessage(at)}, nil
+	}
 	flag, revision, ok := snapshot.Flag(r.GetKey())
 	result := evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: evaluator.ErrorFlagNotFound}
 	if ok && who.Sees(flag) {
@@ -100,14 +110,33 @@ func (s EvaluationService) EvaluateAll(ctx context.Context, r *hoistv1.EvaluateA
 	}
 	out := &hoistv1.EvaluateAllResponse{Position: positionMessage(at)}
 	for _, flag := range snapshot.Flags() {
-		if !who.Sees(flag) {
+		if !who.gets(flag) {
 			continue
 		}
 		result := snapshot.EvaluateCompiled(flag, &who.context)
 		who.place.Count(metrics.Connect, flag.Key(), &result)
 		out.Evaluations = append(out.Evaluations, evaluationMessage(flag, who.Shown(result)))
 	}
+	answers, _ := who.others.EvaluateAll(ctx, who.View, &who.context) // a source that fails shows in the answers for its flags
+	for _, a := range answers {
+		out.Evaluations = append(out.Evaluations, answerMessage(a))
+	}
 	return out, nil
+}
+
+// gets tells whether the caller is answered from this flag of the snapshot.
+func (s *subject) gets(flag *evaluator.Compiled) bool {
+	return s.Sees(flag) && s.others.Of(flag.Key()) == nil
+}
+
+// answerMessage is evaluationMessage for an answer of another source.
+func answerMessage(a source.Answer) *hoistv1.Evaluation {
+	m := wire.EncodeResult(a.Key, nil, a.Result)
+	m.Metadata = wire.EncodeValue(evaluator.Object(a.Metadata)).GetStructValue().GetFields()
+	if a.ErrorCode != "" {
+		m.ErrorDetail = source.EvaluationDetail(a.Result)
+	}
+	return m
 }
 
 func evaluationMessage(flag *evaluator.Compiled, result evaluator.Result) *hoistv1.Evaluation {
@@ -126,6 +155,9 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 		return nil, err
 	}
 	snapshot, at := s.Places.Snapshot(who.place)
+	if other := who.others.Of(r.GetKey()); other != nil {
+		return nil, other.Refusal("explain", r.GetKey())
+	}
 	if r.GetAt() != 0 {
 		if snapshot, err = s.Places.Source.Past(who.place.Scope, r.GetKey(), r.GetAt()); err != nil {
 			return nil, err

@@ -47,6 +47,11 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	if err != nil {
 		return err
 	}
+	for _, key := range r.GetKeys() {
+		if other := who.others.Of(key); other != nil {
+			return other.Refusal("watch", key)
+		}
+	}
 	if !who.person {
 		who.place.Use.Whole() // whichever flags it names: nobody says which it looks at
 		who.place.People.Saw(&who.context)
@@ -139,7 +144,7 @@ func (w *watch) step(s *evaluator.Snapshot) *hoistv1.WatchResponse {
 		}
 	} else if m.Reset_ || s.Revision() > w.at {
 		for _, flag := range s.Flags() {
-			if w.Sees(flag) {
+			if w.gets(flag) {
 				w.look(s, flag, m)
 			}
 		}

@@ -38,6 +38,7 @@ type Places struct {
 	shown  Exposures                            // nil: nobody counts
 	people bool                                 // places remember the last who were asked about
 	Traces *trace.Evaluations                   // nil: none; set before the first request
+	Others map[fsm.Scope]*Others                // the sources of an edge beside its upstream; set before the first request
 	Known  atomic.Pointer[map[fsm.Scope]*Place] // replaced by a copy, never changed
 	add    sync.Mutex                           // held while a copy is made
 }

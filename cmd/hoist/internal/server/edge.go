@@ -29,13 +29,14 @@ import (
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/federation"
 )
 
 // edgeOptions is what `hoist edge` was asked for.
 type edgeOptions struct {
 	upstreams, environments                             []string // the first environment answers requests that name none
 	http, tenant, token, dataDir                        string   // token is for the upstreams; clients bring their own
-	publicPrefix, logLevel, proxiesFile                 string
+	publicPrefix, logLevel, proxiesFile, sourcesFile    string
 	insecure, insecureUpstream, behindProxy, noFastPath bool
 	traceEvery                                          int
 	certificate                                         certificate.Files // of its own API
@@ -80,6 +81,7 @@ standard output as soon as it serves; port 0 picks a free one.`,
 	f.BoolVar(&o.behindProxy, "behind-proxy", false, "a proxy with TLS stands in front of this edge: no warning that it has no TLS itself")
 	f.StringVar(&o.dataDir, "data-dir", "./hoist-edge", "folder for the last known state of every environment")
 	f.StringVar(&o.proxiesFile, "proxies-file", "", "YAML file with the proxies on this machine that send people where routes say; docs/proxies.md has an example")
+	f.StringVar(&o.sourcesFile, "sources-file", "", "YAML file that gives some keys to another cluster, an OFREP server or a file; docs/edge.md has an example")
 	f.StringVar(&o.publicPrefix, "public-prefix", "", "path under which a proxy publishes this edge, for example /flags")
 	f.StringVar(&o.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.BoolVar(&o.insecure, "insecure-no-auth", false, "let everybody on this machine in without a token; only with --http on loopback")
@@ -91,7 +93,7 @@ standard output as soon as it serves; port 0 picks a free one.`,
 
 // edge runs an edge until ctx ends. All settings are checked before a port is opened, and the port is opened before anything is followed.
 // Whatever fails after that closes what was opened so far.
-func edge(ctx context.Context, a *command.App, o *edgeOptions) error {
+func edge(ctx context.Context, a *command.App, o *edgeOptions) (err error) {
 	if err := cmp.Or(checkNoAuth(o.http, o.insecure), checkPrefix(o.publicPrefix), checkTLS(o.certificate), o.checkLists()); err != nil {
 		return err
 	}
@@ -135,6 +137,11 @@ func edge(ctx context.Context, a *command.App, o *edgeOptions) error {
 	if err := os.MkdirAll(o.dataDir, 0o700); err != nil {
 		return failure.New("another --data-dir", "data_dir: %v", err)
 	}
+	sources, err := o.sources(logger)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, sources.Close()) }()
 	listener, err := listen(ctx, o.http)
 	if err != nil {
 		return err
@@ -145,7 +152,7 @@ func edge(ctx context.Context, a *command.App, o *edgeOptions) error {
 		scheme, listener = "https://", certified.Listen(listener)
 	}
 	tune(edgeGarbage, logger) // before anything is loaded
-	followed, err := o.follow(logger)
+	followed, err := o.follow(sources, logger)
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
@@ -154,7 +161,7 @@ func edge(ctx context.Context, a *command.App, o *edgeOptions) error {
 		return errors.Join(err, leave(followed), listener.Close())
 	}
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(sources, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if err := watchExpiry(ctx, certified, registry, logger); err != nil {
 		return errors.Join(err, leave(followed), forgetKeys(keyring), listener.Close())
 	}
@@ -264,7 +271,7 @@ func (o *edgeOptions) checkToken() error {
 
 // follow opens one replica per environment. Each keeps its last state in a file, from which the edge can start while no upstream answers.
 // The names are escaped, so that no tenant or environment leads out of the data directory.
-func (o *edgeOptions) follow(logger *slog.Logger) ([]transport.Followed, error) {
+func (o *edgeOptions) follow(sources *federation.Sources, logger *slog.Logger) ([]transport.Followed, error) {
 	var out []transport.Followed
 	for _, environment := range o.environments {
 		name := url.PathEscape(o.tenant) + "." + url.PathEscape(environment) + ".flags"
@@ -275,9 +282,22 @@ func (o *edgeOptions) follow(logger *slog.Logger) ([]transport.Followed, error) 
 		if err != nil {
 			return nil, errors.Join(failure.New("--upstream http://127.0.0.1:7700", "upstream: %v", err), leave(out))
 		}
-		out = append(out, transport.Followed{Tenant: o.tenant, Environment: environment, Replica: replica})
+		out = append(out, transport.Followed{Tenant: o.tenant, Environment: environment, Replica: replica, Others: sources.In(environment)})
 	}
 	return out, nil
+}
+
+// sources opens those of --sources-file; without one there are none.
+func (o *edgeOptions) sources(logger *slog.Logger) (*federation.Sources, error) {
+	cfg, _, err := readIntegration("sources_file", o.sourcesFile, federation.Parse)
+	if err != nil {
+		return nil, err
+	}
+	sources, err := federation.Open(*cfg, federation.Edge{Environments: o.environments, DataDir: o.dataDir, InsecureToken: o.insecureUpstream, Logger: logger})
+	if err != nil {
+		return nil, failure.New("correct it; docs/edge.md has examples", "sources_file %s: %v", o.sourcesFile, err)
+	}
+	return sources, nil
 }
 
 // keyring follows the hashes of the tokens that are valid here, so that clients are checked without asking a server; nil: no token is

@@ -1,0 +1,93 @@
+package federation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/source"
+)
+
+// cluster answers from a copy of another cluster's environment. Like the upstream's, the copy is served while the cluster is away.
+type cluster struct{ *client.Replica }
+
+var errNeverReached = errors.New("its cluster has not been reached yet")
+
+func openCluster(name string, c *Cluster, environment string, edge Edge) (provider, error) {
+	token, err := readToken(c.BearerTokenFile)
+	if err != nil {
+		return nil, err
+	}
+	for _, address := range c.URLs {
+		if err := checkURL(address, token != "" && !edge.InsecureToken); err != nil {
+			return nil, fmt.Errorf("hoist.urls: %w", err)
+		}
+	}
+	replica, err := client.OpenReplica(client.ReplicaConfig{
+		Addresses: c.URLs, TLS: client.TLSFiles{CA: c.CAFile}, Token: token, Tenant: c.Tenant, Environment: cmp.Or(c.Environment, environment),
+		CacheFile: filepath.Join(edge.DataDir, name+".source"), Logger: edge.Logger, ReportUse: true,
+	})
+	return cluster{replica}, err
+}
+
+// Evaluate implements source.Provider. Use and exposures are reported to the cluster that has the flag.
+func (c cluster) Evaluate(_ context.Context, v source.View, key string, about *evaluator.Context) (source.Answer, error) {
+	s := c.Live().Snapshot()
+	if s.Epoch() == "" {
+		return source.Answer{}, errNeverReached
+	}
+	flag, _, ok := s.Flag(key)
+	if !ok || !v.Sees(flag) {
+		return source.NotFound(key), nil
+	}
+	result := s.Outcome(flag, about)
+	c.Use().Named(flag)
+	if result.Label != "" {
+		c.Events().Exposed(flag, result, about)
+	}
+	return answer(v, flag, result), nil
+}
+
+// EvaluateAll implements source.Provider.
+func (c cluster) EvaluateAll(_ context.Context, v source.View, about *evaluator.Context) ([]source.Answer, error) {
+	s := c.Live().Snapshot()
+	if s.Epoch() == "" {
+		return nil, errNeverReached
+	}
+	c.Use().Whole()
+	return answers(v, s, about), nil
+}
+
+// Trouble implements source.Provider.
+func (c cluster) Trouble() string {
+	switch s := c.Status(); {
+	case s.Epoch == "":
+		return errNeverReached.Error()
+	case !s.Connected:
+		return "not connected, serving what is " + s.Age().Round(time.Second).String() + " old"
+	}
+	return ""
+}
+
+// answer is a result as v may know it. It has no label: callers would report that to the upstream, which knows no such experiment.
+func answer(v source.View, flag *evaluator.Compiled, r *evaluator.Result) source.Answer {
+	a := source.Answer{Key: flag.Key(), Result: v.Shown(*r), Metadata: flag.Metadata()}
+	if a.Label = ""; r.HasValue {
+		a.JSON = flag.AppendValue(nil, r)
+	}
+	return a
+}
+
+func answers(v source.View, s *evaluator.Snapshot, about *evaluator.Context) (all []source.Answer) {
+	for _, flag := range s.Flags() {
+		if v.Sees(flag) {
+			all = append(all, answer(v, flag, s.Outcome(flag, about)))
+		}
+	}
+	return all
+}

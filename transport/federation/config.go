@@ -1,0 +1,141 @@
+package federation
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest"
+)
+
+// Config is a sources file: sources by name.
+type Config map[string]*Source
+
+// Source is one entry of the file. It has exactly one of Upstream, Hoist, OFREP and File.
+type Source struct {
+	Keys        []string `yaml:"keys"`        // keys of flags, or prefixes that end in *
+	Environment string   `yaml:"environment"` // of the edge; may be empty if that has only one
+	Upstream    bool     `yaml:"upstream"`    // the cluster that the edge follows, for exceptions from a prefix
+	Hoist       *Cluster `yaml:"hoist"`       // another cluster
+	OFREP       *Server  `yaml:"ofrep"`       // any server that speaks OFREP
+	File        string   `yaml:"file"`        // a manifest
+}
+
+// Cluster is another hoist cluster, of which the edge keeps a copy.
+type Cluster struct {
+	URLs            []string `yaml:"urls"`              // of its servers or edges
+	Tenant          string   `yaml:"tenant"`            // empty: that of the token
+	Environment     string   `yaml:"environment"`       // empty: named as the one of the edge
+	BearerTokenFile string   `yaml:"bearer_token_file"` // holds a server or edge token of that cluster
+	CAFile          string   `yaml:"ca_file"`           // empty: the authorities of the system
+}
+
+// Server is an OFREP server, which the edge asks for each evaluation.
+type Server struct {
+	URL             string            `yaml:"url"`               // what stands before /ofrep/v1
+	BearerTokenFile string            `yaml:"bearer_token_file"` // empty: no token is sent
+	Headers         map[string]string `yaml:"headers"`           // sent with every request
+	CAFile          string            `yaml:"ca_file"`           // empty: the authorities of the system
+	Timeout         string            `yaml:"timeout"`           // of one request; empty: a second
+	ClientVisible   bool              `yaml:"client_visible"`    // client tokens may ask too; OFREP does not say which flags are for them
+
+	timeout time.Duration
+}
+
+// maxTimeout bounds how long one source may hold up an answer for all flags.
+const maxTimeout = 5 * time.Second
+
+// Parse reads a sources file strictly. Nil is an edge without one.
+func Parse(document []byte) (*Config, error) {
+	c := Config{}
+	if document == nil {
+		return &c, nil
+	}
+	if err := manifest.Decode(document, &c); err != nil {
+		return nil, err
+	}
+	if len(c) == 0 {
+		return nil, errors.New("there is no source in it; name one, or leave the file out")
+	}
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		if !evaluator.ValidKey(name) {
+			return nil, fmt.Errorf("source %q: a name consists of letters, digits and . _ -", name)
+		}
+		if err := c[name].check(); err != nil {
+			return nil, fmt.Errorf("source %q: %w", name, err)
+		}
+	}
+	return &c, nil
+}
+
+func (s *Source) check() error {
+	if s == nil || len(s.Keys) == 0 {
+		return errors.New(`keys: name its flags, such as [checkout, "legacy.*"]`)
+	}
+	for _, pattern := range s.Keys {
+		if pattern == "" || pattern != strings.TrimSpace(pattern) || strings.ContainsAny(strings.TrimSuffix(pattern, "*"), "*?") {
+			return fmt.Errorf("keys: %q is neither a key nor a prefix with * at its end", pattern)
+		}
+	}
+	kinds := slices.DeleteFunc([]bool{s.Upstream, s.Hoist != nil, s.OFREP != nil, s.File != ""}, func(given bool) bool { return !given })
+	switch {
+	case len(kinds) != 1:
+		return errors.New("give it exactly one of upstream, hoist, ofrep and file")
+	case s.Hoist != nil && len(s.Hoist.URLs) == 0:
+		return errors.New("hoist.urls: name at least one server")
+	case s.OFREP != nil:
+		return s.OFREP.check()
+	}
+	return nil
+}
+
+func (s *Server) check() (err error) {
+	for name, value := range s.Headers {
+		if !evaluator.ValidKey(name) || strings.ContainsFunc(value, unicode.IsControl) {
+			return fmt.Errorf("ofrep.headers: %q needs a name without spaces and a value of one line", name)
+		}
+	}
+	if s.timeout = time.Second; s.Timeout != "" {
+		s.timeout, err = time.ParseDuration(s.Timeout)
+	}
+	if err != nil || s.timeout <= 0 || s.timeout > maxTimeout {
+		return fmt.Errorf("ofrep.timeout: %q is not a duration of at most %s, such as 500ms", s.Timeout, maxTimeout)
+	}
+	return nil
+}
+
+// checkURL refuses what is no address, and one at which a secret would travel in clear.
+func checkURL(address string, secret bool) error {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" || u.Fragment != "" || u.User != nil {
+		return errors.New("a URL begins with http:// or https:// and has neither a user nor a query")
+	}
+	if secret && u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+		return fmt.Errorf("token and headers would travel unencrypted to %s; use https, or --insecure-token on a network that is yours", u.Host)
+	}
+	return nil
+}
+
+// readToken reads the one line of a file; without a path there is no token.
+func readToken(path string) (string, error) {
+	if path == "" {
+		return "", nil
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("bearer_token_file: %w", err)
+	}
+	token := strings.TrimSpace(string(manifest.Text(data)))
+	if token == "" || strings.ContainsFunc(token, unicode.IsControl) {
+		return "", fmt.Errorf("bearer_token_file: %s must hold one line with the token", path)
+	}
+	return token, nil
+}

@@ -1,0 +1,200 @@
+package federation
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/limit"
+	"github.com/hoistflags/hoist/transport/source"
+)
+
+const (
+	maxAnswer = 16 << 20 // bytes
+	// maxAsking bounds the requests that wait for one server. It also ends a circle of edges that ask each other.
+	maxAsking = 512
+)
+
+// remote asks an OFREP server. It keeps no answers: an old one may have been killed since.
+type remote struct {
+	health
+	*Server
+	flags  string // URL of the evaluation of all flags
+	header http.Header
+	http   *http.Client
+	asking atomic.Int32
+	known  atomic.Pointer[[]string] // keys of its last answer for all flags; at first those that the sources file names
+}
+
+func openOFREP(s *Server, patterns []string, edge Edge) (provider, error) {
+	token, err := readToken(s.BearerTokenFile)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkURL(s.URL, (token != "" || len(s.Headers) > 0) && !edge.InsecureToken); err != nil {
+		return nil, fmt.Errorf("ofrep.url: %w", err)
+	}
+	base, _, _ := strings.Cut(strings.TrimRight(s.URL, "/"), "/ofrep/v1")
+	r := &remote{health: health{logger: edge.Logger}, Server: s, flags: base + "/ofrep/v1/evaluate/flags",
+		header: http.Header{"Content-Type": {"application/json"}}}
+	for name, value := range s.Headers {
+		r.header.Set(name, value)
+	}
+	if token != "" {
+		r.header.Set("Authorization", "Bearer "+token)
+	}
+	if r.http, err = client.NewHTTPClientWith(client.TLSFiles{CA: s.CAFile}); err != nil {
+		return nil, fmt.Errorf("ofrep.ca_file: %w", err)
+	}
+	// Secrets and contexts go to the address in the file and to no other.
+	r.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	named := slices.DeleteFunc(slices.Clone(patterns), func(p string) bool { return strings.HasSuffix(p, "*") })
+	r.known.Store(&named)
+	return r, nil
+}
+
+// evaluation is what OFREP says of one flag.
+type evaluation struct {
+	Key, Variant, ErrorDetails string
+	Reason                     evaluator.Reason
+	ErrorCode                  evaluator.ErrorCode
+	Value                      json.RawMessage
+	Metadata                   evaluator.Value
+}
+
+func (e *evaluation) answer() (source.Answer, error) {
+	a := source.Answer{Key: e.Key, Metadata: e.Metadata.Members(), Result: evaluator.Result{Variant: e.Variant, Reason: e.Reason}}
+	switch {
+	case e.ErrorCode == evaluator.ErrorFlagNotFound, e.ErrorCode == evaluator.ErrorTargetingKeyMissing:
+		a.Result = evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: e.ErrorCode}
+	case e.ErrorCode != "":
+		a.Result = evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: evaluator.ErrorGeneral,
+			Detail: fmt.Sprintf("its source answers %.40q: %.200q", e.ErrorCode, e.ErrorDetails)}
+	case len(e.Value) > 0 && string(e.Value) != "null":
+		a.HasValue, a.JSON = true, e.Value
+		err := json.Unmarshal(e.Value, &a.Value)
+		return a, err
+	case e.Reason == "":
+		return a, errors.New("an evaluation has neither value, reason nor errorCode")
+	}
+	return a, nil
+}
+
+// Evaluate implements source.Provider.
+func (r *remote) Evaluate(ctx context.Context, v source.View, key string, about *evaluator.Context) (a source.Answer, err error) {
+	// The key is the caller's text, and must not lead to another path of the server.
+	if v.Client && !r.ClientVisible || strings.Trim(key, "./") == "" || strings.Contains(key, "..") {
+		return source.NotFound(key), nil
+	}
+	err = r.ask(ctx, r.flags+"/"+url.PathEscape(key), about, func(status int, body []byte) (err error) {
+		var e evaluation
+		if err := json.Unmarshal(body, &e); err != nil {
+			return err
+		}
+		if status != http.StatusOK && e.ErrorCode == "" {
+			return errors.New("a refusal has no errorCode")
+		}
+		e.Key = strings.ToValidUTF8(key, "\uFFFD")
+		a, err = e.answer()
+		return err
+	})
+	return a, err
+}
+
+// EvaluateAll implements source.Provider.
+func (r *remote) EvaluateAll(ctx context.Context, v source.View, about *evaluator.Context) (all []source.Answer, err error) {
+	if v.Client && !r.ClientVisible {
+		return nil, nil
+	}
+	var keys []string
+	err = r.ask(ctx, r.flags, about, func(_ int, body []byte) error {
+		var bulk struct{ Flags []evaluation }
+		if err := json.Unmarshal(body, &bulk); err != nil {
+			return err
+		}
+		if bulk.Flags == nil {
+			return fmt.Errorf("the answer has no flags: %.200q", body)
+		}
+		for i := range bulk.Flags {
+			a, err := bulk.Flags[i].answer()
+			if err != nil {
+				return err
+			}
+			all, keys = append(all, a), append(keys, a.Key)
+		}
+		return nil
+	})
+	if err == nil {
+		r.known.Store(&keys)
+		return all, nil
+	}
+	all = nil
+	for _, key := range *r.known.Load() {
+		all = append(all, source.Answer{Key: key})
+	}
+	return all, err
+}
+
+// ask sends a context, and has read look at every answer that can be about flags. Its errors are for callers.
+func (r *remote) ask(caller context.Context, address string, about *evaluator.Context, read func(status int, body []byte) error) error {
+	defer r.asking.Add(-1)
+	if r.asking.Add(1) > maxAsking {
+		return errors.New("too many requests wait for its server")
+	}
+	ctx, cancel := context.WithTimeout(caller, r.timeout)
+	defer cancel()
+	status, body, err := r.post(ctx, address, about)
+	var trouble string
+	switch {
+	case caller.Err() != nil: // which says nothing about the server
+		return caller.Err()
+	case errors.Is(err, context.DeadlineExceeded):
+		trouble = "its server did not answer within " + r.timeout.String()
+	case errors.Is(err, limit.ErrTooLarge):
+		trouble = "the answer of its server is larger than 16 MiB"
+	case err != nil:
+		trouble = "its server cannot be reached"
+	case status != http.StatusOK && status != http.StatusBadRequest && status != http.StatusNotFound:
+		trouble = fmt.Sprintf("its server answers %d %s", status, http.StatusText(status))
+	default:
+		if err = read(status, body); err == nil {
+			r.worked()
+			return nil
+		}
+		trouble = fmt.Sprintf("its server answers %d without an evaluation", status)
+	}
+	r.failed(trouble, err)
+	return errors.New(trouble)
+}
+
+func (r *remote) post(ctx context.Context, address string, about *evaluator.Context) (status int, body []byte, err error) {
+	question := append(about.AppendCanonical([]byte(`{"context":`)), '}')
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(question))
+	if err != nil {
+		return 0, nil, err
+	}
+	request.Header = r.header.Clone()
+	request.Header["Idempotency-Key"] = nil // not sent; lets net/http try again when the server has closed an idle connection
+	response, err := r.http.Do(request)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer response.Body.Close() //nolint:errcheck // read only: nothing can be lost
+	body, err = limit.ReadInto(nil, response.Body, maxAnswer)
+	return response.StatusCode, body, err
+}
+
+// Close closes the connections.
+func (r *remote) Close() error {
+	r.http.CloseIdleConnections()
+	return nil
+}

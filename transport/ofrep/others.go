@@ -1,0 +1,76 @@
+package ofrep
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"net/http"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/metrics"
+	"github.com/hoistflags/hoist/transport/source"
+)
+
+// singleOf answers for a flag that an edge takes from another source than its upstream.
+func (o *Handler) singleOf(from *source.Other, w http.ResponseWriter, r *http.Request, v caller, key string, j *job) {
+	a, err := from.Evaluate(r.Context(), v.View, key, &j.context)
+	if err != nil {
+		o.unavailable(w, v.scope, key, err)
+		return
+	}
+	status := http.StatusBadRequest
+	switch a.ErrorCode {
+	case "":
+		status = http.StatusOK
+	case evaluator.ErrorFlagNotFound:
+		status = http.StatusNotFound
+	}
+	j.out = appendAnswer(j.out[:0], &a)
+	o.answer(w, v.scope, status, j.out)
+}
+
+// bulkOf answers for all flags of an edge with several sources. No revision covers them all, so the ETag is made of the answer itself.
+func (o *Handler) bulkOf(others *source.Others, w http.ResponseWriter, r *http.Request, v caller, p *source.Place, token streamToken, j *job) {
+	answers, unavailable := others.EvaluateAll(r.Context(), v.View, &j.context)
+	s := p.Live.Snapshot() // after the others, who may have taken a while
+	p.Use.Whole()
+	dst, first := append(j.out[:0], `{"flags":[`...), true
+	for _, flag := range s.Flags() {
+		if v.Sees(flag) && others.Of(flag.Key()) == nil {
+			result := s.Outcome(flag, &j.context)
+			p.Count(metrics.OFREP, flag.Key(), result)
+			dst, first = appendBulkItem(dst, first, flag, result, s, v), false
+		}
+	}
+	for i := range answers {
+		if !first {
+			dst = append(dst, ',')
+		}
+		dst, first = appendAnswer(dst, &answers[i]), false
+	}
+	j.out = o.appendBulkEnd(dst, s, v, token, strings.Join(unavailable, ","))
+	sum := sha256.Sum256(j.out)
+	tag := `"` + base64.RawURLEncoding.EncodeToString(sum[:16]) + `"`
+	w.Header()["Etag"] = []string{tag}
+	if Matches(r.Header["If-None-Match"], tag) {
+		w.WriteHeader(http.StatusNotModified)
+		return
+	}
+	o.answer(w, v.scope, http.StatusOK, j.out)
+}
+
+// appendAnswer is appendEvaluation for an answer of another source, whose texts may need escapes.
+func appendAnswer(dst []byte, a *source.Answer) []byte {
+	if a.ErrorCode != "" {
+		return appendFailure(dst, a.Key, a.ErrorCode, source.EvaluationDetail(a.Result))
+	}
+	dst = evaluator.String(a.Key).AppendJSON(append(dst, `{"key":`...))
+	if a.HasValue {
+		dst = append(append(dst, `,"value":`...), a.JSON...)
+	}
+	dst = evaluator.String(string(source.ClientReason(a.Reason))).AppendJSON(append(dst, `,"reason":`...))
+	dst = evaluator.String(cmp.Or(a.Variant, namelessVariant)).AppendJSON(append(dst, `,"variant":`...))
+	dst = evaluator.Object(a.Metadata).AppendJSON(append(dst, `,"metadata":`...))
+	return append(dst, '}')
+}

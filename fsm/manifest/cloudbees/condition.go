@@ -40,7 +40,7 @@ func (d *document) condition(n node) condition {
 		c.version = d.version(v)
 	}
 	if v := n.get("dependency"); !v.missing() && d.mapping(v, "dependency") {
-		c.dependency = d.dependency(v)
+		c.dependency = d.dependency(v, "flag")
 	}
 	if v := n.get("group"); !v.missing() && d.mapping(v, "group") {
 		c.group = d.membership(v)
@@ -72,9 +72,10 @@ func (d *document) gate(n node) (any bool) {
 	return false
 }
 
-func (d *document) dependency(n node) *dependency {
-	d.keys(n, manifest.SeverityError, "flag", "value")
-	dep := &dependency{at: n.get("flag").at, flag: d.required(n, "flag", "name the flag this depends on")}
+// dependency reads a test of another flag, which the member key names.
+func (d *document) dependency(n node, key string) *dependency {
+	d.keys(n, manifest.SeverityError, key, "value")
+	dep := &dependency{at: n.get(key).at, flag: d.required(n, key, "name the flag this depends on")}
 	v := n.get("value")
 	if v.missing() || v.kind != scalarNode {
 		d.refuse(v.at, "operand-missing", "a dependency without the value it asks for")
@@ -161,7 +162,7 @@ func (d *document) properties(n node) *properties {
 	list := n.get("propertyConditions")
 	if list.kind == absent {
 		d.keys(n, manifest.SeverityError, "name", "operator", "operand", "propertyConditions", "logicGate")
-		return &properties{list: []predicate{d.predicate(n, "name")}}
+		return &properties{list: []predicate{d.predicate(n, "name", "operand")}}
 	}
 	d.keys(n, manifest.SeverityError, "propertyConditions", "logicGate")
 	p := &properties{any: d.gate(n.get("logicGate"))}
@@ -171,7 +172,7 @@ func (d *document) properties(n node) *properties {
 	for _, item := range list.items {
 		if d.mapping(item, "a test") {
 			d.keys(item, manifest.SeverityError, "property", "operator", "operand")
-			p.list = append(p.list, d.predicate(item, "property"))
+			p.list = append(p.list, d.predicate(item, "property", "operand"))
 		}
 	}
 	return p
@@ -202,8 +203,8 @@ var operatorShapes = map[string]shape{
 	"before": dateShape, "after": dateShape, "in-between": pairShape,
 }
 
-// predicate reads a test; key is the name of the member that names the property.
-func (d *document) predicate(n node, key string) predicate {
+// predicate reads a test; key and operand are the members with the property and with what it is compared to.
+func (d *document) predicate(n node, key, operand string) predicate {
 	p := predicate{at: n.at, property: d.required(n, key, "name the property to test")}
 	op := n.get("operator")
 	p.operator = op.scalar.text
@@ -217,7 +218,7 @@ func (d *document) predicate(n node, key string) predicate {
 		d.operator(op, names...)
 		return p
 	}
-	v := n.get("operand")
+	v := n.get(operand)
 	if kind == noneShape {
 		return p
 	}

@@ -54,6 +54,7 @@ type condition struct {
 	dependency *dependency
 	group      *membership
 	property   *properties
+	formula    *formula // of the newer form, in place of the tests above
 	value      value
 	at         place
 }
@@ -292,6 +293,7 @@ func (x *experiment) conditions(visit func(*condition)) {
 	walk := func(b *branch) {
 		for i := range b.conditions {
 			visit(&b.conditions[i])
+			b.conditions[i].formula.tests(visit)
 		}
 	}
 	for i := range x.platforms {

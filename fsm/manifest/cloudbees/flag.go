@@ -56,6 +56,9 @@ func (im *importer) flag(x *experiment) {
 	serve := b.serve(x.root.value, "")
 	b.flag.Default = &serve
 	b.complete()
+	if im.failed[x.file] {
+		return
+	}
 	if problems := b.flag.Check(); len(problems) > 0 {
 		for _, p := range problems {
 			im.report(x.file, place{}, manifest.SeverityError, "limit", fmt.Sprintf("the flag cannot be stored: %s: %s", p.Field, p.Message))
@@ -88,6 +91,10 @@ func (b *builder) list() {
 
 // variant is the key of the variant that stands for a value, made when it is new.
 func (b *builder) variant(s scalar) string {
+	if s.kind == codeScalar {
+		b.inCode = true
+		return inCode
+	}
 	if b.x.kind == evaluator.TypeBoolean {
 		if s.isTrue() {
 			return trueVariant
@@ -149,15 +156,29 @@ func (b *builder) platforms() {
 func (b *builder) branch(prefix string, extra []evaluator.Clause, from branch) {
 	for i, c := range from.conditions {
 		id := prefix + "c" + strconv.Itoa(i+1)
-		for n, way := range b.ways(c) {
-			one := id
-			if n > 0 {
-				one += "." + strconv.Itoa(n+1)
-			}
-			clauses := b.clauses(way, one, len(extra))
+		for n, clauses := range b.rules(c, id, len(extra)) {
+			one := nthRule(id, n)
 			b.flag.Rules = append(b.flag.Rules, evaluator.Rule{ID: one, If: append(extra[:len(extra):len(extra)], clauses...), Then: b.serve(c.value, one)})
 		}
 	}
+}
+
+// rules gives the clauses of each rule that a condition becomes; offset is the number of clauses before them.
+func (b *builder) rules(c condition, id string, offset int) (all [][]evaluator.Clause) {
+	if c.formula != nil {
+		return b.rulesOf(c.formula, b.x.file, b.note)
+	}
+	for n, way := range b.ways(c) {
+		all = append(all, b.clauses(way, nthRule(id, n), offset))
+	}
+	return all
+}
+
+func nthRule(condition string, n int) string {
+	if n == 0 {
+		return condition
+	}
+	return condition + "." + strconv.Itoa(n+1)
 }
 
 // ways lists the conditions of which one must hold, each all of its tests: the forms with or, expanded.
@@ -310,6 +331,14 @@ func (im *importer) segment(g *targetGroup) {
 	if s.Key != g.name {
 		s.Name = g.name
 		note(annotationName, g.name)
+	}
+	if g.formula != nil {
+		for _, clauses := range im.rulesOf(g.formula, g.file, note) {
+			s.Rules = append(s.Rules, evaluator.SegmentRule{If: clauses})
+		}
+		if im.failed[g.file] {
+			return
+		}
 	}
 	for i, t := range g.tests {
 		id := "r1"

@@ -8,7 +8,16 @@ type targetGroup struct {
 	nameAt                  place
 	any                     bool
 	tests                   []groupTest
+	formula                 *formula // of the newer form, in place of tests
 	broken                  bool
+}
+
+// conditions visits at least the tests that refer to other groups or to flags.
+func (g *targetGroup) conditions(visit func(*condition)) {
+	for _, t := range g.tests {
+		visit(&condition{group: t.nested})
+	}
+	g.formula.tests(visit)
 }
 
 // groupTest is a predicate or, with nested set, a test of other groups.
@@ -52,5 +61,5 @@ func (d *document) groupTest(n node) groupTest {
 		return groupTest{}
 	}
 	d.keys(n, manifest.SeverityError, "property", "operator", "operand", "group")
-	return groupTest{predicate: d.predicate(n, "property")}
+	return groupTest{predicate: d.predicate(n, "property", "operand")}
 }

@@ -1,5 +1,5 @@
 // Package cloudbees reads and writes flags as the CloudBees/Rollout configuration-as-code form has them: a tree with
-// experiments, archived experiments and target groups, one file each.
+// experiments, archived experiments and target groups, one file each. The newer form, of CloudBees Unify, is read too.
 //
 // The invariant: what a tree says is either in the imported definitions, in an annotation from which Export writes it
 // back, or in a finding; and importing what Export wrote gives the same definitions again.
@@ -29,6 +29,8 @@ type Options struct {
 	Attributes map[string]string
 	// Hash is the hash of every split that has a seed; empty is the default hash. Splits without a seed keep the default.
 	Hash string
+	// Environment chooses the configurations of a tree in the newer form. Empty is for checking: all are read, and the last is kept.
+	Environment string
 	// Known is what a file that does not stand in a tree may refer to.
 	Known *fsm.Content
 	// Progress, if not nil, is told how many of how many files were read.
@@ -53,6 +55,9 @@ type Summary struct {
 // Import reads a tree. The error is only ever one of reading; what is wrong with the files is in the findings. Files
 // with an error are left out of Content: whoever applies it decides whether the rest may go without them.
 func Import(tree fs.FS, o Options) (*Imported, error) {
+	if root, found := UnifyRoot(tree); found {
+		return importUnify(tree, root, o)
+	}
 	s, err := read(tree, o.Progress)
 	if err != nil {
 		return nil, err

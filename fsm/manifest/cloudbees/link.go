@@ -35,13 +35,13 @@ func (im *importer) cycles() {
 			continue
 		}
 		byName[g.name] = g
-		for _, t := range g.tests {
-			if t.nested != nil {
-				for _, name := range t.nested.names {
-					groups.edges[g.name] = append(groups.edges[g.name], edge{to: name, at: t.nested.at})
+		g.conditions(func(c *condition) {
+			if c.group != nil {
+				for _, name := range c.group.names {
+					groups.edges[g.name] = append(groups.edges[g.name], edge{to: name, at: c.group.at})
 				}
 			}
-		}
+		})
 	}
 	groups.search(func(path []string, at place) {
 		im.report(byName[path[0]].file, at, manifest.SeverityError, "group-cycle", "the group contains itself: "+strings.Join(path, " -> "))
@@ -120,15 +120,15 @@ func (im *importer) fallout() {
 			broken[g.name] = broken[g.name] || g.broken
 		}
 		for _, g := range im.source.groups {
-			for _, t := range g.tests {
-				if t.nested != nil && !g.broken && im.stands(g.file, t.nested, broken) {
+			g.conditions(func(c *condition) {
+				if !g.broken && im.falls(g.file, c, broken) {
 					g.broken, again = true, true
 				}
-			}
+			})
 		}
 		for _, x := range im.experiments {
 			x.conditions(func(c *condition) {
-				if !x.broken && im.falls(x, c, broken) {
+				if !x.broken && im.falls(x.file, c, broken) {
 					x.broken, again = true, true
 				}
 			})
@@ -154,19 +154,19 @@ func (im *importer) unnamed(folder string) string {
 }
 
 // falls reports whether a condition refers to a file with errors.
-func (im *importer) falls(x *experiment, c *condition, broken map[string]bool) bool {
+func (im *importer) falls(from string, c *condition, broken map[string]bool) bool {
 	if c.dependency != nil {
 		to, file := im.flags[c.dependency.flag], im.nameless.flag
 		if to != nil {
 			file = to.file
 		}
 		if to != nil && to.broken || to == nil && file != "" {
-			im.report(x.file, c.dependency.at, manifest.SeverityError, "reference-invalid",
+			im.report(from, c.dependency.at, manifest.SeverityError, "reference-invalid",
 				fmt.Sprintf("flag %q, on which this depends, has errors in %s (correct that file)", c.dependency.flag, file))
 			return true
 		}
 	}
-	return c.group != nil && im.stands(x.file, c.group, broken)
+	return c.group != nil && im.stands(from, c.group, broken)
 }
 
 // stands reports whether a test of groups names one whose file has errors.

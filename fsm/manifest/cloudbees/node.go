@@ -120,6 +120,7 @@ const (
 	textScalar
 	boolScalar
 	numberScalar
+	codeScalar // the value in code, as the newer form names it
 )
 
 func (s scalar) isTrue() bool { return s.kind == boolScalar && strings.EqualFold(s.text, "true") }

@@ -17,6 +17,8 @@ const (
 	archivedFolder    = "archived"
 )
 
+const notPlain = "not a plain file (links are not followed; put the file itself here)"
+
 // source is everything a tree's files say, before they know each other.
 type source struct {
 	experiments []*experiment
@@ -59,7 +61,7 @@ func read(tree fs.FS, progress func(done, total int)) (*source, error) {
 			return nil
 		}
 		if entry.Type()&fs.ModeSymlink != 0 || !entry.Type().IsRegular() {
-			s.report(name, place{}, manifest.SeverityError, "file", "not a plain file (links are not followed; put the file itself here)")
+			s.report(name, place{}, manifest.SeverityError, "file", notPlain)
 			return nil
 		}
 		if ext := path.Ext(name); ext == ".yml" || ext == ".yaml" {
@@ -72,7 +74,7 @@ func read(tree fs.FS, progress func(done, total int)) (*source, error) {
 	}
 	if found == 0 && len(s.findings) == 0 {
 		s.report(".", place{}, manifest.SeverityError, "tree",
-			"not a CloudBees tree: there is neither "+experimentsFolder+" nor "+groupsFolder+" (name the folder above them)")
+			"not a CloudBees tree: there is neither "+experimentsFolder+" nor "+groupsFolder+" nor "+unifyRoot+" (name the folder above them)")
 	}
 	return s, s.readFiles(tree)
 }
@@ -80,7 +82,7 @@ func read(tree fs.FS, progress func(done, total int)) (*source, error) {
 func (s *source) readFiles(tree fs.FS) error {
 	slices.Sort(s.files)
 	for i, name := range s.files {
-		if err := s.file(tree, name); err != nil {
+		if err := s.file(tree, name, s.document); err != nil {
 			return err
 		}
 		if s.progress != nil {
@@ -90,7 +92,7 @@ func (s *source) readFiles(tree fs.FS) error {
 	return nil
 }
 
-func (s *source) file(tree fs.FS, name string) error {
+func (s *source) file(tree fs.FS, name string, read func(*document, []byte)) error {
 	f, err := tree.Open(name)
 	if err != nil {
 		return err
@@ -104,7 +106,7 @@ func (s *source) file(tree fs.FS, name string) error {
 	if len(data) > MaxFile {
 		d.refuse(place{}, "size", "the file is larger than %d KiB (one file describes one flag or group)", MaxFile>>10)
 	} else {
-		s.document(d, data)
+		read(d, data)
 	}
 	s.findings = append(s.findings, d.findings...)
 	s.failed[name] = s.failed[name] || d.errors > 0
@@ -121,6 +123,8 @@ func (s *source) document(d *document, data []byte) {
 	dirs := strings.Split(path.Dir(d.file), "/")
 	kind := n.get("type")
 	switch text := kind.scalar.text; {
+	case kind.missing() && !n.get("kind").missing():
+		d.refuse(n.get("kind").at, "type", "a file of the newer form is read with its tree (name the folder above %s)", unifyRoot)
 	case kind.missing() || kind.kind != scalarNode:
 		d.refuse(kind.at, "type", "type is missing (write experiment or target-group)")
 	case text == "experiment" && !slices.Contains(dirs, groupsFolder):

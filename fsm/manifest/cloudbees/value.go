@@ -182,7 +182,9 @@ func instant(s scalar) (time.Time, bool) {
 
 // settle decides the type of the flag and judges its values by it.
 func (d *document) settle(x *experiment) {
-	x.kind = typeOf(d, x)
+	if x.kind == "" { // the newer form states it
+		x.kind = typeOf(d, x)
+	}
 	x.values(func(v *value) {
 		switch v.kind {
 		case oneValue:
@@ -255,6 +257,8 @@ func (d *document) fits(x *experiment, s *scalar, at place) {
 		*s = plain
 	}
 	switch {
+	case s.kind == codeScalar:
+		return
 	case x.kind == evaluator.TypeBoolean && s.kind != boolScalar,
 		x.kind == evaluator.TypeNumber && (s.kind != numberScalar || math.IsInf(s.number, 0) || math.IsNaN(s.number)):
 		d.refuse(at, "value-type", "%q is not a %s, as the other values of the flag are (correct it, or list it in availableValues)", s.text, x.kind)

@@ -111,6 +111,9 @@ func exportTree(a *command.App, src *flagfiles.Source, content fsm.Content, prun
 	if err != nil {
 		return err
 	}
+	if flagfiles.IsUnify(src.Path) {
+		return failure.New("an empty folder, which gets the older form", "%s holds the newer CloudBees form, which hoist reads but does not write", src.Path)
+	}
 	out := cloudbees.Export(content, options)
 	flagfiles.TellFindings(a, out.Findings)
 	if n := out.Findings.Errors(); n > 0 && !src.SkipInvalid {

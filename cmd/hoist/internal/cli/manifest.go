@@ -34,7 +34,14 @@ export" brings it into the files; --force overwrites it. Edits by hand are overw
 	src.AddFlags(c)
 	pruneFlag(c, &prune)
 	forceFlag(c, &force)
+	history := c.Flags().Bool("history", false, "apply each new git commit of the folder in turn, with author and message in the audit log")
+	since := c.Flags().String("since", "", "with --history: begin after this commit, not after the last one that was applied")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *history {
+			return (&historyApply{app: a, write: w, files: src, prune: prune, force: force}).run(cmd, *since)
+		} else if *since != "" {
+			return failure.Usage(cmd, "--since needs --history")
+		}
 		n, l, err := connectAndLoad(cmd.Context(), a, &src)
 		if err != nil {
 			return err
@@ -90,6 +97,7 @@ func connectAndLoad(ctx context.Context, a *command.App, src *flagfiles.Source) 
 	if err != nil {
 		return nil, nil, err
 	}
+	src.Environment = n.Environment
 	src.Known = func() (fsm.Content, error) { return flagfiles.Declared(ctx, a, n) }
 	l, err := flagfiles.Load(a, src)
 	return n, l, err

@@ -24,10 +24,12 @@ import (
 
 // Source says where the files are and how to read them. AddFlags fills it from options.
 type Source struct {
-	Path, Format string                      // Path "-" is standard input
-	SkipInvalid  bool                        // leave out what has errors instead of failing
-	attributes   []string                    // CloudBees: pairs OLD=NEW of property names
-	hash         string                      // CloudBees: how splits with a seed choose users
+	Path, Format string   // Path "-" is standard input
+	SkipInvalid  bool     // leave out what has errors instead of failing
+	attributes   []string // CloudBees: pairs OLD=NEW of property names
+	hash         string   // CloudBees: how splits with a seed choose users
+	Environment  string   // CloudBees, newer form: whose configurations are read, unless --from-env says; empty: all are checked
+	fromEnv      string
 	Known        func() (fsm.Content, error) // what one file may refer to; nil: nothing is known
 	piped        func() io.Reader            // standard input; nil: not read
 }
@@ -52,6 +54,9 @@ func (s *Source) AddFileFlags(c *cobra.Command) {
 	f.StringVar(&s.Format, "format", FormatHoist, "form of the files: hoist, or cloudbees for a CloudBees/Rollout tree")
 	f.StringArrayVar(&s.attributes, "attribute", nil, "cloudbees: rename a property, such as rox.platform=platform; repeat for more")
 	f.StringVar(&s.hash, "hash", "", "cloudbees: hash of the splits that have a seed, such as rox-md5")
+	if c.Name() != "export" { // the newer form is only read
+		f.StringVar(&s.fromEnv, "from-env", "", "cloudbees: folder in flag-configurations to read, if it is not named like the environment")
+	}
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions([]string{FormatHoist, FormatCloudBees}, cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
 }
 
@@ -124,6 +129,8 @@ func Read(a *command.App, s *Source) (*Loaded, error) {
 		return readNative(s.Path, info.IsDir())
 	case s.Format != FormatCloudBees:
 		return nil, &failure.Error{Code: failure.ExitUsage, Message: fmt.Sprintf("--format %s is not known", s.Format), Try: "--format hoist or --format cloudbees"}
+	case s.fromEnv != "" && !IsUnify(s.Path):
+		return nil, failure.New("leave it out; in the older form an environment is a branch", "--from-env: %s has no flag-configurations", s.Path)
 	case info.IsDir():
 		return readTree(a, s.Path, options)
 	}
@@ -132,7 +139,7 @@ func Read(a *command.App, s *Source) (*Loaded, error) {
 
 // Options gives what was said about a CloudBees tree.
 func (s *Source) Options() (cloudbees.Options, error) {
-	o := cloudbees.Options{Hash: s.hash, Attributes: map[string]string{}}
+	o := cloudbees.Options{Hash: s.hash, Environment: cmp.Or(s.fromEnv, s.Environment), Attributes: map[string]string{}}
 	for _, pair := range s.attributes {
 		from, to, ok := strings.Cut(pair, "=")
 		if !ok || from == "" || to == "" {
@@ -140,8 +147,8 @@ func (s *Source) Options() (cloudbees.Options, error) {
 		}
 		o.Attributes[from] = to
 	}
-	if s.Format != FormatCloudBees && (s.hash != "" || len(s.attributes) > 0) {
-		return o, &failure.Error{Code: failure.ExitUsage, Message: "--hash and --attribute say how a CloudBees tree is read", Try: "--format cloudbees"}
+	if s.Format != FormatCloudBees && (s.hash != "" || s.fromEnv != "" || len(s.attributes) > 0) {
+		return o, &failure.Error{Code: failure.ExitUsage, Message: "--from-env, --hash and --attribute say how a CloudBees tree is read", Try: "--format cloudbees"}
 	}
 	return o, nil
 }
@@ -201,6 +208,12 @@ func parsed(sources ...manifest.Source) *Loaded {
 	l.skipped = slices.Compact(l.skipped)
 	l.Summary = fmt.Sprintf("%d flag(s) and %d segment(s)", len(l.Content.Flags), len(l.Content.Segments))
 	return l
+}
+
+// IsUnify tells whether a folder holds a CloudBees tree of the newer form.
+func IsUnify(path string) bool {
+	_, found := cloudbees.UnifyRoot(os.DirFS(path))
+	return found
 }
 
 // readTree reads a CloudBees tree.

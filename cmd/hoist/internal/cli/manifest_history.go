@@ -1,0 +1,155 @@
+package cli
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"connectrpc.com/connect"
+	"github.com/spf13/cobra"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// historyApply is "hoist apply --history". How far it has come is kept in the audit log alone, so any machine can go on.
+type historyApply struct {
+	app          *command.App
+	write        *command.Writing
+	files        flagfiles.Source
+	prune, force bool
+	node         *remote.Node
+	history      *flagfiles.History
+}
+
+func (h *historyApply) run(cmd *cobra.Command, since string) (err error) {
+	for _, name := range []string{"comment", "change", "edit-change", "if-revision", "output"} {
+		if cmd.Flags().Changed(name) {
+			return failure.Usage(cmd, "--%s is for one write, and --history makes one for each commit", name)
+		}
+	}
+	ctx := cmd.Context()
+	if h.node, err = h.app.Connect(); err != nil {
+		return err
+	}
+	h.files.Environment = h.node.Environment
+	if h.history, err = flagfiles.OpenHistory(ctx, h.files); err != nil {
+		return err
+	}
+	defer h.history.Close() //nolint:errcheck // a temporary folder that stays harms nobody
+	if since == "" {
+		if since, err = h.lastApplied(ctx); err != nil {
+			return err
+		}
+	}
+	commits, err := h.history.Since(ctx, since)
+	if err != nil {
+		return err
+	}
+	if len(commits) == 0 {
+		h.app.Talk("%s has no new commit for %s", h.files.Path, h.node.Environment)
+		return nil
+	}
+	// The newest is checked first: a run that failed at it would leave an old state in force.
+	if _, err := h.read(ctx, commits[len(commits)-1]); err != nil {
+		return err
+	}
+	return h.applyAll(ctx, commits)
+}
+
+func (h *historyApply) applyAll(ctx context.Context, commits []flagfiles.Commit) error {
+	for i, c := range commits {
+		if h.write.DryRun {
+			h.app.Print("would apply %s\n", commitReason(c))
+			continue
+		}
+		l, err := h.read(ctx, c)
+		invalid := err != nil
+		if !invalid {
+			err = h.apply(ctx, c, l)
+			invalid = connect.CodeOf(err) == connect.CodeInvalidArgument
+		}
+		switch {
+		case err == nil:
+		case invalid && i < len(commits)-1 && ctx.Err() == nil:
+			h.app.Talk("skipped commit %.12s: %s", c.ID, failure.From(err).Message)
+		default:
+			h.app.Talk("stopped at commit %.12s with %d to go; the next run goes on there", c.ID, len(commits)-i)
+			return err
+		}
+	}
+	return nil
+}
+
+// correlation marks the audit rows that commits of this folder made.
+func (h *historyApply) correlation() string {
+	return fmt.Sprintf("git-%.6x", sha256.Sum256([]byte(h.history.Folder)))
+}
+
+// lastApplied is the commit after which to go on; empty: from the first.
+func (h *historyApply) lastApplied(ctx context.Context) (commit string, err error) {
+	got, err := h.node.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true,
+		Read:   &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE},
+		Filter: &hoistv1.AuditFilter{Environment: h.node.Environment, CorrelationId: h.correlation()}})
+	if err != nil {
+		return "", err
+	}
+	there, err := flagfiles.Declared(ctx, h.app, h.node)
+	if err != nil || len(there.Flags) == 0 { // rows may be those of a deleted environment of this name
+		return "", err
+	}
+	for _, row := range got.GetRows() {
+		if rest, ok := strings.CutPrefix(row.GetReason(), "commit "); ok {
+			commit, _, _ = strings.Cut(rest, " ")
+		}
+	}
+	if commit == "" {
+		return "", failure.New("an empty environment, or --since with the commit that it is at",
+			"%s has flags already, and --history would serve every old state of them again", h.node.Environment)
+	}
+	return commit, nil
+}
+
+func (h *historyApply) read(ctx context.Context, c flagfiles.Commit) (*flagfiles.Loaded, error) {
+	l, err := h.history.Read(ctx, h.app, c)
+	if err != nil || l.Findings.Errors() == 0 {
+		return l, err
+	}
+	if flagfiles.TellFindings(h.app, l.Findings); h.files.SkipInvalid {
+		return l, nil
+	}
+	return nil, failure.New("commit a correction, or leave them out with --skip-invalid", "%d error(s) in commit %.12s", l.Findings.Errors(), c.ID)
+}
+
+func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfiles.Loaded) error {
+	h.write.Comment = commitReason(c)
+	request := &hoistv1.ApplyRequest{Environment: h.node.Environment, Manifest: flagfiles.Manifest(l.Content),
+		Prune: prunes(h.app, h.prune, l.Findings), Force: h.force}
+	done, err := command.Send(ctx, h.app, h.write, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
+		ctx, call := connect.NewClientContext(ctx)
+		call.RequestHeader().Set("X-Correlation-Id", h.correlation())
+		request.Write = o
+		return h.node.Manifest.Apply(ctx, request)
+	})
+	if err != nil {
+		return err
+	}
+	warn(h.app, done.GetWarnings())
+	return h.app.Report(ctx, h.node, h.write, done, fmt.Sprintf("commit %.12s: %s in %s", c.ID, flagfiles.Applied(done), h.node.Environment))
+}
+
+// commitReason describes a commit in one printable line that fits the comment of a write.
+func commitReason(c flagfiles.Commit) string {
+	const room = 512 - len("…")
+	text := fmt.Sprintf("commit %.12s by %s on %s: %s", c.ID, c.Author, c.Date, c.Message)
+	text = strings.Join(strings.FieldsFunc(text, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }), " ")
+	if len(text) > room {
+		text = text[:room] + "…"
+	}
+	return strings.ToValidUTF8(text, "")
+}

@@ -1,0 +1,89 @@
+package flagfiles
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+// Commit is one commit of a git repository. Author has name and address; Date is RFC 3339.
+type Commit struct{ ID, Author, Date, Message string }
+
+// History reads a folder as it was at its commits. It has an index and a work tree of its own, so those of the user stay as they are.
+type History struct {
+	Folder  string // within the repository; empty or with a slash at its end
+	source  Source
+	scratch string
+}
+
+// OpenHistory finds the repository of a folder. Close the History.
+func OpenHistory(ctx context.Context, s Source) (h *History, err error) {
+	h = &History{source: s}
+	if h.Folder, err = h.git(ctx, nil, "rev-parse", "--show-prefix"); err != nil {
+		return nil, err
+	}
+	h.scratch, err = os.MkdirTemp("", "hoist-history-")
+	return h, err
+}
+
+// Close removes the work tree.
+func (h *History) Close() error { return os.RemoveAll(h.scratch) }
+
+// Since lists the commits after one that changed the folder, the oldest first; without one, all. It follows first parents: those are the
+// states that the branch has had.
+func (h *History) Since(ctx context.Context, commit string) ([]Commit, error) {
+	span := "HEAD"
+	if commit != "" {
+		if _, err := h.git(ctx, nil, "merge-base", "--is-ancestor", "--end-of-options", commit, "HEAD"); err != nil {
+			return nil, failure.New("git pull, git fetch --unshallow, or --since with a commit of this branch",
+				"commit %q, after which to go on, is not in the history of %s", commit, h.source.Path)
+		}
+		span = commit + "..HEAD"
+	}
+	out, err := h.git(ctx, nil, "log", "-z", "--first-parent", "--reverse", "--no-show-signature", "--no-follow", "--encoding=UTF-8",
+		"--format=%H%x00%aN <%aE>%x00%aI%x00%B", "--end-of-options", span, "--", ".")
+	var commits []Commit
+	for f := strings.Split(out, "\x00"); len(f) >= 4; f = f[4:] {
+		commits = append(commits, Commit{ID: f[0], Author: f[1], Date: f[2], Message: f[3]})
+	}
+	return commits, err
+}
+
+// Read is Read for the files of a commit.
+func (h *History) Read(ctx context.Context, a *command.App, c Commit) (*Loaded, error) {
+	then := h.source
+	then.Path = filepath.Join(h.scratch, "tree")
+	if err := os.MkdirAll(then.Path, 0o700); err != nil {
+		return nil, err
+	}
+	own := []string{"GIT_INDEX_FILE=" + filepath.Join(h.scratch, "index"), "GIT_WORK_TREE=" + then.Path}
+	if _, err := h.git(ctx, own, "read-tree", "--reset", "-u", "--no-sparse-checkout", "--no-recurse-submodules", c.ID+":"+h.Folder); err != nil {
+		return nil, err
+	}
+	l, err := Read(a, &then)
+	if err != nil {
+		return nil, failure.New(failure.From(err).Try, "%s", strings.ReplaceAll(failure.From(err).Message, then.Path, h.source.Path))
+	}
+	for i, f := range l.Findings {
+		l.Findings[i].File = filepath.Join(h.source.Path, strings.TrimPrefix(f.File, then.Path))
+	}
+	return l, nil
+}
+
+func (h *History) git(ctx context.Context, variables []string, args ...string) (string, error) {
+	var said strings.Builder
+	git := exec.CommandContext(ctx, "git", append([]string{"-C", h.source.Path}, args...)...)
+	git.Env, git.Stderr = append(os.Environ(), variables...), &said
+	out, err := git.Output()
+	if err != nil {
+		return "", failure.New("a folder of a git repository, with git installed", "--history of %s: %s", h.source.Path,
+			cmp.Or(strings.TrimSpace(said.String()), err.Error()))
+	}
+	return strings.TrimSuffix(string(out), "\n"), nil
+}

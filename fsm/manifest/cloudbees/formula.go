@@ -1,0 +1,134 @@
+package cloudbees
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest"
+)
+
+// formula is a condition of the newer form: one test, or formulas joined by allOf, anyOf or not.
+type formula struct {
+	key   string // one of formulaKeys
+	parts []*formula
+	test  *condition // has one test and no value
+	at    place
+}
+
+var formulaKeys = []string{"allOf", "anyOf", "not", "property", "group", "flag"}
+
+// formula reads a mapping with exactly one of formulaKeys, and perhaps the keys beside. It may be nil after an error.
+func (d *document) formula(n node, beside ...string) *formula {
+	if !d.mapping(n, "a condition") {
+		return nil
+	}
+	d.keys(n, manifest.SeverityError, slices.Concat(formulaKeys, beside)...)
+	given := slices.DeleteFunc(slices.Clone(formulaKeys), func(key string) bool { return n.get(key).missing() })
+	if len(given) != 1 {
+		d.refuse(n.at, "shape", "a condition has exactly one of %s (join several with allOf or anyOf)", strings.Join(formulaKeys, ", "))
+		return nil
+	}
+	f, v := &formula{key: given[0], at: n.at}, n.get(given[0])
+	switch {
+	case f.key == "allOf" || f.key == "anyOf":
+		if len(v.items) == 0 {
+			d.refuse(v.at, "shape", "%s is not a list of conditions (begin each with a dash)", f.key)
+		}
+		for _, item := range v.items {
+			f.parts = append(f.parts, d.formula(item))
+		}
+	case f.key == "not":
+		f.parts = []*formula{d.formula(v)}
+	case !d.mapping(v, f.key):
+	case f.key == "property":
+		d.keys(v, manifest.SeverityError, "name", "operator", "operands")
+		f.test = &condition{property: &properties{list: []predicate{d.predicate(v, "name", "operands")}}}
+	case f.key == "group":
+		d.keys(v, manifest.SeverityError, "name")
+		f.test = &condition{group: &membership{gate: anyGroup, names: []string{d.required(v, "name", "name the target group")}, at: v.get("name").at}}
+	default:
+		f.test = &condition{dependency: d.dependency(v, "name")}
+	}
+	return f
+}
+
+// tests visits every test; a nil formula has none.
+func (f *formula) tests(visit func(*condition)) {
+	if f == nil {
+		return
+	}
+	if f.test != nil {
+		visit(f.test)
+	}
+	for _, part := range f.parts {
+		part.tests(visit)
+	}
+}
+
+// maxExpanded bounds the clauses that one formula becomes: each anyOf inside an allOf multiplies them.
+const maxExpanded = 4096
+
+// rulesOf turns a formula into lists of clauses, of which one must hold whole. Without any, an error was reported.
+func (im *importer) rulesOf(f *formula, file string, note func(name, text string)) [][]evaluator.Clause {
+	// Notes on single clauses go by their place in a rule, which expanding changes. So only those on attributes are kept.
+	b := &builder{importer: im, x: &experiment{file: file}, flag: &evaluator.Flag{Annotations: map[string]string{}}}
+	rules := b.expand(f, false)
+	if rules == nil {
+		im.report(file, f.at, manifest.SeverityError, "limit",
+			fmt.Sprintf("the condition has more than %d tests when it is multiplied out (move each anyOf into a target group)", maxExpanded))
+	}
+	for name, text := range b.flag.Annotations {
+		if strings.HasPrefix(name, annotationRenamed) {
+			note(name, text)
+		}
+	}
+	return rules
+}
+
+// expand gives the disjunctive normal form of f or of its negation; nil if that is too large.
+func (b *builder) expand(f *formula, negated bool) (rules [][]evaluator.Clause) {
+	switch {
+	case f.key == "not":
+		return b.expand(f.parts[0], !negated)
+	case f.test != nil && !negated:
+		return append(rules, b.clauses(*f.test, "", 0))
+	case f.test != nil:
+		for _, c := range b.clauses(*f.test, "", 0) {
+			c.Negate, c.IfMissing = !c.Negate, !c.IfMissing && c.Operator != evaluator.OpSegment && c.Operator != evaluator.OpExists
+			rules = append(rules, []evaluator.Clause{c})
+		}
+		return rules
+	}
+	for i, part := range f.parts {
+		next := b.expand(part, negated)
+		switch {
+		case next == nil || clauseCount(rules)+clauseCount(next) > maxExpanded:
+			return nil
+		case i == 0 || (f.key == "anyOf") != negated:
+			rules = append(rules, next...)
+		case clauseCount(rules)*len(next)+clauseCount(next)*len(rules) > maxExpanded:
+			return nil
+		default:
+			rules = product(rules, next)
+		}
+	}
+	return rules
+}
+
+func product(left, right [][]evaluator.Clause) (both [][]evaluator.Clause) {
+	for _, l := range left {
+		for _, r := range right {
+			both = append(both, slices.Concat(l, r))
+		}
+	}
+	return both
+}
+
+func clauseCount(rules [][]evaluator.Clause) (n int) {
+	for _, clauses := range rules {
+		n += len(clauses)
+	}
+	return n
+}

@@ -1,0 +1,181 @@
+// This file reads the newer form, that of CloudBees Unify. There a flag has one file, and one more for each environment. The two are
+// joined into an experiment, so that all later steps are those of the older form.
+
+package cloudbees
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm/manifest"
+)
+
+// The folders of the newer form.
+const (
+	unifyRoot           = ".cloudbees/casc/feature-management"
+	unifyFlags          = "flags"
+	unifyConfigurations = "flag-configurations"
+	unifyGroups         = "target-groups"
+	unifyProperties     = "properties"
+)
+
+// UnifyRoot finds the folder of a tree in the newer form; tree may begin anywhere on the way to it. The older form comes first.
+func UnifyRoot(tree fs.FS) (root string, found bool) {
+	has := func(name string) bool {
+		info, err := fs.Stat(tree, name)
+		return err == nil && info.IsDir()
+	}
+	if has(experimentsFolder) || has(groupsFolder) {
+		return "", false
+	}
+	for root := unifyRoot; root != ""; _, root, _ = strings.Cut(root, "/") {
+		if has(root) {
+			return root, true
+		}
+	}
+	return ".", has(unifyConfigurations) || has(unifyFlags) && has(unifyProperties)
+}
+
+// importUnify imports the environment that the options name. Without one, the findings are those of all environments.
+func importUnify(tree fs.FS, root string, o Options) (*Imported, error) {
+	folder := path.Join(root, unifyConfigurations)
+	entries, err := fs.ReadDir(tree, folder)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	var all, chosen []string
+	for _, entry := range entries {
+		if name := entry.Name(); !entry.Type().IsRegular() {
+			if all = append(all, name); o.Environment == "" || strings.EqualFold(keyed(name), keyed(o.Environment)) {
+				chosen = append(chosen, name)
+			}
+		}
+	}
+	switch {
+	case len(all) == 0 || slices.Contains(all, o.Environment):
+		chosen = []string{o.Environment}
+	case o.Environment != "" && len(chosen) != 1: // reading on would disable every flag
+		s := &source{failed: map[string]bool{}}
+		s.report(folder, place{}, manifest.SeverityError, "tree",
+			fmt.Sprintf("there is no folder for the environment %q (choose one of %q with --from-env)", o.Environment, all))
+		return s.build(o, false), nil
+	}
+	var out *Imported
+	var findings manifest.Findings
+	for _, environment := range chosen {
+		u := &unify{source: &source{failed: map[string]bool{}}, tree: tree, root: root, declared: map[string]*experiment{}, seen: map[string]string{}}
+		if err := u.read(environment); err != nil {
+			return nil, err
+		}
+		out = u.build(o, false)
+		findings = append(findings, out.Findings...)
+	}
+	told := map[manifest.Finding]bool{}
+	out.Findings = slices.DeleteFunc(findings, func(f manifest.Finding) (again bool) {
+		again, told[f] = told[f], true
+		return again
+	})
+	out.Findings.Sort()
+	return out, nil
+}
+
+// unify is one environment of a tree in the newer form while it is read.
+type unify struct {
+	*source
+	tree     fs.FS
+	root     string
+	declared map[string]*experiment // by name
+	seen     map[string]string      // file of each configuration and property, by kind and name
+}
+
+func (u *unify) read(environment string) error {
+	configurations := path.Join(unifyConfigurations, environment)
+	err := errors.Join(
+		u.folder(unifyProperties, "flag-properties", u.property),
+		u.folder(unifyGroups, "target-group", u.group),
+		u.folder(unifyFlags, "flag", u.flag),
+		u.folder(configurations, "flag-configuration", u.configuration))
+	u.unconfigured(path.Join(u.root, configurations))
+	u.references()
+	return err
+}
+
+// folder hands each document below a folder to read.
+func (u *unify) folder(folder, kind string, read func(*document, node)) error {
+	return fs.WalkDir(u.tree, path.Join(u.root, folder), func(name string, entry fs.DirEntry, err error) error {
+		switch ext := path.Ext(name); {
+		case entry == nil && errors.Is(err, fs.ErrNotExist): // git keeps no empty folders
+		case err != nil || entry.IsDir():
+			return err
+		case !entry.Type().IsRegular():
+			u.report(name, place{}, manifest.SeverityError, "file", notPlain)
+		case ext == ".yml" || ext == ".yaml":
+			return u.file(u.tree, name, func(d *document, data []byte) {
+				n, ok := d.parse(data)
+				if !ok {
+					u.unreadable++
+				} else if said := d.text(n, "kind"); said != "" && said != kind {
+					d.refuse(n.get("kind").at, "type", "kind %q does not belong into this folder (write %s, or move the file)", said, kind)
+				} else {
+					read(d, n)
+				}
+			})
+		}
+		return nil
+	})
+}
+
+// once refuses the second file that describes something.
+func (u *unify) once(d *document, at place, what, name string) {
+	if first, twice := u.seen[what+name]; twice && name != "" {
+		d.refuse(at, "duplicate", "%s %q is also described in %s (keep one of the two files)", what, name, first)
+	}
+	u.seen[what+name] = d.file
+}
+
+const configurationOf = "the configuration of flag"
+
+// unconfigured leaves out the flags without a configuration if one has errors that hide whose it is: they would be disabled otherwise.
+func (u *unify) unconfigured(folder string) {
+	for _, file := range sortedNames(u.failed) {
+		if !u.failed[file] || !strings.HasPrefix(file, folder+"/") || slices.ContainsFunc(u.experiments, func(x *experiment) bool { return x.file == file }) {
+			continue
+		}
+		for _, x := range u.experiments {
+			if u.seen[configurationOf+x.flag] == "" {
+				x.broken, u.failed[x.file] = true, true
+			}
+		}
+	}
+}
+
+// references refuses tests of flags and groups that the tree lacks. The older form only warns of them.
+func (u *unify) references() {
+	groups := map[string]bool{}
+	for _, g := range u.groups {
+		groups[g.name] = true
+	}
+	check := func(file string, broken *bool) func(*condition) {
+		return func(c *condition) {
+			const lacks = "%s %q is not in the tree (add it, or correct the name)"
+			if to := c.group; to != nil && !*broken && !groups[to.names[0]] {
+				u.report(file, to.at, manifest.SeverityError, "group-unknown", fmt.Sprintf(lacks, "target group", to.names[0]))
+				*broken = true
+			}
+			if to := c.dependency; to != nil && !*broken && u.declared[to.flag] == nil {
+				u.report(file, to.at, manifest.SeverityError, "dependency-unknown", fmt.Sprintf(lacks, "flag", to.flag))
+				*broken = true
+			}
+		}
+	}
+	for _, g := range u.groups {
+		g.formula.tests(check(g.file, &g.broken))
+	}
+	for _, x := range u.experiments {
+		x.conditions(check(x.file, &x.broken))
+	}
+}

@@ -3,63 +3,37 @@
 hoist dev examples/shop
 pip install -r requirements.txt && HOIST_TOKEN=$(hoist token create --kind server) python server.py
 curl 'localhost:8083/?user=ann'; curl -X POST 'localhost:8083/buy?user=ann'
+
+With several processes: gunicorn --preload --workers 4 --bind 127.0.0.1:8083 server:app
 """
 
 import os
-import uuid
-from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, datetime
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from urllib.parse import parse_qs, urlsplit
+from collections.abc import Callable
+from typing import Any
+from urllib.parse import parse_qs
+from wsgiref.simple_server import make_server
 
-import requests
-from openfeature import api
-from openfeature.contrib.provider.ofrep import OFREPProvider
-from openfeature.evaluation_context import EvaluationContext
-from openfeature.track import TrackingEventDetails
+from hoistflags import Client
 
-HOIST = f"http://{os.environ.get('HOIST_ADDR', '127.0.0.1:7700')}"
-HEADERS = {"Authorization": f"Bearer {os.environ['HOIST_TOKEN']}"}
-later = ThreadPoolExecutor(1)  # nobody who buys waits for a report
+# With the cache file the shop starts while hoist is away.
+flags = Client(os.environ.get("HOIST_ADDR", "127.0.0.1:7700"), token=os.environ["HOIST_TOKEN"], cache_file="~/.cache/python-service/flags")
+flags.wait_ready()
+flags.subscribe(lambda event: print(event.kind, *event.flags, event.error, flush=True))
 
 
-class Provider(OFREPProvider):
-    """The stock provider, which also sends what `track` is told. The server knows by itself what it showed."""
-
-    def track(
-        self,
-        tracking_event_name: str,
-        evaluation_context: EvaluationContext | None = None,
-        tracking_event_details: TrackingEventDetails | None = None,
-    ) -> None:
-        units = {"targetingKey": evaluation_context.targeting_key if evaluation_context else None}
-        value = tracking_event_details.value if tracking_event_details else None
-        outcome = {"event": tracking_event_name, "units": units, "value": value or 0, "at": datetime.now(UTC).isoformat(), "id": str(uuid.uuid4())}
-        later.submit(requests.post, f"{HOIST}/api/v1/events", json={"outcomes": [outcome]}, headers=HEADERS, timeout=5)
-
-
-class Shop(BaseHTTPRequestHandler):
-    def do_GET(self) -> None:
-        on = flags.get_boolean_value("new-checkout", False, self.visitor())
-        self.answer(f"{self.visitor().targeting_key}: the {'new' if on else 'old'} checkout\n")
-
-    def do_POST(self) -> None:
-        flags.track("purchase", self.visitor(), TrackingEventDetails(value=20))
-        self.answer("thank you\n")
-
-    def visitor(self) -> EvaluationContext:
-        user = parse_qs(urlsplit(self.path).query).get("user", ["ann"])[0]
-        return EvaluationContext(user, {"email": f"{user}@shop.example"})
-
-    def answer(self, text: str) -> None:
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(text.encode())
+def app(request: dict[str, Any], start_response: Callable[..., object]) -> list[bytes]:
+    """The shop, as a WSGI application."""
+    user = parse_qs(request.get("QUERY_STRING", "")).get("user", ["ann"])[0]
+    visitor = {"targetingKey": user, "email": f"{user}@shop.example"}
+    start_response("200 OK", [("Content-Type", "text/plain; charset=utf-8")])
+    if request["REQUEST_METHOD"] == "POST":
+        flags.track("purchase", visitor, 20)
+        return [b"thank you\n"]
+    checkout = "new" if flags.boolean("new-checkout", False, visitor) else "old"
+    return [f"{user}: the {checkout} checkout\n".encode()]
 
 
 if __name__ == "__main__":
-    api.set_provider_and_wait(Provider(HOIST, headers_factory=lambda: HEADERS))
-    flags = api.get_client()
-    port = int(os.environ.get("PORT", "8083"))
-    print(f"listening on 127.0.0.1:{port}", flush=True)
-    ThreadingHTTPServer(("127.0.0.1", port), Shop).serve_forever()
+    with make_server("127.0.0.1", int(os.environ.get("PORT", "8083")), app) as server:
+        print(f"listening on 127.0.0.1:{server.server_port}", flush=True)
+        server.serve_forever()

@@ -1,0 +1,16 @@
+"""Feature flags of hoist, evaluated in your process.
+
+A Client follows one environment and answers from memory. It never fails because of the network: it gets older, and says so.
+
+    flags = Client("http://10.0.0.1:7700", token=os.environ["HOIST_TOKEN"])
+    flags.wait_ready()
+    if flags.boolean("new-checkout", False, {"targetingKey": "user-1", "plan": "pro"}):
+        ...
+"""
+
+from ._client import Client, NotReadyError
+from ._evaluator import Context, ErrorCode, Reason
+from ._getters import Details, Exposure
+from ._live import Event, Status
+
+__all__ = ["Client", "Context", "Details", "ErrorCode", "Event", "Exposure", "NotReadyError", "Reason", "Status"]

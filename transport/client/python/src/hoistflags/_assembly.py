@@ -1,0 +1,115 @@
+"""Puts the frames of a stream together. It has no connection and no thread."""
+
+import base64
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from ._evaluator import Flag, Segment, Snapshot, segment_name
+from ._json import Fields, each, get, whole
+from ._live import State, log
+
+_FLAG, _SEGMENT = "RECORD_KIND_FLAG", "RECORD_KIND_SEGMENT"
+
+
+class Assembly:
+    """What has arrived. After a gap it starts again from a snapshot, maybe of a server that lags, so it may lie behind what is served."""
+
+    def __init__(self, served: State) -> None:
+        self.snapshot = served.snapshot
+        # Where the next stream continues; without an epoch it begins with a snapshot.
+        self.epoch, self.revision = (served.snapshot.epoch, served.revision) if served.resumable else ("", 0)
+        self.begin()
+
+    def begin(self) -> None:
+        """Forget the parts of an earlier stream."""
+        self._records: list[Fields] = []
+        self._parts = 0
+
+    @property
+    def complete(self) -> bool:
+        """Whether the snapshot is all that a server served at the revision."""
+        return bool(self.epoch) and not self._records
+
+    def part(self, part: Fields) -> None:
+        """Take one part of a snapshot; with the last one it takes effect."""
+        if (index := whole(part, "index")) != self._parts:
+            raise ValueError(f"part {index} of a snapshot arrived, part {self._parts} was due")
+        self._parts += 1
+        self._records += each(part, "records", dict)
+        if get(part, "last", bool):
+            self._apply(Snapshot(get(part, "epoch", str), whole(part, "revision")), [])
+
+    def difference(self, difference: Fields) -> None:
+        """Take one part of a difference; with the last one it takes effect."""
+        # An overlap is harmless, as records carry whole definitions. What changed in a gap would be missing for good.
+        self._must_continue(get(difference, "epoch", str), whole(difference, "from"))
+        self._records += each(difference, "upserts", dict)
+        if get(difference, "more", bool):
+            return
+        if (revision := whole(difference, "to")) > self.revision:
+            self._apply(replace(self.snapshot, revision=revision), each(difference, "removals", dict))
+        self.begin()
+
+    def progress(self, progress: Fields) -> None:
+        """Note that nothing else changed up to a revision."""
+        self._must_continue(get(progress, "epoch", str), self.revision)
+        self.revision = max(self.revision, whole(progress, "revision"))
+
+    def _must_continue(self, epoch: str, revision: int) -> None:
+        if not epoch or epoch != self.epoch or revision > self.revision:
+            self.epoch, self.revision = "", 0
+            raise ValueError("the stream does not continue what has arrived; the next one begins with a snapshot")
+
+    def _apply(self, base: Snapshot, removals: list[Fields]) -> None:
+        if not base.epoch:
+            raise ValueError("a snapshot has no epoch")
+        flags, segments, unreadable = base.flags.copy(), base.segments.copy(), set(base.unreadable)
+        for record, body in _joined(self._records):
+            unreadable.discard(_name(record))
+            try:
+                self._put(record, body, flags, segments)
+            except ValueError as error:  # it stops nothing else: a kill may be in the same frame
+                log.debug("%r cannot be read: %s", _name(record), error)
+                unreadable.add(_name(record))
+        for removal in removals:
+            unreadable.discard(_name(removal))
+            if removal.get("kind") in (_FLAG, _SEGMENT):
+                (flags if removal["kind"] == _FLAG else segments).pop(get(removal, "key", str), None)
+        self.snapshot = Snapshot(base.epoch, base.revision, flags, segments, frozenset(unreadable))
+        self.epoch, self.revision = base.epoch, base.revision
+        self.begin()
+
+    def _put(self, record: Fields, body: bytes, flags: dict[str, Flag], segments: dict[str, Segment]) -> None:
+        """Compile a record. The last known definition goes in first, so that it stays if this fails."""
+        kind, key = record.get("kind"), get(record, "key", str)
+        if kind == _FLAG and key in self.snapshot.flags:
+            flags[key] = self.snapshot.flags[key]
+        elif kind == _SEGMENT and key in self.snapshot.segments:
+            segments[key] = self.snapshot.segments[key]
+        if whole(record, "form") or kind not in (_FLAG, _SEGMENT):
+            raise ValueError("it is of a newer form")
+        if kind == _FLAG:
+            flags[key] = Flag(body)
+        else:
+            segments[key] = Segment(body)
+
+
+def _name(record: Fields) -> str:
+    kind, key = record.get("kind"), get(record, "key", str)
+    return key if kind == _FLAG else segment_name(key) if kind == _SEGMENT else f"unknown/{key}"
+
+
+def _joined(records: Iterable[Fields]) -> Iterator[tuple[Fields, bytes]]:
+    """Yield each record with its body. A long one spans several records."""
+    pieces: list[bytes] = []
+    name = ""
+    for record in records:
+        if pieces and _name(record) != name:
+            break
+        name = _name(record)
+        pieces.append(base64.b64decode(get(record, "body", str)))
+        if not get(record, "more", bool):
+            yield record, b"".join(pieces)
+            pieces.clear()
+    if pieces:
+        raise ValueError(f"record {name!r} is cut off")

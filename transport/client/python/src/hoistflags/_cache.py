@@ -1,0 +1,148 @@
+"""The file that holds one environment between two runs.
+
+Its lines: the name of the format, SHA-256 of all that follows, a head in JSON, then one record each, flags before segments.
+"""
+
+import hashlib
+import json
+import math
+import os
+import sys
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import TypeVar
+
+from ._evaluator import FORM, Flag, Segment, Snapshot
+from ._json import Fields, each, get, parse
+from ._live import Live, State, log
+
+if sys.platform != "win32":
+    import fcntl
+
+_FORMAT = b"hoist python cache 1\n"
+_SAVE_EVERY = 1.0  # seconds, at most
+_REFRESH_EVERY = 60.0  # when only its age has changed
+_CLOCK_SLACK = 5.0  # how far ahead of the clock a file may be before its age counts as unknown
+
+Item = TypeVar("Item", Flag, Segment)
+
+
+class Cache:
+    """Several processes may share the file, as the workers of one server do. It keeps the newest that any of them saved."""
+
+    def __init__(self, live: Live, path: str | os.PathLike[str], tenant: str, environment: str, token: str) -> None:
+        self._live, self._path = live, Path(path).expanduser().absolute()
+        # Without an environment the token decides which one is followed.
+        self._owner = [tenant, environment, "" if environment else hashlib.sha256(token.encode()).hexdigest()[:16]]
+        self._saved = live.state
+
+    def restore(self) -> None:
+        """Serve what the file holds. One that cannot be used is a warning."""
+        try:
+            self._saved = self._load()
+        except FileNotFoundError:
+            return
+        except (OSError, ValueError) as error:
+            self._live.warn("cache read", f"the cache file {self._path} is not used: {error}")
+            return
+        self._live.publish(self._saved)
+        log.info("serving revision %d from %s until a server answers", self._saved.revision, self._path)
+
+    def run(self, stopped: threading.Event) -> None:
+        """Save changes until stopped, and once more then. Saving takes a tenth of the time at most."""
+        pause = _SAVE_EVERY
+        while not stopped.wait(pause):
+            began = time.monotonic()
+            self._save(_REFRESH_EVERY)
+            pause = max(_SAVE_EVERY, 10 * (time.monotonic() - began))
+        self._save(0)
+
+    def _read(self) -> tuple[Fields, bytes]:
+        data = self._path.read_bytes()
+        if not data.startswith(_FORMAT):
+            raise ValueError("this SDK did not write it, or an editor changed it; it is replaced once a server answers")
+        digest, _, body = data[len(_FORMAT) :].partition(b"\n")
+        if digest != hashlib.sha256(body).hexdigest().encode():
+            raise ValueError("it is cut off or damaged; it is replaced once a server answers")
+        line, _, records = body.partition(b"\n")
+        head = parse(line)
+        if head.get("owner") != self._owner:
+            raise ValueError("it is of another environment or token; name the environment, and give each a file of its own")
+        return head, records
+
+    def _load(self) -> State:
+        head, body = self._read()
+        records, count = body.splitlines(), get(head, "flags", int)
+        flags, segments = _compile(Flag, records[:count]), _compile(Segment, records[count:])
+        unreadable = frozenset(each(head, "unreadable", str))
+        snapshot = Snapshot(get(head, "epoch", str), get(head, "changed", int), flags, segments, unreadable)
+        resumable = head.get("form") == FORM and len(flags) + len(segments) == len(records) and not unreadable
+        return State(snapshot, get(head, "revision", int), time.monotonic() - _age(head), resumable)
+
+    def _save(self, refresh_after: float) -> None:
+        state = self._live.state
+        if state.snapshot is self._saved.snapshot and state.known_at <= self._saved.known_at + refresh_after:
+            return
+        try:
+            self._path.parent.mkdir(parents=True, exist_ok=True)
+            with open(f"{self._path}.lock", "wb", buffering=0, opener=_private) as lock:
+                if sys.platform != "win32":
+                    fcntl.lockf(lock, fcntl.LOCK_EX)  # not flock, which a child would inherit and never release
+                if not self._holds_newer_than(state):
+                    self._write(state)
+        except OSError as error:
+            self._live.warn("cache write", f"the cache file {self._path} cannot be written: {error}")
+        else:
+            self._saved = state
+
+    def _holds_newer_than(self, state: State) -> bool:
+        try:
+            head, _ = self._read()
+            if head.get("epoch") == state.snapshot.epoch:
+                return get(head, "revision", int) > state.revision
+            return _age(head) < state.age
+        except (OSError, ValueError):
+            return False
+
+    def _write(self, state: State) -> None:
+        snapshot = state.snapshot
+        head = {
+            "owner": self._owner,
+            "form": FORM,
+            "epoch": snapshot.epoch,
+            "revision": state.revision,
+            "changed": snapshot.revision,
+            "knownAt": max(0.0, time.time() - state.age),
+            "flags": len(snapshot.flags),
+            "unreadable": sorted(snapshot.unreadable),
+        }
+        items: list[Flag | Segment] = [*snapshot.flags.values(), *snapshot.segments.values()]
+        body = b"\n".join([json.dumps(head).encode(), *(item.record for item in items)])
+        rest = memoryview(_FORMAT + hashlib.sha256(body).hexdigest().encode() + b"\n" + body)
+        # Without a buffer, which the child of a fork could write a second time.
+        with open(f"{self._path}.new", "wb", buffering=0, opener=_private) as file:
+            while rest:
+                rest = rest[file.write(rest) :]
+            os.fsync(file.fileno())
+        os.replace(file.name, self._path)
+
+
+def _private(path: str, flags: int) -> int:
+    return os.open(path, flags | getattr(os, "O_NOFOLLOW", 0), 0o600)  # segments list users
+
+
+def _age(head: Fields) -> float:
+    age = time.time() - get(head, "knownAt", float)
+    return math.inf if age < -_CLOCK_SLACK else max(0.0, age)
+
+
+def _compile(kind: Callable[[bytes], Item], records: list[bytes]) -> dict[str, Item]:
+    items = {}
+    for record in records:
+        with suppress(ValueError):  # a newer release wrote it; the next server sends what this one reads
+            item = kind(record)
+            items[item.key] = item
+    return items

@@ -1,0 +1,280 @@
+"""Client: its options, and its life in a process that may fork."""
+
+import asyncio
+import atexit
+import os
+import ssl
+import sys
+import threading
+import time
+from collections.abc import AsyncGenerator, Callable, Iterable
+from contextlib import aclosing, suppress
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ._cache import Cache
+from ._connect import Server
+from ._evaluator import Context, scalar
+from ._events import Observer, Subscription, stream
+from ._follower import Follower
+from ._getters import Getters, Hook, WhenStale, context_problem
+from ._live import Event, Live, Status, log
+from ._reporter import Reporter
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+_LEAST_STALE_AFTER = 5  # servers send a progress mark every 2 s; below this, data would be stale now and then although all is well
+_CLOSE_WAIT = 5
+
+
+class NotReadyError(TimeoutError):
+    """No flags arrived in time. The message says what stood in the way."""
+
+
+@dataclass(frozen=True)
+class _Source:
+    """Where flags come from."""
+
+    servers: list[Server]
+    cache: Cache | None
+    report_use: bool
+
+
+class _Threads:
+    """The background work of one client in one process. A child of a fork makes its own, so it shares no lock and repeats no event."""
+
+    def __init__(self, live: Live, source: _Source) -> None:
+        self.follower = Follower(live, source.servers, source.report_use)
+        self.reporter = Reporter(live, self.follower.upstream, source.report_use)
+        self._stopped = threading.Event()
+        self._writers = [threading.Thread(target=self.reporter.run, args=(self._stopped,), name="hoist-reporter", daemon=True)]
+        if source.cache:
+            self._writers.append(threading.Thread(target=source.cache.run, args=(self._stopped,), name="hoist-cache", daemon=True))
+        for thread in (threading.Thread(target=self.follower.run, name="hoist-follower", daemon=True), *self._writers):
+            thread.start()
+
+    def stop(self) -> None:
+        self.follower.stop()  # not waited for: it may be connecting, and has nothing to finish
+        self._stopped.set()
+        deadline = time.monotonic() + _CLOSE_WAIT
+        for thread in self._writers:
+            thread.join(deadline - time.monotonic())
+            if thread.is_alive():
+                log.warning("%s did not finish within %d s; the last events or changes may not be saved", thread.name, _CLOSE_WAIT)
+
+
+class Client(Getters):
+    """Follows one environment and answers from memory. Make one for the whole program; it goes on by itself after a fork."""
+
+    def __init__(
+        self,
+        addr: str | Iterable[str],
+        *,
+        token: str | None = None,
+        tenant: str | None = None,
+        environment: str | None = None,
+        cache_file: str | os.PathLike[str] | None = None,
+        stale_after: float = 15,
+        when_stale: WhenStale = "serve",
+        hooks: Iterable[Hook] = (),
+        report_use: bool = True,
+        tls: ssl.SSLContext | None = None,
+    ) -> None:
+        """Start following, without waiting for a server. A wrong option is a ValueError.
+
+        Args:
+            addr: URLs of servers or edges, as a list or separated by commas.
+            token: of the kind server.
+            tenant: only for tokens that are valid in several.
+            environment: by default that of the token.
+            cache_file: keeps what was last served, so that the program starts while no server answers.
+            stale_after: the age in seconds at which data counts as stale, at least 5.
+            when_stale: what getters answer then: what is known ("serve"), your "default", or that with an "error".
+            hooks: hear of every evaluation, in the thread that asked; they must not block.
+            report_use: tell the server once a minute which flags were evaluated, by key only.
+            tls: for https:// with an authority of your own, or a client certificate.
+        """
+        if not (isinstance(stale_after, (int, float)) and stale_after >= _LEAST_STALE_AFTER):
+            raise ValueError(f"stale_after must be a number of seconds, at least {_LEAST_STALE_AFTER}, not {stale_after!r}")
+        if tls is not None and not isinstance(tls, ssl.SSLContext):
+            raise ValueError("tls must be an SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
+        token, tenant, environment = _header("token", token), _header("tenant", tenant), _header("environment", environment)
+        headers = {"Authorization": token and f"Bearer {token}", "X-Tenant-ID": tenant, "X-Hoist-Environment": environment}
+        servers = [Server(address, {name: text for name, text in headers.items() if text}, tls) for address in _addresses(addr)]
+        live = Live(stale_after)
+        cache = Cache(live, cache_file, tenant, environment, token) if cache_file else None
+        self._setup(live, _Source(servers, cache, report_use), when_stale, hooks)
+        if cache:
+            cache.restore()
+        self._start()
+
+    def _setup(self, live: Live, source: _Source | None, when_stale: WhenStale, hooks: Iterable[Hook]) -> None:
+        """Answer from live. Without a source somebody else feeds it."""
+        super().__init__(live, when_stale, hooks)
+        self._source = source
+        self._threads: _Threads | None = None
+        self._subscriptions: set[Subscription] = set()
+
+    @property
+    def status(self) -> Status:
+        """What is served, how old it is, and how the client is connected."""
+        return self._live.status()
+
+    @property
+    def unreadable(self) -> list[str]:
+        """The flags that only a newer release can read. What was last known of them is served, or the default."""
+        return sorted(self._live.state.snapshot.unreadable)
+
+    def wait_ready(self, timeout: float = 10) -> None:
+        """Wait until there is something to serve, from a server or the cache file. After NotReadyError the client goes on trying."""
+        woken, deadline = threading.Event(), time.monotonic() + timeout
+        with self._live.watched(woken.set):
+            while not self.status.ready and not self._live.closed and (left := deadline - time.monotonic()) > 0:
+                woken.wait(min(left, threading.TIMEOUT_MAX))
+                woken.clear()
+        self._must_be_ready()
+
+    async def ready(self, timeout: float = 10) -> None:
+        """Like wait_ready, for asyncio."""
+
+        async def arrival() -> None:
+            async with aclosing(self.events()) as events:
+                async for _ in events:
+                    if self.status.ready:
+                        return
+
+        with suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(arrival(), timeout)
+        self._must_be_ready()
+
+    def _must_be_ready(self) -> None:
+        if not (status := self.status).ready:
+            raise NotReadyError(
+                f"no flags yet: {'the client is closed' if self._live.closed else status.error or 'no server has answered'}"
+            )
+
+    def subscribe(self, listener: Callable[[Event], object]) -> Callable[[], None]:
+        """Call listener with every event, in a thread of its own, and return a function that ends this.
+
+        It first hears how things stand. For a slow listener changes fold into one event.
+        """
+        subscription = Subscription(self._live, listener)
+        self._subscriptions.add(subscription)
+        if not self._live.closed:
+            subscription.start()
+
+        def unsubscribe() -> None:
+            self._subscriptions.discard(subscription)
+            subscription.stop()
+
+        return unsubscribe
+
+    def events(self) -> AsyncGenerator[Event, None]:
+        """Like subscribe, for `async for`. It ends when the client is closed."""
+        return stream(Observer(self._live))
+
+    def track(self, event: str, context: Context, value: float = 0) -> None:
+        """Report that somebody did something, for experiments. It never waits and never raises; events are sent within a second."""
+        try:
+            if not event or not isinstance(event, str):
+                raise ValueError("the event must be a name such as 'purchase'")
+            if not isinstance(number := scalar(value), float):
+                raise ValueError(f"the value must be a finite number, not {value!r:.40}")
+            if problem := context_problem(context):
+                raise ValueError(problem)
+            self._track(event, context, number)
+        except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
+            self._live.warn(f"track {event!r:.80}", f"event {event!r:.80} is not reported: {error}")
+
+    def _track(self, event: str, context: Context, value: float) -> None:
+        if not (reporter := self._reporter):
+            raise ValueError("the client is closed")
+        reporter.track(event, context, value)
+
+    def flush(self, timeout: float = 5) -> bool:
+        """Send the events of experiments now, and tell whether a server took them; for processes that end without running atexit."""
+        reporter = self._reporter
+        return reporter.flush(timeout) if reporter else True
+
+    def close(self) -> None:
+        """Stop following, send what is left and save the cache file, within 5 s. Getters go on answering what was last known."""
+        _running.discard(self)
+        threads, self._threads, self._reporter = self._threads, None, None
+        self._live.closed = True
+        self._live.wake()
+        for subscription in self._subscriptions.copy():
+            subscription.stop()
+        if threads:
+            threads.stop()
+
+    async def aclose(self) -> None:
+        """Like close, for asyncio."""
+        await asyncio.to_thread(self.close)
+
+    def reopen(self) -> None:
+        """Follow again after close."""
+        if self._live.closed:
+            self._start()
+
+    def __enter__(self) -> "Self":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    async def __aenter__(self) -> "Self":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    def _start(self) -> None:
+        self._live.closed = False
+        if self._source:
+            self._threads = _Threads(self._live, self._source)
+            self._reporter = self._threads.reporter
+            _running.add(self)
+        for subscription in self._subscriptions.copy():
+            subscription.start()
+
+    def _continue_in_child(self) -> None:
+        """Start again at once. At the first evaluation would be too late: an idle worker would answer it from before a kill."""
+        if self._threads:
+            self._threads.follower.disown()
+        self._live.watchers.clear()  # they belong to threads and loops of the parent
+        self._live.publish(replace(self._live.state, connected=False))
+        self._start()
+
+
+def _header(name: str, value: object) -> str:
+    # Secrets and .env files bring a line end or a byte order mark along. The value is never shown: it may be the token.
+    text = value.strip("\ufeff \t\r\n") if isinstance(value, str) else "" if value is None else None
+    if text is None or not text.isascii() or not text.isprintable():
+        raise ValueError(f"{name} must be a str with one line of ASCII; if it comes from a file, check its encoding")
+    return text
+
+
+def _addresses(addr: object) -> list[str]:
+    texts = list(addr) if isinstance(addr, Iterable) and not isinstance(addr, str) else [addr]
+    if all(isinstance(text, str) for text in texts) and (addresses := " ".join(map(str, texts)).replace(",", " ").split()):
+        return addresses
+    raise ValueError(f"addr must name at least one server, such as 'http://10.0.0.1:7700', not {addr!r}")
+
+
+_running: set[Client] = set()
+
+
+@atexit.register
+def _close_all() -> None:
+    for client in _running.copy():
+        client.close()
+
+
+def _continue_all_in_child() -> None:
+    for client in _running.copy():
+        client._continue_in_child()
+
+
+if sys.platform != "win32":
+    os.register_at_fork(after_in_child=_continue_all_in_child)

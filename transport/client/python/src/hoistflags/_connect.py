@@ -1,0 +1,166 @@
+"""Calls to one server or edge: the Connect protocol, with JSON over HTTP/1.1."""
+
+import base64
+import json
+import os
+import socket
+import ssl
+import struct
+import urllib.request
+from collections.abc import Generator
+from contextlib import closing, suppress
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
+from ipaddress import ip_address
+from urllib.parse import SplitResult, unquote, urlsplit
+
+from ._json import Fields, get, parse
+
+_ENVELOPE = struct.Struct(">BI")  # flags, length
+_END_OF_STREAM = 2
+_MAX_MESSAGE = 64 << 20  # servers cut frames at about 1 MiB
+
+
+class ServerError(Exception):
+    """The server, or something before it, answered with an error."""
+
+    def __init__(self, error: Fields) -> None:
+        self.code = get(error, "code", str)  # of Connect, such as unauthenticated
+        super().__init__(f"{self.code}: {get(error, 'message', str)}")
+
+
+FAILURES = (OSError, HTTPException, ServerError, ValueError)
+"""What a call can raise."""
+
+
+def describe(error: object) -> str:
+    """Return an error as one short line that is safe to print, whatever a server put into it."""
+    return "".join(c if c.isprintable() else repr(c)[1:-1] for c in str(error)[:400]) or type(error).__name__
+
+
+class Server:
+    """One address."""
+
+    def __init__(self, address: str, headers: dict[str, str], tls: ssl.SSLContext | None) -> None:
+        self._url = _parse_url("addr", address, ("http", "https"))
+        if self._url.username is not None:
+            raise ValueError("addr must not contain a user or password; pass the token as token")
+        self.address = self._url.geturl().rstrip("/")
+        if tls and self._url.scheme != "https":
+            raise ValueError(f"tls is given, but {self.address} would not use it; begin the address with https://")
+        self._tls = (tls or ssl.create_default_context()) if self._url.scheme == "https" else None
+        self._headers = headers
+        self._proxy = _proxy_for(self._url)
+
+    def post(self, procedure: str, content_type: str, body: bytes, timeout: float) -> HTTPConnection:
+        """Send a request on a new connection, which the caller closes."""
+        host = (self._proxy or self._url).netloc.rpartition("@")[2]
+        connection = HTTPSConnection(host, timeout=timeout, context=self._tls) if self._tls else HTTPConnection(host, timeout=timeout)
+        base, headers = self._url.path.rstrip("/"), {**self._headers, "Content-Type": content_type, "Connect-Protocol-Version": "1"}
+        if self._proxy and self._tls:
+            connection.port = self._proxy.port or 80
+            connection.set_tunnel(self._url.netloc, headers=_proxy_headers(self._proxy))
+        elif self._proxy:
+            base, headers = self.address, headers | _proxy_headers(self._proxy)
+        try:
+            connection.request("POST", f"{base}/hoist.v1.{procedure}", body, headers)
+        except BaseException:
+            connection.close()
+            raise
+        return connection
+
+    def call(self, procedure: str, request: Fields, timeout: float) -> Fields:
+        """Call a procedure that answers once."""
+        connection = self.post(procedure, "application/json", json.dumps(request, ensure_ascii=False).encode(), timeout)
+        with closing(connection), connection.getresponse() as response:
+            _check(response, "application/json")
+            return parse(response.read(_MAX_MESSAGE))
+
+
+class Stream:
+    """A call of a procedure that answers again and again."""
+
+    _CONTENT_TYPE = "application/connect+json"
+
+    def __init__(self, server: Server, procedure: str, request: Fields, timeout: float) -> None:
+        body = json.dumps(request).encode()
+        self._connection = server.post(procedure, self._CONTENT_TYPE, _ENVELOPE.pack(0, len(body)) + body, timeout)
+        self._socket: socket.socket = self._connection.sock
+
+    def messages(self, silence: float) -> Generator[Fields, None, None]:
+        """Yield messages until the stream ends. Once it has begun, so many seconds without a byte are a TimeoutError."""
+        with self._connection.getresponse() as response:
+            _check(response, self._CONTENT_TYPE)
+            self._socket.settimeout(silence)
+            while True:
+                flags, size = _ENVELOPE.unpack(_read(response, _ENVELOPE.size))
+                if flags not in (0, _END_OF_STREAM) or size > _MAX_MESSAGE:
+                    raise ValueError("the answer is not a stream of hoist")
+                message = parse(_read(response, size))
+                if flags == _END_OF_STREAM:
+                    break
+                yield message
+        if error := get(message, "error", dict):
+            raise ServerError(error)
+
+    def close(self) -> None:
+        """Free the connection; for the thread that reads."""
+        self._connection.close()
+
+    def interrupt(self) -> None:
+        """Wake the thread that reads."""
+        with suppress(OSError):  # it has ended already
+            socket.socket.shutdown(self._socket, socket.SHUT_RDWR)  # beneath TLS, whose state that thread is using
+
+    def disown(self) -> None:
+        """After a fork: drop this process's copy of the connection without a word, because the parent goes on using it."""
+        with suppress(OSError):  # as above
+            os.close(self._socket.detach())
+
+
+def _read(response: HTTPResponse, size: int) -> bytes:
+    with suppress(HTTPException):  # a chunk that is cut off means the same as a body that is
+        if len(data := response.read(size)) == size:
+            return data
+    raise ConnectionError("the connection was closed")
+
+
+def _check(response: HTTPResponse, content_type: str) -> None:
+    found = response.headers.get_content_type()
+    if response.status == 200 and found == content_type:
+        return
+    if response.status != 200 and found == "application/json":
+        with suppress(ValueError):  # then it is not from hoist, and the status has to do
+            if "code" in (error := parse(response.read(64 << 10))):
+                raise ServerError(error)
+    code = {400: "internal", 401: "unauthenticated", 403: "permission_denied", 404: "unimplemented"}.get(response.status, "unavailable")
+    raise ServerError({"code": code, "message": f"HTTP {response.status} with {found} is no answer of hoist; check address and proxies"})
+
+
+def _parse_url(name: str, text: str, schemes: tuple[str, ...]) -> SplitResult:
+    with suppress(ValueError):
+        url = urlsplit(text if "://" in text else f"http://{text}")
+        # This also imports the codec now. A fork while another thread imports it would leave the import locked.
+        if url.scheme in schemes and (url.hostname or "").encode("idna") and url.port != 0 and not url.query and not url.fragment:
+            return url
+    raise ValueError(f"{name} {text.rpartition('@')[2]!r} must be a URL such as http://10.0.0.1:7700, or host:port")
+
+
+def _proxy_for(url: SplitResult) -> SplitResult | None:
+    """Return the proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY ask for. Loopback never has one."""
+    proxy = urllib.request.getproxies_environment().get(url.scheme)
+    if _is_loopback(url.hostname or "") or not proxy or urllib.request.proxy_bypass(url.netloc):
+        return None
+    return _parse_url(f"{url.scheme.upper()}_PROXY", proxy, ("http",))
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
+
+
+def _proxy_headers(proxy: SplitResult) -> dict[str, str]:
+    if proxy.username is None:
+        return {}
+    return {"Proxy-Authorization": "Basic " + base64.b64encode(unquote(f"{proxy.username}:{proxy.password or ''}").encode()).decode()}

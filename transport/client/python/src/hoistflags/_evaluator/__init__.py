@@ -1,0 +1,26 @@
+"""Which variant a flag serves, and why: the evaluator of hoist's servers, in Python. It has no clock, randomness or I/O."""
+
+from .clauses import segment_name
+from .definitions import FORM, NO_METADATA, ErrorCode, Flag, Reason, Result, Segment
+from .evaluate import Evaluation
+from .snapshot import Snapshot
+from .values import TARGETING_KEY, Context, Selector, key_text, scalar, utf8
+
+__all__ = [
+    "FORM",
+    "NO_METADATA",
+    "TARGETING_KEY",
+    "Context",
+    "ErrorCode",
+    "Evaluation",
+    "Flag",
+    "Reason",
+    "Result",
+    "Segment",
+    "Selector",
+    "Snapshot",
+    "key_text",
+    "scalar",
+    "segment_name",
+    "utf8",
+]

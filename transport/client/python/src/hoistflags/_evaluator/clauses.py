@@ -1,0 +1,61 @@
+"""The conditions of rules, compiled."""
+
+from collections.abc import Iterable, Iterator
+
+from .._json import Fields, each, get, only
+from .operators import matcher_of
+from .values import LISTS, TARGETING_KEY, scalar, selector
+
+_MEMBERS = {"attribute", "operator", "values", "negate", "ifMissing", "coerce", "ignoreCase", "salt", "hash", "as", "scalar", "clauses"}
+_WITHOUT_ATTRIBUTE = {"segment", "any", "all"}
+_WITHOUT_MATCHER = {"exists", "prerequisite", "type", "some"} | _WITHOUT_ATTRIBUTE
+_MAX_DEPTH = 8
+
+
+class Clause:
+    """One condition."""
+
+    __slots__ = ("_scalar", "_sized", "by", "clauses", "if_missing", "keys", "matcher", "negate", "operator")
+
+    def __init__(self, fields: Fields, depth: int = 0) -> None:
+        only(fields, _MEMBERS)
+        if depth > _MAX_DEPTH:
+            raise ValueError(f"clauses nest at most {_MAX_DEPTH} levels")
+        self.operator = get(fields, "operator", str)
+        self.matcher = None if self.operator in _WITHOUT_MATCHER else matcher_of(fields)
+        self.keys = () if self.matcher else tuple(each(fields, "values", str))  # of segments, variants or types
+        self.clauses = tuple(Clause(inner, depth + 1) for inner in each(fields, "clauses", dict))  # of any, all and some
+        self.by = selector(TARGETING_KEY if self.operator in _WITHOUT_ATTRIBUTE else get(fields, "attribute", str))
+        self.negate, self.if_missing = get(fields, "negate", bool), get(fields, "ifMissing", bool)
+        self._scalar, self._sized = get(fields, "scalar", bool), fields.get("as") == "size"
+
+    def compare(self, attribute: object) -> bool | None:
+        """Ask the matcher. Of a list one element that fits is enough, and one that is usable makes it a miss."""
+        assert self.matcher
+        if not isinstance(attribute, LISTS):
+            value = scalar(attribute)
+            return None if value is None or self._sized else self.matcher(value)
+        if self._sized:
+            return self.matcher(float(len(attribute)))
+        found = None
+        for element in () if self._scalar else attribute:
+            if (value := scalar(element)) is not None and (fits := self.matcher(value)) is not None:
+                if fits:
+                    return True
+                found = False
+        return found
+
+
+def segment_name(key: str) -> str:
+    """Return what a segment is called where it is listed among flags, whose keys have no slash."""
+    return f"segment/{key}"
+
+
+def references(clauses: Iterable[Clause]) -> Iterator[str]:
+    """Yield the flags and segments that clauses ask about."""
+    for clause in clauses:
+        if clause.operator == "segment":
+            yield from map(segment_name, clause.keys)
+        elif clause.operator == "prerequisite":
+            yield clause.by.reference
+        yield from references(clause.clauses)

@@ -1,0 +1,171 @@
+"""Flags and segments, compiled from the JSON that servers send. They never change. What cannot be read is a ValueError."""
+
+from bisect import bisect_right
+from collections.abc import Mapping
+from dataclasses import dataclass
+from types import MappingProxyType
+from typing import Literal, TypeAlias
+
+from .._json import Fields, each, get, only, parse
+from .clauses import Clause, references
+from .hashes import UNITS, salted, unit_start
+from .values import TARGETING_KEY, Context, Scalar, selector
+
+FORM = 3
+"""The newest form of definitions that this package reads. Servers hold back what needs a newer one."""
+
+Reason: TypeAlias = Literal["STATIC", "DEFAULT", "TARGETING_MATCH", "SPLIT", "DISABLED", "PREREQUISITE_FAILED", "ERROR"]
+ErrorCode: TypeAlias = Literal[
+    "FLAG_NOT_FOUND", "TARGETING_KEY_MISSING", "INVALID_CONTEXT", "TYPE_MISMATCH", "PROVIDER_NOT_READY", "GENERAL"
+]
+
+_UNUSED = {"name", "description", "owner", "tags", "annotations", "temporary", "expires", "clientVisible", "type"}
+_FLAG = {"key", "kind", "metadata", "archived", "value", "enabled", "variants", "off", "prerequisites", "rules", "default"} | _UNUSED
+_SEGMENT = {"key", "name", "description", "annotations", "by", "include", "exclude", "rules"}
+_RULE = {"id", "description", "if", "then"}
+_SERVE = {"variant", "split", "label"}
+_SPLIT = {"by", "salt", "hash", "missing", "weights", "ranges"}
+
+NO_METADATA: Mapping[str, Scalar] = MappingProxyType({})
+
+
+@dataclass(slots=True)
+class Result:
+    """One answer of a flag, made when it is compiled and shared by all who get it."""
+
+    reason: Reason
+    value: object = None  # None: the caller's default
+    variant: str = ""
+    rule_id: str = ""
+    label: str = ""
+    error_code: ErrorCode | None = None
+    error: str = ""
+
+
+def _clauses(rule: Fields) -> tuple[Clause, ...]:
+    only(rule, _RULE)
+    return tuple(map(Clause, each(rule, "if", dict)))
+
+
+class _Variants:
+    """Turns what one flag serves into results."""
+
+    def __init__(self, flag: Fields) -> None:
+        self.flag_key = get(flag, "key", str)
+        self._values = {get(variant, "key", str): variant.get("value") for variant in each(flag, "variants", dict)}
+
+    def result(self, variant: str, reason: Reason, rule_id: str = "", label: str = "") -> Result:
+        if variant and variant not in self._values:
+            raise ValueError(f"unknown variant {variant!r:.40}")
+        return Result(reason, self._values.get(variant), variant, rule_id, label)
+
+    def serve(self, serve: Fields, reason: Reason, rule_id: str = "") -> "Result | Split":
+        only(serve, _SERVE)
+        variant, split, label = get(serve, "variant", str), get(serve, "split", dict), get(serve, "label", str)
+        if bool(variant) == bool(split):
+            raise ValueError(f"{f'rule {rule_id!r}' if rule_id else 'default'} must serve either a variant or a split")
+        return Split(split, self, rule_id, label) if split else self.result(variant, reason, rule_id, label)
+
+
+class Split:
+    """Divides people between variants by the hash of an attribute."""
+
+    __slots__ = ("_hash", "_missing", "_results", "_starts", "by", "label")
+
+    def __init__(self, fields: Fields, variants: _Variants, rule_id: str, label: str) -> None:
+        only(fields, _SPLIT)
+        self.by, self.label = selector(get(fields, "by", str) or TARGETING_KEY), label
+        self._hash = salted(get(fields, "hash", str), get(fields, "salt", str) or f"{variants.flag_key}/{rule_id or 'default'}")
+        missing = get(fields, "missing", str)
+        self._missing = variants.result(missing, "TARGETING_MATCH" if rule_id else "DEFAULT", rule_id, label) if missing else None
+        pieces = _pieces(fields)
+        if not pieces or pieces[0][0] != 0:
+            raise ValueError("the ranges of a split do not begin at 0")
+        self._starts = tuple(start for start, _ in pieces)
+        self._results = tuple(variants.result(variant, "SPLIT", rule_id, label) if variant else None for _, variant in pieces)
+
+    def place(self, context: Context) -> Result | None:
+        """Return what a context gets; None if it has no key, or is in a share that goes on to the next rule."""
+        at = self._hash(self.by.find(context))
+        return self._missing if at is None else self._results[bisect_right(self._starts, at) - 1]
+
+    def lacking(self) -> Result:
+        """Return the error for a context without a key."""
+        code: ErrorCode = "TARGETING_KEY_MISSING" if self.by.name == TARGETING_KEY and not self.by.steps else "INVALID_CONTEXT"
+        return Result("ERROR", error_code=code, error=f"a split decides this flag; add {self.by.reference!r} to the context")
+
+
+def _pieces(split: Fields) -> list[tuple[int, str]]:
+    """Return the first hash of each piece with its variant, sorted. Without ranges the layout is that of a first commit."""
+    if ranges := each(split, "ranges", dict):
+        return sorted((get(r, "from", int), get(r, "variant", str)) for r in ranges if get(r, "from", int) != get(r, "to", int))
+    pieces, unit = [], 0
+    for share in each(split, "weights", dict):
+        if weight := get(share, "weight", int):
+            pieces.append((unit_start(unit), get(share, "variant", str)))
+            unit += weight
+    if unit != UNITS:
+        raise ValueError(f"weights add up to {unit}, not {UNITS}; they count thousandths of a percent")
+    return pieces
+
+
+class Flag:
+    """A flag that is ready for evaluation."""
+
+    __slots__ = ("archived", "constant", "default", "enabled", "key", "metadata", "prerequisites", "record", "references", "rules", "unmet")
+
+    def __init__(self, record: bytes) -> None:
+        fields = parse(record)
+        only(fields, _FLAG)
+        self.record, self.key, self.archived = record, get(fields, "key", str), get(fields, "archived", bool)
+        metadata = get(fields, "metadata", dict)
+        self.metadata: Mapping[str, Scalar] = MappingProxyType(metadata) if metadata else NO_METADATA
+        self.enabled = False  # as a prerequisite: enabled and not killed
+        self.prerequisites: tuple[tuple[str, list[str]], ...] = ()
+        self.unmet: Result | None = None  # served when one of them is not met
+        self.rules: tuple[tuple[tuple[Clause, ...], Result | Split], ...] = ()
+        self.default = self._compile(fields)
+        self.references = self._references()
+        # The answer to every context, if there is one.
+        self.constant = self.default if isinstance(self.default, Result) and not self.rules and not self.prerequisites else None
+
+    def _compile(self, fields: Fields) -> Result | Split:
+        kind = get(fields, "kind", str)
+        if kind == "config":
+            return Result("STATIC", fields.get("value"))
+        if kind not in ("", "flag"):
+            raise ValueError(f"unknown kind {kind!r:.40}")
+        variants, off, default = _Variants(fields), get(fields, "off", str), get(fields, "default", dict)
+        if not get(fields, "enabled", bool):
+            return variants.result(off, "DISABLED")
+        self.enabled = default.get("label") != "kill"
+        self.prerequisites = tuple((get(p, "flag", str), each(p, "variants", str)) for p in each(fields, "prerequisites", dict))
+        if self.prerequisites:
+            self.unmet = variants.result(off, "PREREQUISITE_FAILED")
+        self.rules = tuple(
+            (_clauses(rule), variants.serve(get(rule, "then", dict), "TARGETING_MATCH", get(rule, "id", str)))
+            for rule in each(fields, "rules", dict)
+        )
+        return variants.serve(default, "DEFAULT" if self.rules or self.prerequisites else "STATIC")
+
+    def _references(self) -> tuple[str, ...]:
+        return *(key for key, _ in self.prerequisites), *references(clause for clauses, _ in self.rules for clause in clauses)
+
+    def splits(self) -> list[Split]:
+        """Return the splits of its rules and of its default."""
+        return [serve for _, serve in (*self.rules, ((), self.default)) if isinstance(serve, Split)]
+
+
+class Segment:
+    """A named audience: two lists of keys, then rules of which one must match."""
+
+    __slots__ = ("by", "exclude", "include", "key", "record", "references", "rules")
+
+    def __init__(self, record: bytes) -> None:
+        fields = parse(record)
+        only(fields, _SEGMENT)
+        self.record, self.key = record, get(fields, "key", str)
+        self.by = selector(get(fields, "by", str) or TARGETING_KEY)
+        self.include, self.exclude = frozenset(each(fields, "include", str)), frozenset(each(fields, "exclude", str))
+        self.rules = tuple(map(_clauses, each(fields, "rules", dict)))
+        self.references = tuple(references(clause for clauses in self.rules for clause in clauses))

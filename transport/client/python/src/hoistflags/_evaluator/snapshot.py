@@ -1,0 +1,33 @@
+"""All definitions of an environment at one revision."""
+
+from dataclasses import dataclass, field
+
+from .clauses import segment_name
+from .definitions import Flag, Segment
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class Snapshot:
+    """It is never changed once it is served, so threads read it without a lock."""
+
+    epoch: str = ""  # changes when the cluster is restored from a backup; empty: nothing has arrived
+    revision: int = 0  # of its last change
+    flags: dict[str, Flag] = field(default_factory=dict)
+    segments: dict[str, Segment] = field(default_factory=dict)
+    unreadable: frozenset[str] = frozenset()  # what only a newer release reads; its last known definition stays
+
+    def touched_since(self, before: "Snapshot") -> tuple[str, ...]:
+        """Return the flags whose answers may differ, sorted: those that changed, and all that refer to a change."""
+        keys = self.flags.keys() | before.flags.keys()
+        if self.epoch != before.epoch:
+            return tuple(sorted(keys))
+        old, new = before._by_name(), self._by_name()
+        touched = old.keys() ^ new.keys()
+        touched.update(name for name, item in new.items() if name in old and item.record != old[name].record)
+        referrers = [(name, item.references) for name, item in new.items() if item.references]
+        while more := [name for name, references in referrers if name not in touched and not touched.isdisjoint(references)]:
+            touched.update(more)
+        return tuple(sorted(touched & keys))
+
+    def _by_name(self) -> dict[str, Flag | Segment]:
+        return {**self.flags, **{segment_name(key): segment for key, segment in self.segments.items()}}

@@ -1,0 +1,182 @@
+"""The getters: evaluate, check the type, tell the hooks. Whatever goes wrong, the caller gets its default."""
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any, Generic, Literal, TypeAlias, TypeVar
+
+from . import _json
+from ._evaluator import NO_METADATA, TARGETING_KEY, Context, ErrorCode, Evaluation, Reason, Result
+from ._live import Live, State
+from ._reporter import EXPERIMENT, Reporter
+
+K = TypeVar("K")
+T = TypeVar("T")
+T_co = TypeVar("T_co", covariant=True)
+WhenStale: TypeAlias = Literal["serve", "default", "error"]
+
+
+@dataclass(frozen=True)
+class Details(Generic[T_co]):
+    """An answer and how it came about."""
+
+    key: str  # of the flag
+    value: T_co  # the caller's default after an error, and when the flag serves no value
+    variant: str  # empty for configs and errors
+    reason: Reason  # as OpenFeature names it
+    rule_id: str  # the rule that decided; empty for the default
+    label: str  # such as that of a rollout, or "kill"
+    error_code: ErrorCode | None  # as OpenFeature names it
+    error: str  # the same for people
+    revision: int  # of the snapshot that answered
+    age: float  # seconds since that was last known to be current
+    stale: bool  # older than stale_after
+    metadata: Mapping[str, bool | float | str]  # the flag's own
+
+
+@dataclass(frozen=True)
+class Exposure(Details[object]):
+    """One evaluation, as hooks hear of it: who was shown what."""
+
+    context: Context  # the caller's, not a copy
+
+
+Hook: TypeAlias = Callable[[Exposure], object]
+
+
+def _error(code: ErrorCode, message: str) -> Result:
+    return Result("ERROR", error_code=code, error=message)
+
+
+_NOT_READY = _error("PROVIDER_NOT_READY", "no flags have arrived yet; wait_ready() waits for them")
+_NOT_FOUND = _error("FLAG_NOT_FOUND", "there is no such flag")
+_WHEN_STALE = {"serve": None, "default": Result("DEFAULT"), "error": _error("GENERAL", "what is known is older than stale_after")}
+
+
+def context_problem(context: object) -> str:
+    """Return what is wrong with a context; empty if nothing is."""
+    if type(context) is not dict and not isinstance(context, Mapping):
+        return f"the context must be a mapping such as {{'targetingKey': 'user-1'}}, not {type(context).__name__}"
+    key = context.get(TARGETING_KEY)
+    return "" if key is None or isinstance(key, str) else f"targetingKey must be a str, not {type(key).__name__}; pass str(...) of it"
+
+
+def _convert(value: object, kind: type) -> object:
+    """Return a flag's value as the type that is asked for, or None."""
+    if type(value) is kind:
+        return _json.copy(value)  # callers may change what they get
+    return float(value) if kind is float and type(value) is int else None
+
+
+class Getters:
+    """The part of Client that answers. Getters never wait and never raise; any thread or coroutine may call them."""
+
+    def __init__(self, live: Live, when_stale: WhenStale, hooks: Iterable[Hook]) -> None:
+        if when_stale not in _WHEN_STALE:
+            raise ValueError(f"when_stale must be 'serve', 'default' or 'error', not {when_stale!r}")
+        self._live, self._when_stale, self._hooks = live, _WHEN_STALE[when_stale], tuple(hooks)
+        self._reporter: Reporter | None = None
+
+    def boolean(self, key: str, default: bool, context: Context | None = None) -> bool:
+        """Return the value of a boolean flag, or the default."""
+        return self._value(bool, key, default, context)
+
+    def string(self, key: str, default: str, context: Context | None = None) -> str:
+        """Return the value of a string flag, or the default."""
+        return self._value(str, key, default, context)
+
+    def integer(self, key: str, default: int, context: Context | None = None) -> int:
+        """Return the value of a number flag, or the default; also if the value has a fraction."""
+        return self._value(int, key, default, context)
+
+    def number(self, key: str, default: float, context: Context | None = None) -> float:
+        """Return the value of a number flag, or the default."""
+        return self._value(float, key, default, context)
+
+    def object(self, key: str, default: T, context: Context | None = None) -> dict[str, Any] | T:
+        """Return a copy of the value of an object flag, or the default."""
+        return self._value(dict, key, default, context)
+
+    def boolean_details(self, key: str, default: bool, context: Context | None = None) -> Details[bool]:
+        """Like boolean, with how the answer came about."""
+        return self._details(bool, key, default, context)
+
+    def string_details(self, key: str, default: str, context: Context | None = None) -> Details[str]:
+        """Like string, with how the answer came about."""
+        return self._details(str, key, default, context)
+
+    def integer_details(self, key: str, default: int, context: Context | None = None) -> Details[int]:
+        """Like integer, with how the answer came about."""
+        return self._details(int, key, default, context)
+
+    def number_details(self, key: str, default: float, context: Context | None = None) -> Details[float]:
+        """Like number, with how the answer came about."""
+        return self._details(float, key, default, context)
+
+    def object_details(self, key: str, default: T, context: Context | None = None) -> Details[dict[str, Any] | T]:
+        """Like object, with how the answer came about."""
+        return self._details(dict, key, default, context)
+
+    def _value(self, kind: type[K], key: str, default: T, context: Context | None) -> K | T:
+        if self._hooks:
+            return self._details(kind, key, default, context).value
+        value = self._answer(self._live.state, kind, key, context).value
+        return value if isinstance(value, kind) else default
+
+    def _details(self, kind: type[K], key: str, default: T, context: Context | None) -> Details[K | T]:
+        state = self._live.state
+        result, age = self._answer(state, kind, key, context), state.age
+        flag = state.snapshot.flags.get(key) if isinstance(key, str) and not result.error_code else None
+        details: Details[K | T] = Details(
+            key=key,
+            value=result.value if isinstance(result.value, kind) else default,
+            variant=result.variant,
+            reason=result.reason,
+            rule_id=result.rule_id,
+            label=result.label,
+            error_code=result.error_code,
+            error=result.error,
+            revision=state.snapshot.revision,
+            age=age,
+            stale=age > self._live.stale_after,
+            metadata=flag.metadata if flag else NO_METADATA,
+        )
+        for hook in self._hooks:
+            try:
+                hook(Exposure(**vars(details), context={} if context is None else context))
+            except Exception as error:  # noqa: BLE001 - getters never raise
+                self._live.warn(f"hook {id(hook)}", f"hook {hook!r} failed: {error!r}")
+        return details
+
+    def _answer(self, state: State, kind: type, key: str, context: Context | None) -> Result:
+        try:
+            result = self._evaluate(state, kind, key, {} if context is None else context)
+        except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
+            result = _error("GENERAL", f"the evaluation failed: {error!r}")
+        if result is _NOT_READY or (result is self._when_stale and result.error):  # one warning for all flags
+            self._live.warn(result.error, f"defaults are served: {result.error}")
+        elif result.error_code:
+            name = key[:200] if isinstance(key, str) else f"<{type(key).__name__}>"
+            self._live.warn(result.error_code, f"flag {name!r} gives your default: {result.error}", name)
+        return result
+
+    def _evaluate(self, state: State, kind: type, key: str, context: Context) -> Result:
+        snapshot = state.snapshot
+        if not snapshot.epoch:
+            return _NOT_READY
+        if self._when_stale and state.age > self._live.stale_after:  # only those who asked for it pay for reading the clock
+            return self._when_stale
+        flag, reporter = snapshot.flags.get(key), self._reporter
+        if flag and reporter:
+            reporter.used.add(flag.key)
+        if flag is None or flag.archived:
+            return _NOT_FOUND
+        if problem := context_problem(context):
+            return _error("INVALID_CONTEXT", problem)
+        result = flag.constant or Evaluation(snapshot, context).flag(flag)
+        if (type(result.value) is not kind or kind is dict) and result.value is not None:
+            if (value := _convert(result.value, kind)) is None:
+                return _error("TYPE_MISMATCH", f"it serves {type(result.value).__name__}, not {kind.__name__}; use another getter")
+            result = Result(result.reason, value, result.variant, result.rule_id, result.label)
+        if result.label and reporter and result.label.startswith(EXPERIMENT):
+            reporter.exposed(flag, result, context)
+        return result

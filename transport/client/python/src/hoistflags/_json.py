@@ -1,0 +1,58 @@
+"""Typed access to JSON that came from outside. Whatever is wrong with it is a ValueError."""
+
+import json
+from typing import TypeAlias, TypeVar
+
+Fields: TypeAlias = dict[str, object]
+T = TypeVar("T")
+
+
+def parse(data: bytes) -> Fields:
+    """Read one JSON object."""
+    try:
+        value = json.loads(data.decode())
+    except RecursionError:
+        raise ValueError("JSON is nested too deeply") from None
+    if not isinstance(value, dict):
+        raise ValueError(f"expected a JSON object, not {value!r:.40}")
+    return value
+
+
+def get(fields: Fields, name: str, kind: type[T]) -> T:
+    """Return a member. One that is absent is the empty value of its type, as in Go and protobuf."""
+    value = fields.get(name)
+    if isinstance(value, kind):
+        return value
+    if value is None:
+        return kind()
+    raise ValueError(f"{name} must be a {kind.__name__}, not {value!r:.40}")
+
+
+def each(fields: Fields, name: str, kind: type[T]) -> list[T]:
+    """Return a member that is a list of one type."""
+    values = get(fields, name, list)
+    for value in values:
+        if not isinstance(value, kind):
+            raise ValueError(f"{name} must be a list of {kind.__name__}, but has {value!r:.40}")
+    return values
+
+
+def whole(fields: Fields, name: str) -> int:
+    """Return a member that is an integer. Protobuf writes those of 64 bits as text."""
+    value = fields.get(name)
+    return int(value) if isinstance(value, str) else get(fields, name, int)
+
+
+def only(fields: Fields, known: set[str]) -> None:
+    """Refuse members that are not known: a definition that is half understood would be served to the wrong people."""
+    if not fields.keys() <= known:
+        raise ValueError(f"unknown member {min(fields.keys() - known)!r:.40}")
+
+
+def copy(value: object) -> object:
+    """Copy a JSON value, several times faster than copy.deepcopy."""
+    if isinstance(value, dict):
+        return {name: copy(member) for name, member in value.items()}
+    if isinstance(value, list):
+        return [copy(element) for element in value]
+    return value

@@ -1,0 +1,105 @@
+"""What a client serves now, and the way to hear that it changed."""
+
+import logging
+import math
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Literal
+
+from ._evaluator import Snapshot
+
+log = logging.getLogger("hoistflags")
+
+_MAX_WARNINGS = 1000  # keys of flags may come from requests
+
+
+@dataclass(frozen=True, slots=True)
+class Status:
+    """What a client serves, how old that is, and how it is connected."""
+
+    ready: bool  # there is something to serve
+    epoch: str  # changes when the cluster is restored from a backup
+    revision: int  # everything up to it is served
+    age: float  # seconds since it was last known to be current; infinite if it never was
+    stale: bool  # older than stale_after
+    connected: bool  # a stream is open, and was heard within 15 s
+    error: str  # why the last stream failed; empty while connected
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """Something that happened to a client.
+
+    READY: what is served is current; again after STALE and ERROR. STALE: it is older than stale_after. CHANGED: `flags` may answer
+    differently. ERROR: not connected; the client goes on trying and serving. WARNING: an evaluation, a flag or the cache file failed.
+    """
+
+    kind: Literal["READY", "STALE", "CHANGED", "ERROR", "WARNING"]
+    revision: int  # of what was served then
+    flags: tuple[str, ...] = ()  # the flags concerned, sorted
+    error: str = ""  # of ERROR and WARNING, for people
+
+
+@dataclass(frozen=True, slots=True)
+class State:
+    """Everything that readers must see together. It is replaced as a whole."""
+
+    snapshot: Snapshot = field(default_factory=Snapshot)
+    revision: int = 0  # can be ahead of the snapshot's, which is that of its last change
+    known_at: float = -math.inf  # when it was last known to be current, by time.monotonic
+    resumable: bool = True  # false: a release that reads another form put it together, so only a whole snapshot continues it
+    connected: bool = False
+    error: str = ""
+
+    @property
+    def age(self) -> float:
+        """Seconds since known_at."""
+        return max(0.0, time.monotonic() - self.known_at)
+
+
+class Live:
+    """Holds the present State. It has no lock, so evaluations never wait and a fork cannot leave it locked."""
+
+    def __init__(self, stale_after: float) -> None:
+        self.state = State()
+        self.stale_after = stale_after
+        self.closed = False
+        self.warnings: dict[tuple[str, ...], Event] = {}  # by cause and flags, the oldest first
+        self.watchers: set[Callable[[], object]] = set()
+
+    def status(self) -> Status:
+        """Describe the present state."""
+        state = self.state
+        epoch, age = state.snapshot.epoch, state.age
+        return Status(bool(epoch), epoch, state.revision, age, age > self.stale_after, state.connected, state.error)
+
+    def publish(self, state: State) -> None:
+        """Serve another state. One thread at a time does."""
+        self.state = state
+        self.wake()
+
+    def warn(self, cause: str, message: str, *flags: str) -> None:
+        """Give one log line and one event, however often the same goes wrong."""
+        name = (cause, *flags)
+        if name in self.warnings or len(self.warnings) >= _MAX_WARNINGS:
+            return
+        event = Event("WARNING", self.state.snapshot.revision, flags, message)
+        if self.warnings.setdefault(name, event) is event:
+            log.warning("%s", message)
+            self.wake()
+
+    def wake(self) -> None:
+        """Make all watchers look again."""
+        for wake in self.watchers.copy():
+            wake()
+
+    @contextmanager
+    def watched(self, wake: Callable[[], object]) -> Iterator[None]:
+        """Call wake, from any thread, whenever something may have happened."""
+        self.watchers.add(wake)
+        try:
+            yield
+        finally:
+            self.watchers.discard(wake)

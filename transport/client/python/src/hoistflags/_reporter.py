@@ -1,0 +1,156 @@
+"""Tells the server what it cannot see by itself: who was shown what, what people did, and which flags are in use."""
+
+import math
+import secrets
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Iterable
+from datetime import datetime, timezone
+from typing import Literal, NamedTuple
+
+from ._connect import FAILURES, Server, ServerError, describe
+from ._evaluator import TARGETING_KEY, Context, Flag, Result, Selector, Snapshot, key_text, utf8
+from ._follower import chance
+from ._json import Fields, each, get
+from ._live import Live, log
+
+EXPERIMENT = "experiment/"  # begins the label of what an experiment decided
+
+_SEND_EVERY = 1.0  # seconds, like all times here
+_SEND_WAIT = 10.0
+_LAST_WAIT = 2.0  # for each of the last two reports
+_BATCH_EVENTS = 1000  # a server takes no more
+_BATCH_BYTES = 512 << 10  # of ids and names; a request has a limit too
+_MAX_EVENTS = 20_000  # held while no server answers
+_MAX_SHOWN = 100_000  # exposures that are remembered, so that a person is not reported with every evaluation
+_SHOWN_AGAIN = 600.0  # the first report may have been lost
+_USE_EVERY = 60.0
+_USE_AGAIN = 3600.0
+_BATCH_FLAGS = 5000
+_FINAL = {"unimplemented", "internal", "permission_denied", "invalid_argument", "unauthenticated", "not_found"}  # no use in trying again
+
+
+class _Pending(NamedTuple):
+    kind: Literal["exposures", "outcomes"]
+    fields: Fields
+    size: int
+
+
+class Reporter:
+    """Noting never waits and takes no lock; a thread sends."""
+
+    def __init__(self, live: Live, upstream: Callable[[], Server], report_use: bool) -> None:
+        self.used: set[str] = set()  # keys of flags that were evaluated since the last report
+        self._live, self._upstream, self._report_use = live, upstream, report_use
+        self._told: dict[str, float] = {}  # when the use of a flag was last reported
+        self._queue: deque[_Pending] = deque()
+        self._dropped = 0
+        self._shown: set[int] = set()
+        self._units: tuple[Snapshot | None, list[Selector]] = (None, [])
+        self._sending = threading.Lock()  # keeps the order: an outcome counts only after its exposure
+
+    def exposed(self, flag: Flag, result: Result, context: Context) -> None:
+        """Note that an experiment gave somebody a variant."""
+        for name, key in _ids((split.by for split in flag.splits() if split.label == result.label), context).items():
+            if (mark := hash((result.label, result.variant, key))) in self._shown:
+                continue
+            if len(self._shown) >= _MAX_SHOWN:
+                self._shown = set()
+            if self._put("exposures", {"flag": flag.key, "variant": result.variant, "label": result.label}, {name: key}):
+                self._shown.add(mark)
+
+    def track(self, event: str, context: Context, value: float) -> None:
+        """Note that somebody did something. Of the context only what experiments tell people apart by is sent."""
+        snapshot, (known, selectors) = self._live.state.snapshot, self._units
+        if known is not snapshot:
+            splits = (split for flag in snapshot.flags.values() for split in flag.splits())
+            selectors = [Selector(TARGETING_KEY), *{split.by for split in splits if split.label.startswith(EXPERIMENT)}]
+            self._units = snapshot, selectors
+        self._put("outcomes", {"event": utf8(event).decode(), "value": value, "id": secrets.token_hex(16)}, _ids(selectors, context))
+
+    def run(self, stopped: threading.Event) -> None:
+        """Send until stopped, and then what is left."""
+        use_due, forget_due = time.monotonic() + _USE_EVERY * chance.uniform(1, 1.25), time.monotonic() + _SHOWN_AGAIN
+        while not stopped.wait(_SEND_EVERY):
+            self.flush(_SEND_WAIT)
+            now = time.monotonic()
+            if now >= use_due:
+                use_due = now + _USE_EVERY
+                self._send_use(_SEND_WAIT)
+            if now >= forget_due:
+                forget_due, self._shown = now + _SHOWN_AGAIN, set()
+        self.flush(_LAST_WAIT)
+        self._dropped += len(self._queue)
+        self._log_dropped()
+        self._send_use(_LAST_WAIT)
+
+    def flush(self, timeout: float) -> bool:
+        """Send all events, and tell whether a server took them in time."""
+        deadline = time.monotonic() + timeout
+        if not self._sending.acquire(timeout=max(0, timeout)):
+            return False
+        try:
+            while self._queue:
+                if (left := deadline - time.monotonic()) <= 0 or not self._send_batch(left):
+                    return False
+            self._log_dropped()
+            return True
+        finally:
+            self._sending.release()
+
+    def _put(self, kind: Literal["exposures", "outcomes"], fields: Fields, ids: dict[str, str]) -> bool:
+        ids = {name: utf8(key).decode() for name, key in ids.items()}  # one event that cannot be encoded would keep back all others
+        size = sum(len(text.encode()) for text in (get(fields, "event", str), *ids.values()))
+        if len(self._queue) >= _MAX_EVENTS or size > _BATCH_BYTES // 10:
+            self._dropped += 1
+            return False
+        self._queue.append(_Pending(kind, {**fields, "units": ids, "at": _now()}, size))
+        return True
+
+    def _log_dropped(self) -> None:
+        dropped, self._dropped = self._dropped, 0
+        if dropped:
+            log.warning("%d events of experiments were dropped: no server took them in time, or an id was too long", dropped)
+
+    def _send_batch(self, timeout: float) -> bool:
+        batch: list[_Pending] = []
+        room = _BATCH_BYTES
+        while self._queue and len(batch) < _BATCH_EVENTS and (room := room - self._queue[0].size) >= 0:
+            batch.append(self._queue.popleft())
+        request = {kind: [event.fields for event in batch if event.kind == kind] for kind in ("exposures", "outcomes")}
+        try:
+            answer = self._upstream().call("EventService/Record", {**request, "sentAt": _now()}, timeout)
+            for result in each(answer, "results", dict):
+                if detail := get(result, "detail", str):
+                    self._live.warn(f"events {result.get('result')}", f"events of experiments were not counted: {describe(detail)}")
+        except FAILURES as error:
+            if isinstance(error, ServerError) and error.code in _FINAL:
+                self._live.warn("events", f"events of experiments were refused: {describe(error)}")
+            else:
+                log.debug("events of experiments were not taken: %s", describe(error))
+                self._queue.extendleft(reversed(batch))  # they have ids and times, so they count once
+            return False
+        return True
+
+    def _send_use(self, timeout: float) -> None:
+        now = time.monotonic()
+        used = [self.used.pop() for _ in range(len(self.used))]
+        due = sorted(key for key in used if now - self._told.get(key, -math.inf) >= _USE_AGAIN)
+        while due and self._report_use:
+            try:
+                self._upstream().call("SyncService/ReportUse", {"flags": due[:_BATCH_FLAGS]}, timeout)
+            except FAILURES as error:
+                log.debug("the use of flags was not reported: %s", describe(error))
+                self.used.update(due)
+                return
+            self._told.update(dict.fromkeys(due[:_BATCH_FLAGS], now))
+            del due[:_BATCH_FLAGS]
+
+
+def _ids(selectors: Iterable[Selector], context: Context) -> dict[str, str]:
+    return {by.reference: key for by in selectors if (key := key_text(by.find(context)))}
+
+
+def _now() -> str:
+    return datetime.now(timezone.utc).isoformat()

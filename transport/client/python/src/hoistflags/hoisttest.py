@@ -1,0 +1,83 @@
+"""Flags for tests of applications, without a server.
+
+flags = Flags().set("new-checkout", True)
+shop = Shop(flags)
+flags.set("new-checkout", False)  # seen by the next evaluation
+"""
+
+import json
+import math
+import threading
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from ._client import Client
+from ._evaluator import Context, Flag, Segment, Snapshot
+from ._getters import Exposure
+from ._live import Live, State
+
+__all__ = ["Flags", "Tracked"]
+
+
+class Tracked(NamedTuple):
+    """The arguments of one call of track."""
+
+    event: str
+    context: Context
+    value: float
+
+
+class Flags(Client):
+    """A real Client over flags that the test sets. It is always ready and never stale; two of them share nothing."""
+
+    def __init__(self) -> None:
+        self.exposures: list[Exposure] = []  # what the getters answered, the oldest first
+        self.tracked: list[Tracked] = []  # what track was told, the oldest first
+        self._changing = threading.Lock()
+        self._setup(Live(stale_after=math.inf), None, "serve", [self.exposures.append])
+        self._change()
+
+    def set(self, key: str, value: bool | str | float | Mapping[str, object]) -> "Flags":
+        """Make a flag serve a value to everybody. The variant is called "set"."""
+        if not isinstance(value, (bool, str, int, float, Mapping)):
+            raise TypeError(f"flag {key!r}: no flag serves {value!r}; use a bool, a str, a number or a dict")
+        return self.define({"key": key, "enabled": True, "variants": [{"key": "set", "value": value}], "default": {"variant": "set"}})
+
+    def define(self, definition: str | Mapping[str, object]) -> "Flags":
+        """Set a flag of any shape: a dict or JSON, as in files of flags."""
+        return self._change(put=Flag(_record(definition)))
+
+    def define_segment(self, definition: str | Mapping[str, object]) -> "Flags":
+        """Like define, for a segment."""
+        return self._change(put=Segment(_record(definition)))
+
+    def remove(self, key: str) -> "Flags":
+        """Remove a flag."""
+        return self._change(remove=key)
+
+    def _change(self, put: Flag | Segment | None = None, remove: str = "") -> "Flags":
+        if put and not put.key:
+            raise ValueError("the definition has no key")
+        with self._changing:
+            before = self._live.state.snapshot
+            after = Snapshot("test", before.revision + 1, before.flags.copy(), before.segments.copy())
+            after.flags.pop(remove, None)
+            if isinstance(put, Flag):
+                after.flags[put.key] = put
+            elif put:
+                after.segments[put.key] = put
+            self._live.publish(State(after, after.revision, known_at=math.inf, connected=True))
+        return self
+
+    def _track(self, event: str, context: Context, value: float) -> None:
+        self.tracked.append(Tracked(event, dict(context), value))
+
+
+def _record(definition: str | Mapping[str, object]) -> bytes:
+    """Write a definition as a server would send it: 3.0 is 3."""
+
+    def number(text: str) -> float:
+        return int(value) if (value := float(text)).is_integer() else value
+
+    text = definition if isinstance(definition, str) else json.dumps(definition, default=dict)
+    return json.dumps(json.loads(text.removeprefix("\ufeff"), parse_float=number), allow_nan=False).encode()

@@ -1,0 +1,173 @@
+"""Servers that lag, fall silent or speak nonsense."""
+
+import threading
+
+import pytest
+from support import HEAD, PATIENCE, Connect, Heard, Scripted, difference, envelope, progress, record, snapshot, until
+
+from hoistflags._follower import backoff
+
+NONSENSE = {
+    "not HTTP": b"SSH-2.0-\x1b[31m\r\n",
+    "a web page": b"HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n<html>",
+    "a gateway": b"HTTP/1.0 502 Bad\r\nContent-Type: application/json\r\n\r\n[",
+    "no envelope": HEAD + b"hello, world",
+    "4 GiB": HEAD + b"\0\xff\xff\xff\xff",
+    "cut off": HEAD + snapshot(1, record("f", "x"))[:30],
+    "no JSON": HEAD + envelope(b"\xff{"),
+    "deep JSON": HEAD + envelope(b"[" * 100_000),
+    "wrong types": HEAD + envelope({"snapshot": {"records": [1]}}),
+    "no epoch": HEAD + snapshot(1, epoch=""),
+    "a missing part": HEAD + envelope({"snapshot": {"index": 1, "epoch": "e", "last": True}}) + progress(1),
+    "half a record": HEAD + snapshot(1, record("f", "x") | {"more": True}),
+    "an endless age": HEAD + snapshot(1, age=10**400),
+    "an error of two lines": HEAD + envelope({"error": {"code": "internal", "message": "a\nb"}}, flags=2),
+}
+
+
+@pytest.mark.parametrize("name", NONSENSE)
+def test_nonsense_gives_defaults_an_event_and_one_line(
+    scripted: Scripted, connect: Connect, caplog: pytest.LogCaptureFixture, name: str
+) -> None:
+    flags = connect(scripted.addr)
+    heard = Heard(flags)
+    for _ in range(3):
+        scripted.accept().send(NONSENSE[name]).end()
+    stream = scripted.accept()
+    assert heard.next("ERROR").error.isprintable()
+    assert len(caplog.messages) == 1
+    details = flags.string_details("f", "mine")
+    assert (details.value, details.error_code) == ("mine", "PROVIDER_NOT_READY")
+    stream.send(HEAD, envelope({"ofALaterRelease": {}}), snapshot(1, record("f", "theirs")))
+    heard.next("READY")
+    assert flags.string("f", "mine") == "theirs"
+
+
+def test_after_a_gap_a_server_that_lags_is_not_served(scripted: Scripted, connect: Connect) -> None:
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(5, record("f", 5)), difference(6, 7, record("f", 7)))
+    stream = scripted.accept()
+    assert stream.request["epoch"] == ""
+    stream.send(HEAD, snapshot(3, record("f", 3))).end()
+    stream = scripted.accept()
+    assert (flags.integer("f", 0), flags.status.revision) == (5, 5)
+    stream.send(HEAD, difference(3, 8, record("f", 8)), difference(3, 4, record("f", 4)), progress(9))
+    until(lambda: flags.status.revision == 9)
+    assert flags.integer("f", 0) == 8
+
+
+def test_half_a_difference_is_never_served(scripted: Scripted, connect: Connect) -> None:
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(1, record("f", 1)), difference(1, 2, record("f", 2), more=True)).end()
+    scripted.accept().send(HEAD, difference(1, 3, record("g", 3)))
+    until(lambda: flags.status.revision == 3)
+    assert flags.integer("f", 0) == 1
+
+
+def test_of_two_epochs_the_one_that_was_current_later_is_served(scripted: Scripted, connect: Connect) -> None:
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(5, record("f", "first"), record("same", 1))).end()
+    scripted.accept().send(HEAD, snapshot(9, record("f", "missed the restore"), epoch="old", age=1000)).end()
+    stream, heard = scripted.accept(), Heard(flags)
+    assert flags.string("f", "") == "first"
+    stream.send(HEAD, snapshot(2, record("f", "restored"), record("same", 1), epoch="new"))
+    assert heard.next("CHANGED").flags == ("f", "same")
+    assert flags.string("f", "") == "restored"
+
+
+@pytest.mark.parametrize(
+    "newer",
+    [
+        {"kind": "RECORD_KIND_FLAG", "key": "new", "form": 99},
+        record("new", 2, novelty=True),
+        record("new", 2, rules=[{"id": "r", "if": [{"attribute": "a", "operator": "rhymes"}], "then": {"variant": "v"}}]),
+        record("new", 2, default={"split": {"hash": "sha9", "weights": [{"variant": "v", "weight": 100_000}]}}),
+    ],
+)
+def test_a_flag_of_a_newer_form_does_not_stop_a_kill(scripted: Scripted, connect: Connect, newer: object) -> None:
+    flags = connect(scripted.addr)
+    stream = scripted.accept().send(HEAD, snapshot(1, record("new", 1), record("f", True)), difference(1, 2, newer, record("f", False)))
+    assert Heard(flags).next("WARNING").flags == ("new",)
+    assert (flags.boolean("f", True), flags.integer("new", 0), flags.unreadable) == (False, 1, ["new"])
+    stream.send(snapshot(3, newer))
+    until(lambda: flags.status.revision == 3)
+    assert flags.integer("new", 0) == 1
+    stream.send(difference(3, 4, record("new", 4)))
+    until(lambda: not flags.unreadable)
+
+
+@pytest.mark.parametrize(("when_stale", "want"), [("serve", (1, "STATIC")), ("default", (0, "DEFAULT")), ("error", (0, "ERROR"))])
+def test_the_age_of_a_server_counts(scripted: Scripted, connect: Connect, when_stale: str, want: object) -> None:
+    flags = connect(scripted.addr, when_stale=when_stale)
+    heard = Heard(flags)
+    stream = scripted.accept().send(HEAD, snapshot(1, record("f", 1), age=100))
+    heard.next("STALE")
+    details = flags.integer_details("f", 0)
+    assert ((details.value, details.reason), details.stale, details.age >= 100) == (want, True, True)
+    stream.send(progress(1))
+    heard.next("READY")
+    assert flags.integer("f", 0) == 1
+
+
+def test_data_becomes_stale_while_nothing_happens(scripted: Scripted, connect: Connect) -> None:
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(1, age=14))
+    Heard(flags).next("STALE")
+    assert flags.status.connected
+
+
+def test_a_silent_server_is_left(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hoistflags._follower.SILENCE", 0.2)
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(1))
+    assert "timed out" in Heard(flags).next("ERROR").error
+
+
+def test_a_server_without_a_leader_is_left(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hoistflags._follower.LONGEST_PAUSE", 0)
+    flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b/"])
+    paths = {scripted.accept().send(HEAD, snapshot(1, age=100)).path, scripted.accept().path}
+    assert (paths, flags.status.error) == ({"/a/hoist.v1.SyncService/Follow", "/b/hoist.v1.SyncService/Follow"}, "")
+
+
+def test_a_go_away_is_no_error(scripted: Scripted, connect: Connect) -> None:
+    flags = connect(scripted.addr, tenant="t", environment="staging")
+    scripted.accept().send(HEAD, snapshot(4), envelope({"goAway": {"retryWithinMs": "1"}}))
+    stream = scripted.accept()
+    assert (stream.request["revision"], stream.headers["X-Tenant-ID"], stream.headers["X-Hoist-Environment"]) == ("4", "t", "staging")
+    assert flags.status.connected
+
+
+def test_pauses_are_random_and_bounded() -> None:
+    for failures, limit in [(0, 0.5), (3, 4), (100_000, 30)]:
+        pauses = [backoff(failures) for _ in range(200)]
+        assert 0 <= min(pauses) < limit / 2 < max(pauses) <= limit
+
+
+def test_bad_listeners_delay_nobody_and_close_ends_all_threads(scripted: Scripted, connect: Connect) -> None:
+    before, release = set(threading.enumerate()), threading.Event()
+    flags = connect(scripted.addr)
+    flags.subscribe(lambda _: release.wait())
+    flags.subscribe(lambda _: 1 / 0)
+    stream = scripted.accept().send(HEAD, snapshot(1))
+    flags.wait_ready(PATIENCE)
+    heard = Heard(flags)
+    stream.send(difference(1, 2, record("f", 2)))
+    heard.next("CHANGED")
+    release.set()
+    flags.close()
+    until(lambda: not [thread for thread in set(threading.enumerate()) - before if thread.name.startswith("hoist")])
+    assert flags.integer("f", 0) == 2
+
+
+@pytest.mark.parametrize(("scheme", "path"), [("http", "http://{}/hoist.v1.SyncService/Follow"), ("https", "{}")])
+def test_the_proxy_of_the_environment(
+    scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch, scheme: str, path: str
+) -> None:
+    host = scripted.addr.removeprefix("http://")
+    monkeypatch.setenv(f"{scheme}_proxy", f"http://me:secret@{host}")
+    monkeypatch.setenv("no_proxy", "")
+    monkeypatch.setattr("hoistflags._connect._is_loopback", lambda _: False)
+    connect(f"{scheme}://{host}")
+    call = scripted.accept()
+    assert (call.path, call.headers["Proxy-Authorization"]) == (path.format(host), "Basic bWU6c2VjcmV0")

@@ -1,0 +1,164 @@
+"""Getters, Python's own types, bad input, and the helpers for tests."""
+
+import hashlib
+import math
+import ssl
+from collections import UserDict
+from datetime import date, datetime, timedelta, timezone
+from decimal import Decimal
+from enum import Enum
+from http import HTTPStatus
+from ipaddress import ip_address
+from typing import Any
+from uuid import UUID
+
+import pytest
+from support import HEAD, PATIENCE, STAFF, Connect, Heard, Scripted, record, snapshot
+
+from hoistflags import Client, Exposure
+from hoistflags._evaluator.values import lower
+from hoistflags.hoisttest import Flags, Tracked
+
+BOOLEAN = {"key": "f", "enabled": True, "variants": [{"key": "on", "value": True}, {"key": "off", "value": False}]}
+
+
+class Plan(Enum):
+    PRO = "pro"
+
+
+class Broken(UserDict[str, object]):
+    def __getitem__(self, key: str) -> object:
+        raise RuntimeError("no database")
+
+
+def holds(operator: str, value: object, attribute: object, **options: bool) -> bool:
+    rule = {"id": "r", "if": [{"attribute": "a", "operator": operator, "values": [value], **options}], "then": {"variant": "on"}}
+    details = Flags().define({**BOOLEAN, "rules": [rule], "default": {"variant": "off"}}).boolean_details("f", False, {"a": attribute})
+    assert not details.error
+    return details.value
+
+
+@pytest.mark.parametrize(
+    ("operator", "value", "attribute", "want"),
+    [
+        ("in", 1, True, False),
+        ("in", True, 1, False),
+        ("in", "pro", Plan.PRO, True),
+        ("in", 200, HTTPStatus.OK, True),
+        ("in", "b", {"a", "b"}, True),
+        ("in", str(UUID(int=1)), UUID(int=1), True),
+        ("gt", 9, Decimal("9.99"), True),
+        ("gt", 0, 2**53, False),
+        ("gt", 0, math.inf, False),
+        ("gt", 0, object(), False),
+        ("cidr", "10.0.0.0/8", ip_address("10.1.2.3"), True),
+        ("after", "2026-01-01T00:00:00Z", date(2026, 1, 2), True),
+        ("after", "2026-01-01T00:00:00Z", datetime.fromisoformat("2026-01-01T00:00:01"), True),
+        ("before", "2026-01-01T00:00:00Z", datetime(2026, 1, 1, 1, tzinfo=timezone(timedelta(hours=2))), True),
+        # Here Python's re would differ, or never end.
+        ("matches", r"^(a+)+$", "a" * 500 + "!", False),
+        ("matches", r"^\d$", "\u0663", False),
+        ("matches", r"a$", "a\n", False),
+        # Here the RE2 library alone would differ from Go.
+        ("matches", r"\B", "aéa", False),
+        ("matches", r"(?i)\P{ASCII}", "k", False),
+        ("matches", r"\Q(a", "(a", True),
+        ("matches", r"^\p{greek}\p{Uppercase_Letter}[^\P{ASCII}]\p{Cn}$", "λÄx\u0378", True),
+        ("matches", "^\ufffd$", "\ud83d", True),
+    ],
+    ids=lambda value: ascii(value)[:20],
+)
+def test_values_and_patterns(operator: str, value: object, attribute: object, want: bool) -> None:
+    assert holds(operator, value, attribute) is want
+
+
+def test_every_letter_is_lowered_as_in_go() -> None:
+    """The digest is that of strings.ToLower of the same text."""
+    letters = "".join(chr(c) for c in range(0x20000) if not 0xD800 <= c < 0xE000)
+    assert hashlib.sha256(lower(letters).encode()).hexdigest() == "6b76f6b39ae2fab2a833c9e6afc866898e17a3e17e0a3e1a6939c75400173e40"
+
+
+@pytest.mark.parametrize(
+    ("key", "context", "code", "words"),
+    [
+        ("f", "user-1", "INVALID_CONTEXT", "must be a mapping"),
+        ("f", [], "INVALID_CONTEXT", "not list"),
+        ("f", {"targetingKey": 7}, "INVALID_CONTEXT", "targetingKey must be a str"),
+        ("f", {"targeting_key": "ann"}, "TARGETING_KEY_MISSING", "add 'targetingKey'"),
+        ("f", None, "TARGETING_KEY_MISSING", "add 'targetingKey'"),
+        ("f", Broken(targetingKey="ann"), "GENERAL", "no database"),
+        ("one", STAFF, "TYPE_MISMATCH", "serves int, not bool"),
+        ("a\nb", STAFF, "FLAG_NOT_FOUND", r"'a\nb'"),
+        ({}, STAFF, "GENERAL", "<dict>"),
+    ],
+)
+def test_bad_input_gives_the_default_an_event_and_one_line(
+    caplog: pytest.LogCaptureFixture, key: Any, context: Any, code: str, words: str
+) -> None:
+    with Flags().set("one", 1).define({**BOOLEAN, "default": {"split": {"weights": [{"variant": "on", "weight": 100_000}]}}}) as flags:
+        heard = Heard(flags)
+        assert flags.boolean(key, False, context) is False
+        details = flags.boolean_details(key, False, context)
+        assert (details.value, details.reason, details.error_code) == (False, "ERROR", code)
+        assert [heard.next("WARNING").error] == caplog.messages
+        assert words in caplog.text
+
+
+def test_types_are_kept_apart() -> None:
+    flags = Flags().set("yes", True).set("three", 3.0).set("half", 0.5)
+    assert repr([flags.integer(key, -1) for key in ("yes", "three", "half")]) == "[-1, 3, -1]"
+    assert repr([flags.number(key, -1) for key in ("yes", "three", "half")]) == "[-1, 3.0, 0.5]"
+
+
+def test_an_object_belongs_to_the_caller() -> None:
+    flags = Flags().set("limits", {"hosts": ["a"]})
+    flags.object("limits", {"hosts": [""]})["hosts"].append("b")
+    assert flags.object("limits", None) == {"hosts": ["a"]}
+
+
+def test_a_hook_that_fails_stops_nothing(scripted: Scripted, connect: Connect, caplog: pytest.LogCaptureFixture) -> None:
+    shown: list[Exposure] = []
+    flags = connect(scripted.addr, hooks=[lambda _: 1 / 0, shown.append])
+    scripted.accept().send(HEAD, snapshot(1, record("f", 1)))
+    flags.wait_ready(PATIENCE)
+    assert flags.integer("f", 0, STAFF) == flags.integer("f", 0) == 1
+    assert [(exposure.variant, exposure.context) for exposure in shown] == [("v", STAFF), ("v", {})]
+    assert len(caplog.messages) == 1
+
+
+@pytest.mark.parametrize(
+    ("option", "value"),
+    [
+        ("addr", ""),
+        ("addr", None),
+        ("addr", "ftp://{}"),
+        ("addr", "{}x"),
+        ("addr", "http://me:secret@{}"),
+        ("token", "secret\nmore"),
+        ("token", b"secret"),
+        ("stale_after", 1),
+        ("stale_after", "15s"),
+        ("when_stale", "stale"),
+        ("tls", "ca.pem"),
+        ("tls", ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)),
+    ],
+)
+def test_a_wrong_option_is_named(scripted: Scripted, option: str, value: Any) -> None:
+    host = scripted.addr.removeprefix("http://")
+    options: dict[str, Any] = {"addr": host, option: value.format(host) if isinstance(value, str) else value}
+    with pytest.raises(ValueError, match=f"^{option} ") as error:
+        Client(**options)
+    assert "secret" not in str(error.value)
+
+
+def test_hoisttest_notes_what_was_asked_and_tracked(caplog: pytest.LogCaptureFixture) -> None:
+    flags = Flags().set("f", True)
+    flags.boolean("f", False)
+    flags.remove("f").boolean("f", False)
+    flags.track("purchase", STAFF, 20)
+    flags.track("refund", STAFF, math.nan)
+    assert [(exposure.value, exposure.stale) for exposure in flags.exposures] == [(True, False), (False, False)]
+    assert flags.tracked == [Tracked("purchase", STAFF, 20)]
+    assert "'refund' is not reported" in caplog.text
+    with pytest.raises(ValueError, match="unknown member 'enable'"):
+        flags.define('{"key": "f", "enable": true}')

@@ -1,0 +1,44 @@
+"""What a client tells its server, and what it keeps to itself."""
+
+import pytest
+from support import HEAD, PATIENCE, STAFF, Connect, Scripted, record, snapshot, until
+
+
+def test_events_outlast_an_outage_and_carry_only_ids(scripted: Scripted, connect: Connect) -> None:
+    experiment = {"label": "experiment/x", "split": {"by": "account", "weights": [{"variant": "v", "weight": 100_000}]}}
+    flags = connect(scripted.addr)
+    scripted.accept().send(HEAD, snapshot(1, record("f", True, default=experiment)))
+    flags.wait_ready(PATIENCE)
+    scripted.report_status = 503
+    flags.boolean("f", False, {**STAFF, "account": 7})
+    flags.track("purchase", {**STAFF, "account": 7})
+    assert not flags.flush(PATIENCE)
+    scripted.report_status = 200
+    until(lambda: scripted.reports)
+    assert [event["units"] for event in scripted.reports[0]["exposures"]] == [{"account": "7"}]
+    assert [event["units"] for event in scripted.reports[0]["outcomes"]] == [{"account": "7", "targetingKey": "ann"}]
+
+
+def test_events_are_bounded(
+    scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("hoistflags._reporter._MAX_EVENTS", 10)
+    monkeypatch.setattr("hoistflags._reporter._SEND_EVERY", PATIENCE)
+    flags = connect(scripted.addr)
+    flags.track("long", {"targetingKey": "x" * 1_000_000})
+    for _ in range(12):
+        flags.track("purchase", STAFF)
+    flags.close()
+    assert [event["event"] for event in scripted.reports[0]["outcomes"]] == ["purchase"] * 10
+    assert "3 events of experiments were dropped" in caplog.text
+
+
+@pytest.mark.parametrize(("report_use", "want"), [(True, [{"flags": ["f"]}]), (False, [])])
+def test_use_is_reported_by_key(scripted: Scripted, connect: Connect, report_use: bool, want: object) -> None:
+    flags = connect(scripted.addr, report_use=report_use)
+    assert scripted.accept().send(HEAD, snapshot(1, record("f", True), record("unused", True))).request["reportsUse"] is report_use
+    flags.wait_ready(PATIENCE)
+    for key in ("f", "f", "unknown"):
+        flags.boolean(key, False, STAFF)
+    flags.close()
+    assert scripted.reports == want

@@ -95,6 +95,23 @@ conformance: ## Run the OpenFeature suite against `hoist dev`, and the official 
 	cd transport/openfeature && $(GO) test ./...
 	cd conformance && $(GO) test .
 
+PYTHON ?= python3
+PYTHON_TOOLS = bin/sdk-$(notdir $(PYTHON))
+$(PYTHON_TOOLS): transport/client/python/requirements-dev.txt
+bin/bench-python: bench/python/requirements.txt
+$(PYTHON_TOOLS) bin/bench-python:
+	$(PYTHON) -m venv --clear $@ && $@/bin/pip install -q --disable-pip-version-check --no-compile -r $^ || { rm -rf $@; exit 1; }
+
+.PHONY: sdk-python same-answers-python bench-python
+sdk-python: build $(PYTHON_TOOLS) ## Lint the Python SDK, build its wheel, and test that against bin/hoist (PYTHON=python3.10 for another one)
+	HOIST_BINARY=$(abspath $(BIN)) transport/client/python/check.sh $(abspath $(PYTHON_TOOLS))
+
+same-answers-python: $(PYTHON_TOOLS)
+	PYTHONPATH=transport/client/python/src $(PYTHON_TOOLS)/bin/pytest -q --show-capture=no transport/client/python/tests/test_cases.py
+
+bench-python: build bin/bench-python ## Measure the Python SDK beside those of LaunchDarkly, Unleash and GrowthBook
+	@PYTHONPATH=transport/client/python/src bin/bench-python/bin/python bench/python/evaluators.py $(BIN)
+
 SCHEMATHESIS = bin/schemathesis-4.32.5
 $(SCHEMATHESIS):
 	python3 -m venv $@ && $@/bin/pip install -q schemathesis==$(@:bin/schemathesis-%=%) || { rm -rf $@; exit 1; }

@@ -101,7 +101,10 @@ func (m *murmur) sum(key string) uint32 {
 		h ^= murmurScramble(uint32(pending))
 	}
 	// MurmurHash3 ends by mixing in the length of its input: both texts with their prefixes.
-	h ^= m.total + 4 + uint32(len(key))
+	return murmurFinish(h ^ (m.total + 4 + uint32(len(key))))
+}
+
+func murmurFinish(h uint32) uint32 {
 	h = (h ^ h>>16) * 0x85ebca6b
 	h = (h ^ h>>13) * 0xc2b2ae35
 	return h ^ h>>16

@@ -220,7 +220,7 @@ func (w *record) rules(rules []Rule, prose bool) {
 			w.text("description", r.Description, "")
 		}
 		if len(r.If) > 0 {
-			w.clauses(r.If)
+			w.clauses("if", r.If)
 		}
 		w.serve("then", &r.Then)
 		w.close('}')
@@ -228,8 +228,8 @@ func (w *record) rules(rules []Rule, prose bool) {
 	w.close(']')
 }
 
-func (w *record) clauses(clauses []Clause) {
-	w.member("if", '[')
+func (w *record) clauses(name string, clauses []Clause) {
+	w.member(name, '[')
 	for i := range clauses {
 		c := &clauses[i]
 		w.open('{')
@@ -248,6 +248,12 @@ func (w *record) clauses(clauses []Clause) {
 		w.flag("coerce", c.Coerce)
 		w.flag("ignoreCase", c.IgnoreCase)
 		w.text("salt", c.Salt, "")
+		w.text("hash", c.Hash, HashMurmur3)
+		w.text("as", c.As, "")
+		w.flag("scalar", c.Scalar)
+		if len(c.Clauses) > 0 {
+			w.clauses("clauses", c.Clauses)
+		}
 		w.close('}')
 	}
 	w.close(']')
@@ -311,7 +317,7 @@ func appendSegment(dst []byte, s *Segment, prose bool) []byte {
 		w.member("rules", '[')
 		for _, r := range s.Rules {
 			w.open('{')
-			w.clauses(r.If)
+			w.clauses("if", r.If)
 			w.close('}')
 		}
 		w.close(']')

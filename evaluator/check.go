@@ -71,6 +71,9 @@ type checker struct {
 	patterns int       // patterns seen so far
 	cost     int       // instructions of these patterns together
 	inRule   bool      // what is checked belongs to a rule
+	inList   bool      // it stands inside the operator some
+	depth    int       // clauses around it
+	nested   int       // clauses inside others seen so far
 }
 
 func (c *checker) add(field place, code, format string, args ...any) {

@@ -2,6 +2,7 @@ package evaluator
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
@@ -9,24 +10,30 @@ import (
 
 // traits says what an operator takes beside its values.
 type traits struct {
-	attribute, values, ifMissing, coerce, ignoreCase, salt bool
+	attribute, values, ifMissing, coerce, ignoreCase, salt, scalar, clauses bool
 }
 
 // operatorTraits lists the operators; ok is false for a name that is none.
 func operatorTraits(operator string) (t traits, ok bool) {
 	switch operator {
 	case OpIn, OpStartsWith, OpEndsWith, OpContains, OpMatches:
-		return traits{attribute: true, values: true, ifMissing: true, coerce: true, ignoreCase: true}, true
+		return traits{attribute: true, values: true, ifMissing: true, coerce: true, ignoreCase: true, scalar: true}, true
 	case OpLess, OpLessEqual, OpGreater, OpGreaterEqual, OpBefore, OpAfter, OpCIDR,
 		OpSemverEqual, OpSemverLess, OpSemverLTE, OpSemverMore, OpSemverGTE:
-		return traits{attribute: true, values: true, ifMissing: true, coerce: true}, true
+		return traits{attribute: true, values: true, ifMissing: true, coerce: true, scalar: true}, true
 	case OpShare:
-		return traits{attribute: true, values: true, ifMissing: true, salt: true}, true
+		return traits{attribute: true, values: true, ifMissing: true, salt: true, scalar: true}, true
+	case OpModulo:
+		return traits{attribute: true, values: true, ifMissing: true, scalar: true}, true
+	case OpAny, OpAll:
+		return traits{clauses: true}, true
+	case OpSome:
+		return traits{attribute: true, ifMissing: true, clauses: true}, true
 	case OpExists:
 		return traits{attribute: true}, true
 	case OpSegment:
 		return traits{values: true}, true
-	case OpPrerequisite:
+	case OpPrerequisite, OpType:
 		return traits{attribute: true, values: true, ifMissing: true}, true
 	}
 	return traits{attribute: true}, ofNextRelease(operator)
@@ -64,7 +71,16 @@ func (c *checker) clause(at place, clause *Clause) {
 		return
 	}
 	c.takes(at, clause, t)
+	if t.clauses {
+		c.inner(at.at("clauses"), clause)
+	}
+	if clause.As != "" && !c.reading(at.at("as"), clause) {
+		return
+	}
 	values := at.at("values")
+	if clause.Operator == OpModulo && (len(clause.Values) != 2 || clause.Values[0].num <= 0) {
+		c.add(values, "value.modulo", "modulo needs a divisor above 0 and a remainder, such as [2, 0] for even numbers")
+	}
 	if len(clause.Values) > maxClauseValues {
 		c.add(values, "values.many", "a clause has at most %d values; put longer lists into a segment", maxClauseValues)
 		return
@@ -72,6 +88,23 @@ func (c *checker) clause(at place, clause *Clause) {
 	for i, v := range clause.Values {
 		c.clauseValue(values.nth(i), clause, v)
 	}
+}
+
+// reading reports whether Clause.As is sound, so that the values can be judged by it.
+func (c *checker) reading(at place, clause *Clause) bool {
+	switch known := readings(clause.Operator); {
+	case known == nil:
+		c.add(at, "clause.field", "%s takes no as", clause.Operator)
+	case !slices.Contains(known, clause.As):
+		c.add(at, "clause.as", "%s cannot read an attribute as %.40q; use one of %s", clause.Operator, clause.As, strings.Join(known, ", "))
+	case clause.Coerce || clause.IgnoreCase:
+		c.add(at, "clause.as", "as says alone how the attribute is read; leave out coerce and ignoreCase")
+	case clause.Scalar && clause.As == AsSize:
+		c.add(at, "clause.as", "only a list has a size; leave out scalar")
+	default:
+		return true
+	}
+	return false
 }
 
 // takes refuses the fields that the operator does not read: one without an effect would mislead whoever wrote it.
@@ -93,12 +126,16 @@ func (c *checker) takes(at place, clause *Clause, t traits) {
 		{"coerce", clause.Coerce, t.coerce},
 		{"ignoreCase", clause.IgnoreCase, t.ignoreCase},
 		{"salt", clause.Salt != "", t.salt},
+		{"hash", clause.Hash != "", t.salt},
+		{"scalar", clause.Scalar, t.scalar},
+		{"clauses", len(clause.Clauses) > 0, t.clauses},
 	} {
 		if given.is && !given.taken {
 			c.add(at.at(given.name), "clause.field", "%s takes no %s", clause.Operator, given.name)
 		}
 	}
 	if t.salt {
+		c.hash(at.at("hash"), clause.Hash)
 		c.prose(at.at("salt"), clause.Salt, "")
 		if clause.Salt == "" {
 			c.add(at.at("salt"), "salt.missing", "name the draw; every %s with the same salt draws the same people", clause.Operator)
@@ -113,7 +150,23 @@ func (c *checker) clauseValue(at place, clause *Clause, v Value) {
 		c.add(at, "value.size", "a value is at most %d bytes", maxValueBytes)
 		return
 	}
+	switch clause.As {
+	case AsText, AsPaddedVersion:
+		if v.kind != KindString {
+			c.add(at, "value.type", "as %s compares texts", clause.As)
+		}
+		return
+	case AsNumber, AsSize:
+		if v.kind != KindNumber {
+			c.add(at, "value.type", "as %s compares numbers", clause.As)
+			return
+		}
+	}
 	switch clause.Operator {
+	case OpType:
+		if v.AsString() == "" || !slices.Contains(typeNames[:], v.text) {
+			c.add(at, "value.type", "a type is string, number, boolean, list or object")
+		}
 	case OpIn:
 		if v.kind != KindString && v.kind != KindBool && (v.kind != KindNumber || !v.exact()) {
 			c.add(at, "value.type", "in compares strings, booleans and numbers that survive JSON")
@@ -128,7 +181,7 @@ func (c *checker) clauseValue(at place, clause *Clause, v Value) {
 			return
 		}
 		c.pattern(at, v.text, clause.IgnoreCase)
-	case OpLess, OpLessEqual, OpGreater, OpGreaterEqual:
+	case OpLess, OpLessEqual, OpGreater, OpGreaterEqual, OpModulo:
 		if v.kind != KindNumber || math.IsInf(v.num, 0) || !v.exact() {
 			c.add(at, "value.type", "%s compares numbers that survive JSON", clause.Operator)
 		}

@@ -27,14 +27,16 @@ func (c *checker) split(at place, s *Split) {
 	if s.Missing != "" {
 		c.variant(at.at("missing"), s.Missing)
 	}
-	switch s.Hash {
-	case "", HashMurmur3, HashRoxMD5:
-	default:
-		c.add(at.at("hash"), "split.hash", "hash %q is unknown; use %s or %s", s.Hash, HashMurmur3, HashRoxMD5)
-	}
+	c.hash(at.at("hash"), s.Hash)
 	c.prose(at.at("salt"), s.Salt, "")
 	if c.weights(at.at("weights"), s.Weights) {
 		c.ranges(at.at("ranges"), s)
+	}
+}
+
+func (c *checker) hash(at place, name string) {
+	if !ValidHash(name) {
+		c.add(at, "split.hash", "hash %q is unknown; use %s or %s", name, HashMurmur3, HashRoxMD5)
 	}
 }
 

@@ -23,6 +23,11 @@ const (
 	OpExists       = "exists"       // the attribute is there and not null
 	OpSegment      = "segment"      // the context belongs to one of the segments
 	OpPrerequisite = "prerequisite" // another flag serves one of the variants
+	OpModulo       = "modulo"       // divided by the first value, the number leaves the second
+	OpType         = "type"         // the attribute is a string, number, boolean, list or object
+	OpAny          = "any"          // one of Clauses is true
+	OpAll          = "all"          // each of Clauses is true
+	OpSome         = "some"         // for one element of a list each of Clauses is true; see Item
 )
 
 // state is what a clause found. The result of the clause follows from it in one place, alike for every operator:
@@ -51,14 +56,16 @@ func hitIf(b bool) state {
 
 // clause is a compiled Clause.
 type clause struct {
-	matcher   matcher  // nil for the three operators that do not compare an attribute
+	matcher   matcher  // nil for the operators that do not compare an attribute
 	texts     *textSet // of matcher, when it is a plain `in`: a string hits if it is one of these
 	by        *selector
 	operator  string
 	attribute string
 	negate    bool
 	ifMissing bool
-	relation  *relation // of the clauses that ask other flags and segments
+	scalar    bool      // a list is unusable
+	sized     bool      // of a list the length is compared
+	relation  *relation // of the clauses without a matcher, but for exists
 }
 
 // relation is what a clause refers to. It is kept apart because few clauses have one and every clause takes room.
@@ -66,6 +73,8 @@ type relation struct {
 	flag     reference // of a prerequisite clause
 	variants []string
 	segments []reference // of a segment clause
+	clauses  []clause    // of any, all and some
+	types    []string    // of a type clause
 }
 
 // matcher compares one scalar of the context with the values of a clause: stateUnusable when it is not of the
@@ -116,7 +125,13 @@ func compileClause(from *Clause, names selectors) clause {
 	case OpPrerequisite:
 		c.relation = &relation{flag: refer(from.Attribute), variants: textsOf(from.Values)}
 		return c
+	case OpAny, OpAll:
+		c.relation = &relation{clauses: compileClauses(from.Clauses, names)}
+		return c
+	case OpSome, OpType:
+		c.relation = &relation{clauses: compileClauses(from.Clauses, names), types: textsOf(from.Values)}
 	}
+	c.scalar, c.sized = from.Scalar, from.As == AsSize
 	c.by = names.of(from.Attribute)
 	c.matcher = newMatcher(from)
 	if in, ok := c.matcher.(*inMatcher); ok && !in.fold {
@@ -126,6 +141,9 @@ func compileClause(from *Clause, names selectors) clause {
 }
 
 func newMatcher(from *Clause) matcher {
+	if from.As != "" {
+		return newReadingMatcher(from)
+	}
 	switch from.Operator {
 	case OpIn:
 		return newInMatcher(from)
@@ -143,8 +161,10 @@ func newMatcher(from *Clause) matcher {
 		return newAddressMatcher(from)
 	case OpShare:
 		return newShareMatcher(from)
+	case OpModulo:
+		return &moduloMatcher{divisor: from.Values[0].num, remainder: from.Values[1].num}
 	}
-	return nil // exists
+	return nil // exists, type, some
 }
 
 func textsOf(values []Value) []string {
@@ -165,6 +185,12 @@ func (c *clause) compare(v *Value) state {
 	case KindBool, KindNumber, KindString:
 		return c.matcher.test(v.kind, v.num, v.text)
 	case KindList:
+		if c.sized {
+			return c.matcher.test(KindList, float64(len(v.ref.elems)), "")
+		}
+		if c.scalar {
+			return stateUnusable
+		}
 		found := stateUnusable
 		for i := range v.ref.elems {
 			e := &v.ref.elems[i]

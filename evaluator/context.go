@@ -91,6 +91,17 @@ func parseSelector(reference string) (selector, bool) {
 // find returns the selected attribute, nil when it is absent or null.
 func (sel *selector) find(c *Context) *Value {
 	v := findAttribute(c.Attributes, sel.name)
+	if len(sel.steps) > 0 {
+		return sel.within(v)
+	}
+	if v == nil || v.kind == KindNull {
+		return nil
+	}
+	return v
+}
+
+// within follows the steps of a pointer from v, which is what its first name stands for.
+func (sel *selector) within(v *Value) *Value {
 	for i := range sel.steps {
 		if v == nil || v.kind != KindObject {
 			return nil

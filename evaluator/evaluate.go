@@ -235,7 +235,7 @@ func (q *evaluation) clausesMatch(clauses []clause, depth, level int) bool {
 	return matched
 }
 
-// relationHolds asks a clause that is not a comparison: segment, prerequisite or exists. level is the number of segments
+// relationHolds asks a clause that is not a comparison, such as segment or exists. level is the number of segments
 // around it.
 func (q *evaluation) relationHolds(c *clause, depth, level int) state {
 	switch c.operator {
@@ -247,8 +247,10 @@ func (q *evaluation) relationHolds(c *clause, depth, level int) state {
 			return stateMissing
 		}
 		return hitIf(slices.Contains(c.relation.variants, r.Variant))
+	case OpAny, OpAll:
+		return hitIf(q.groupHolds(c, depth, level))
 	}
-	return hitIf(q.find(c.by) != nil) // exists
+	return c.inspect(q.find(c.by))
 }
 
 // inSegments reports whether the context belongs to one of the segments. An unknown segment has no members.

@@ -1,6 +1,9 @@
 package evaluator
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // Explanation is an evaluation with every step recorded; its JSON is the API's. The steps stand in the order of evaluation
 // and why-not is as complete as why: every clause of every rule looked at says what it saw.
@@ -36,6 +39,9 @@ type ClauseStep struct {
 	Seen      string `json:"seen,omitempty"`  // JSON of the attribute (management callers only), or the variant of a prerequisite
 	State     string `json:"state"`           // match, no-match, missing or unusable
 	Result    bool   `json:"result"`          // after negate and ifMissing
+
+	Dialect string        `json:"dialect,omitempty"` // how it differs from a strict clause, such as "as number, ifMissing"
+	Clauses *[]ClauseStep `json:"clauses,omitempty"` // of any and all; behind a pointer, so that steps can be compared with ==
 }
 
 // BucketStep is where a split put the context.
@@ -47,6 +53,8 @@ type BucketStep struct {
 	Unit    int       `json:"unit"`    // of 100,000
 	Range   [2]uint64 `json:"range"`   // [from, to) of the hash space
 	Variant string    `json:"variant"` // empty: the next rule is asked
+
+	Profile string `json:"profile,omitempty"` // the name of the hash, unless it is hoist's own
 }
 
 // The outcomes of a step.
@@ -91,13 +99,42 @@ func (e *Explanation) ask(record []byte, q *evaluation) {
 			continue
 		}
 		for j := range step.Clauses {
-			clause := &step.Clauses[j]
-			from := &rules[0].If[clause.Index]
-			clause.Negate, clause.Asked = from.Negate, asked(from.Values)
+			step.Clauses[j].describe(&rules[0].If[j], q)
 		}
 		step.blame(rules[0].If, q)
 		rules = rules[1:]
 	}
+}
+
+// describe adds what the definition says, and the steps of the clauses inside.
+func (s *ClauseStep) describe(from *Clause, q *evaluation) {
+	s.Negate, s.Asked, s.Dialect = from.Negate, asked(from.Values), from.dialect()
+	if from.Operator != OpAny && from.Operator != OpAll {
+		return
+	}
+	t := &trace{}
+	inner := evaluation{snapshot: q.snapshot, context: q.context, key: q.key, trace: t}
+	inner.clausesMatch(compileClauses(from.Clauses, selectors{}), 0, 0)
+	for i := range t.clauses {
+		t.clauses[i].describe(&from.Clauses[i], q)
+	}
+	s.Clauses = &t.clauses
+}
+
+func (c *Clause) dialect() string {
+	var words []string
+	add := func(set bool, word string) {
+		if set {
+			words = append(words, word)
+		}
+	}
+	add(c.Hash != "", "hash "+c.Hash)
+	add(c.As != "", "as "+c.As)
+	add(c.Coerce, "coerce")
+	add(c.IgnoreCase, "ignoreCase")
+	add(c.Scalar, "scalar")
+	add(c.IfMissing, "ifMissing")
+	return strings.Join(words, ", ")
 }
 
 // blame adds the cause to the reason of a rule: of one that does not match that of its first false clause, of one that does the first of
@@ -215,7 +252,7 @@ func (t *trace) openRule() { t.clauses = nil }
 func (t *trace) clause(i int, c *clause, q *evaluation, s state, result bool) {
 	step := ClauseStep{Index: i, Attribute: c.attribute, Operator: c.operator, State: s.text(), Result: result}
 	switch c.operator {
-	case OpSegment:
+	case OpSegment, OpAny, OpAll:
 	case OpPrerequisite:
 		again := evaluation{snapshot: q.snapshot, context: q.context, key: q.key}
 		if r := again.otherFlag(c.relation.flag, 0); r != nil && r.ErrorCode == "" {
@@ -308,7 +345,7 @@ func (t *trace) fallback(f *target, q *evaluation, result *Result) {
 // place notes the bucket of a split, or that its variant for contexts without a key was taken.
 func (t *trace) place(step *Step, s *split, q *evaluation) {
 	var room [numberRoom]byte
-	key, ok := keyText(q.find(s.by), &room)
+	key, ok := s.profile.key(q.find(s.by), &room)
 	if !ok {
 		step.Why += "; the context has no " + s.name + ", so the split serves its variant for that"
 		return
@@ -327,5 +364,8 @@ func (t *trace) place(step *Step, s *split, q *evaluation) {
 	step.Bucket = &BucketStep{
 		By: s.name, Key: string([]byte(key)), Salt: s.salt, Hash: hash, Unit: Unit(hash),
 		Range: [2]uint64{uint64(s.pieces[i].from), to}, Variant: variant,
+	}
+	if s.profile != nil {
+		step.Bucket.Profile = s.profile.name
 	}
 }

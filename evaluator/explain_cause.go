@@ -1,6 +1,7 @@
 package evaluator
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 )
@@ -8,7 +9,7 @@ import (
 // reads says what an operator can read of an attribute.
 func reads(operator string) string {
 	switch operator {
-	case OpLess, OpLessEqual, OpGreater, OpGreaterEqual:
+	case OpLess, OpLessEqual, OpGreater, OpGreaterEqual, OpModulo:
 		return "a number"
 	case OpBefore, OpAfter:
 		return "a time such as 2025-05-13T10:00:00Z, or milliseconds since 1970"
@@ -35,6 +36,13 @@ func (q *evaluation) cause(c *Clause) string {
 	switch c.Operator {
 	case OpPrerequisite:
 		return ""
+	case OpAny, OpAll:
+		for i := range c.Clauses {
+			if why := q.cause(&c.Clauses[i]); why != "" {
+				return why
+			}
+		}
+		return ""
 	case OpSegment:
 		return q.causeInside(c)
 	}
@@ -43,13 +51,21 @@ func (q *evaluation) cause(c *Clause) string {
 	if v == nil {
 		return q.nearly(c.Attribute)
 	}
-	if c.Operator == OpExists {
+	if c.Operator == OpExists || c.Operator == OpType {
 		return ""
 	}
 	seen := shown(*v)
-	if c.Operator == OpShare {
-		if key, ok := v.Key(); ok {
-			at := float64(Unit(Bucket(c.Salt, key))) / 1000
+	switch {
+	case c.Scalar && v.kind == KindList:
+		return seen + " is a list; without scalar: true its elements are tried"
+	case c.As != "" || c.Operator == OpSome:
+		if compiled := compileClause(c, selectors{}); compiled.inspect(v) == stateUnusable {
+			return seen + " cannot be read as " + cmp.Or(c.As, "a list")
+		}
+		return ""
+	case c.Operator == OpShare:
+		if place, ok := newShareMatcher(c).(*shareMatcher).place(v); ok {
+			at := float64(Unit(place)) / 1000
 			return seen + " is at " + strconv.FormatFloat(at, 'f', -1, 64) + " % in the draw " + string(String(c.Salt).AppendJSON(nil))
 		}
 	}
@@ -104,8 +120,8 @@ func (q *evaluation) causeInside(c *Clause) string {
 			continue
 		}
 		for _, r := range segment.Rules {
-			for i := range r.If {
-				if inner := &r.If[i]; inner.Operator != OpSegment {
+			for inner := range AllClauses(r.If) {
+				if inner.Attribute != "" { // not into further segments
 					if why := q.cause(inner); why != "" {
 						return "in segment " + key.text + ", " + inner.Attribute + " " + inner.Operator + ": " + why
 					}

@@ -124,6 +124,11 @@ type Clause struct {
 	Coerce     bool    `json:"coerce,omitzero"`     // accept other spellings of the operator's type
 	IgnoreCase bool    `json:"ignoreCase,omitzero"` // string operators only
 	Salt       string  `json:"salt,omitempty"`      // OpShare only: decides who is drawn. With the same salt it is the same people
+
+	Hash    string   `json:"hash,omitempty"`    // OpShare only: as Split.Hash
+	As      string   `json:"as,omitempty"`      // another way to read the attribute, such as AsSize
+	Scalar  bool     `json:"scalar,omitzero"`   // a list is unusable; its elements are not tried
+	Clauses []Clause `json:"clauses,omitempty"` // of OpAny, OpAll and OpSome
 }
 
 // Segment is a named audience: two lists of keys, then rules of which one must match.

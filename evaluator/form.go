@@ -7,19 +7,40 @@ import "slices"
 const FirstForm = 1
 
 // The forms that brought something.
-const formShare = 3 // the operator share, and a share that goes on to the next rule
+const (
+	formShare    = 3 // the operator share, and a share that goes on to the next rule
+	formDialects = 3 // hash profiles; as, scalar and clauses inside clauses; modulo and type
+)
 
 // Form is the oldest form that has everything f says. A new member, operator or hash gets a line here, and one in Segment.Form where
 // segments have it too.
 func (f *Flag) Form() int {
 	form := FirstForm
 	for i := range f.Rules {
-		form = max(form, formOf(f.Rules[i].If))
-		if f.Rules[i].Then.Split.passesOn() {
-			form = max(form, formShare)
-		}
+		form = max(form, formOf(f.Rules[i].If), f.Rules[i].Then.Split.form())
+	}
+	if f.Default != nil && f.Default.Split != nil {
+		form = max(form, HashForm(f.Default.Split.Hash))
 	}
 	return form
+}
+
+func (s *Split) form() int {
+	switch {
+	case s == nil:
+		return FirstForm
+	case s.passesOn():
+		return max(formShare, HashForm(s.Hash))
+	}
+	return HashForm(s.Hash)
+}
+
+// HashForm is the oldest form that judges the name of a hash as this release does.
+func HashForm(hash string) int {
+	if hash == "" || hash == HashMurmur3 || hash == HashRoxMD5 || !ValidHash(hash) {
+		return FirstForm
+	}
+	return formDialects
 }
 
 // passesOn reports whether a share has no variant.
@@ -38,12 +59,14 @@ func (s *Segment) Form() int {
 
 func formOf(clauses []Clause) int {
 	form := FirstForm
-	for i := range clauses {
-		switch operator := clauses[i].Operator; {
+	for c := range AllClauses(clauses) {
+		switch operator := c.Operator; {
 		case ofNextRelease(operator):
 			return NewestForm
 		case operator == OpShare:
 			form = formShare
+		case operator == OpModulo, operator == OpType, c.As != "", c.Hash != "", c.Scalar, len(c.Clauses) > 0:
+			form = formDialects
 		}
 	}
 	return form

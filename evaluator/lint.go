@@ -230,6 +230,9 @@ func invisible(text string, first, last bool) string {
 func excludes(a, b *Clause) bool {
 	ta, _ := operatorTraits(a.Operator)
 	tb, _ := operatorTraits(b.Operator)
+	if a.As != "" || b.As != "" {
+		return false
+	}
 	if a.Attribute != b.Attribute || !ta.coerce || !tb.coerce || a.Negate || a.IfMissing || b.IfMissing || len(a.Values) == 0 || len(b.Values) == 0 {
 		return false
 	}

@@ -1,5 +1,7 @@
 package evaluator
 
+import "math"
+
 // numberMatcher is lt, lte, gt and gte. Some value is greater than x exactly when the greatest is, so one bound
 // stands for all values.
 type numberMatcher struct {
@@ -46,4 +48,18 @@ func (m *numberMatcher) test(kind ValueKind, x float64, text string) state {
 		return hitIf(x < m.bound || (m.equal && x == m.bound))
 	}
 	return hitIf(x > m.bound || (m.equal && x == m.bound))
+}
+
+// moduloMatcher is the operator modulo. The remainder of a negative number is not negative: -1 modulo 3 is 2.
+type moduloMatcher struct{ divisor, remainder float64 }
+
+func (m *moduloMatcher) test(kind ValueKind, x float64, _ string) state {
+	if kind != KindNumber {
+		return stateUnusable
+	}
+	rest := math.Mod(x, m.divisor)
+	if rest < 0 {
+		rest += m.divisor
+	}
+	return hitIf(rest == m.remainder)
 }

@@ -9,8 +9,9 @@ import (
 // shareMatcher is the operator `share`. Salt and attribute are hashed as in a split, so everybody has a place between 0 and 100 %,
 // and keeps it. The ranges say which places are asked for.
 type shareMatcher struct {
-	murmur murmur
-	ranges []hashRange // sorted, apart from each other
+	murmur  murmur
+	profile *profile    // of another hash; then murmur is not used
+	ranges  []hashRange // sorted, apart from each other
 }
 
 // hashRange is the half-open piece [from, to) of the hash space.
@@ -18,6 +19,7 @@ type hashRange struct{ from, to uint64 }
 
 func newShareMatcher(from *Clause) matcher {
 	m := &shareMatcher{murmur: saltedMurmur(from.Salt)}
+	m.profile, _ = newProfile(from.Hash, from.Salt) // its check has accepted it
 	for _, v := range from.Values {
 		first, end, _ := parseShare(v.text) // its check has accepted it
 		m.ranges = append(m.ranges, hashRange{gridStart(first), gridStart(end)})
@@ -36,14 +38,24 @@ func newShareMatcher(from *Clause) matcher {
 }
 
 func (m *shareMatcher) test(kind ValueKind, num float64, text string) state {
-	var room [numberRoom]byte
-	key, ok := keyText(&Value{kind: kind, num: num, text: text}, &room)
+	place, ok := m.place(&Value{kind: kind, num: num, text: text})
 	if !ok {
 		return stateUnusable
 	}
-	hash := uint64(m.murmur.sum(key))
+	hash := uint64(place)
 	at, exact := slices.BinarySearchFunc(m.ranges, hash, func(r hashRange, hash uint64) int { return cmp.Compare(r.from, hash) })
 	return hitIf(exact || at > 0 && hash < m.ranges[at-1].to)
+}
+
+// place is where v lies in the hash space; false when it is no key.
+func (m *shareMatcher) place(v *Value) (uint32, bool) {
+	var room [numberRoom]byte
+	if m.profile != nil {
+		key, ok := m.profile.key(v, &room)
+		return m.profile.place(key), ok
+	}
+	key, ok := keyText(v, &room)
+	return m.murmur.sum(key), ok
 }
 
 // Drawn is how many of all people meet the shares among clauses, in thousandths of a percent: what is asked of them besides is left out.

@@ -218,6 +218,10 @@ func (m *versionMatcher) test(kind ValueKind, num float64, text string) state {
 	if !ok {
 		return stateUnusable
 	}
+	return m.compare(seen)
+}
+
+func (m *versionMatcher) compare(seen version) state {
 	if len(m.values) == 0 {
 		return stateMiss
 	}

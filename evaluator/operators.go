@@ -5,7 +5,8 @@ import "strings"
 // Operators returns the operators of a clause, in the order in which messages and the manual list them.
 func Operators() []string {
 	return []string{OpIn, OpStartsWith, OpEndsWith, OpContains, OpMatches, OpLess, OpLessEqual, OpGreater, OpGreaterEqual, OpBefore, OpAfter,
-		OpSemverEqual, OpSemverLess, OpSemverLTE, OpSemverMore, OpSemverGTE, OpCIDR, OpShare, OpExists, OpSegment, OpPrerequisite}
+		OpSemverEqual, OpSemverLess, OpSemverLTE, OpSemverMore, OpSemverGTE, OpCIDR, OpShare, OpExists, OpSegment, OpPrerequisite,
+		OpModulo, OpType, OpAny, OpAll, OpSome}
 }
 
 // otherNames is what people and other systems call operators, without hyphens, in lower case.
@@ -19,6 +20,7 @@ var otherNames = map[string]string{
 	"ip": OpCIDR, "iprange": OpCIDR, "subnet": OpCIDR, "isset": OpExists, "isdefined": OpExists, "present": OpExists,
 	"percent": OpShare, "percentage": OpShare, "percentagesplit": OpShare, "bucket": OpShare, "fractional": OpShare, "sample": OpShare,
 	"segmentmatch": OpSegment, "insegment": OpSegment, "group": OpSegment, "flag": OpPrerequisite, "dependency": OpPrerequisite,
+	"%": OpModulo, "mod": OpModulo, "or": OpAny, "and": OpAll, "elemmatch": OpSome,
 }
 
 // opposites are names for the opposite of an operator. Others begin with not.

@@ -16,6 +16,9 @@ type Problem struct {
 // Text is the message as people read it. Message itself is stored with refusals, and servers of different releases hash it, so words
 // that a release wrote there stay; better ones belong here.
 func (p Problem) Text() string {
+	if strings.HasSuffix(p.Code, ".split.hash") {
+		return p.Message + ", or the profile of another system as hoist import writes it, such as " + HashLaunchDarkly
+	}
 	var sum int
 	if n, _ := fmt.Sscanf(p.Message, "the weights sum to %d;", &sum); n == 0 { // anything else is no such message
 		return p.Message

@@ -211,7 +211,14 @@ func (r *reach) clause(c *clause, level int) chance {
 			return perhaps
 		}
 		found = r.among(f, c.relation.variants)
-	case c.attribute == r.by: // exists
+	case c.operator == OpAll:
+		found = r.all(c.relation.clauses, level)
+	case c.operator == OpAny:
+		found = never
+		for i := range c.relation.clauses {
+			found = max(found, r.clause(&c.relation.clauses[i], level))
+		}
+	case c.relation == nil && c.attribute == r.by: // exists
 		found = always
 	}
 	if c.negate {

@@ -123,7 +123,7 @@ func (r *reader) rules(variants []Variant) []Rule {
 			rule.Description = r.text()
 		}
 		if r.member("if") {
-			rule.If = r.clauses()
+			rule.If = r.clauses(0)
 		}
 		if r.member("then") {
 			rule.Then = r.serve(variants)
@@ -134,7 +134,7 @@ func (r *reader) rules(variants []Variant) []Rule {
 	return kept(list)
 }
 
-func (r *reader) clauses() []Clause {
+func (r *reader) clauses(depth int) []Clause {
 	var room [2]Clause
 	list := room[:0]
 	for more := r.begin('['); more; more = r.next(']') {
@@ -154,6 +154,16 @@ func (r *reader) clauses() []Clause {
 		c.IgnoreCase = r.member("ignoreCase") && r.truth()
 		if r.member("salt") {
 			c.Salt = r.text()
+		}
+		if r.member("hash") {
+			c.Hash = r.text()
+		}
+		if r.member("as") {
+			c.As = r.text()
+		}
+		c.Scalar = r.member("scalar") && r.truth()
+		if depth < maxGroupDepth && r.member("clauses") {
+			c.Clauses = r.clauses(depth + 1)
 		}
 		r.byte('}')
 		list = append(list, c)
@@ -282,7 +292,7 @@ func (r *reader) segmentRules() (list []SegmentRule) {
 	for more := r.begin('['); more; more = r.next(']') {
 		var rule SegmentRule
 		if r.byte('{'); r.member("if") {
-			rule.If = r.clauses()
+			rule.If = r.clauses(0)
 		}
 		r.byte('}')
 		list = append(list, rule)

@@ -48,8 +48,8 @@ func (s *Segment) References() References {
 }
 
 func (r *References) addClauses(clauses []Clause) {
-	for i := range clauses {
-		switch c := &clauses[i]; c.Operator {
+	for c := range AllClauses(clauses) {
+		switch c.Operator {
 		case OpSegment:
 			for _, key := range textsOf(c.Values) {
 				r.Segments = append(r.Segments, SegmentReference{Segment: key, Times: 1})

@@ -13,8 +13,8 @@ type split struct {
 	by      *selector
 	name    string // of the attribute in by
 	salt    string
-	murmur  murmur // the hash after the salt; every key goes on from here
-	rox     bool   // the hash is rox-md5, and murmur is not used
+	murmur  murmur   // the hash after the salt; every key goes on from here
+	profile *profile // of another hash; then murmur is not used
 	pieces  []share
 	missing *Result // for contexts without bucketing key; nil when nothing is set
 	lacking *Result // the error of a default split without bucketing key
@@ -31,7 +31,8 @@ type share struct {
 func (b *builder) split(s Serve, ruleID string, missing Reason) *split {
 	from := s.Split
 	by := cmp.Or(from.By, targetingKey)
-	out := &split{name: by, salt: from.Salt, murmur: saltedMurmur(from.Salt), rox: from.Hash == HashRoxMD5}
+	out := &split{name: by, salt: from.Salt, murmur: saltedMurmur(from.Salt)}
+	out.profile, _ = newProfile(from.Hash, from.Salt) // Check has accepted it
 	out.by = b.names.of(by)
 	if from.Missing != "" {
 		out.missing = b.result(from.Missing, missing, ruleID, s.Label)
@@ -62,6 +63,9 @@ func (b *builder) split(s Serve, ruleID string, missing Reason) *split {
 func (s *split) place(v *Value) *Result {
 	var room [numberRoom]byte
 	key, ok := keyText(v, &room)
+	if s.profile != nil {
+		key, ok = s.profile.key(v, &room)
+	}
 	if !ok {
 		return s.missing
 	}
@@ -69,8 +73,8 @@ func (s *split) place(v *Value) *Result {
 }
 
 func (s *split) hash(key string) uint32 {
-	if s.rox {
-		return bucketRoxMD5(s.salt, key)
+	if s.profile != nil {
+		return s.profile.place(key)
 	}
 	return s.murmur.sum(key)
 }

@@ -252,7 +252,7 @@ func (t *touch) pointer(kind ObjectKind, key string) string {
 	if t.kind == ObjectSegment {
 		for i, r := range t.defined().Rules {
 			if at := clausePointer(r.If, kind, key); at != "" {
-				return fmt.Sprintf("/rules/%d%s", i, at)
+				return fmt.Sprintf("/rules/%d/if%s", i, at)
 			}
 		}
 		return ""
@@ -265,7 +265,7 @@ func (t *touch) pointer(kind ObjectKind, key string) string {
 	}
 	for i, r := range f.Rules {
 		if at := clausePointer(r.If, kind, key); at != "" {
-			return fmt.Sprintf("/rules/%d%s", i, at)
+			return fmt.Sprintf("/rules/%d/if%s", i, at)
 		}
 	}
 	return ""
@@ -274,12 +274,15 @@ func (t *touch) pointer(kind ObjectKind, key string) string {
 func clausePointer(clauses []evaluator.Clause, kind ObjectKind, key string) string {
 	for i, c := range clauses {
 		if kind == ObjectFlag && c.Operator == "prerequisite" && c.Attribute == key {
-			return fmt.Sprintf("/if/%d/attribute", i)
+			return fmt.Sprintf("/%d/attribute", i)
+		}
+		if at := clausePointer(c.Clauses, kind, key); at != "" {
+			return fmt.Sprintf("/%d/clauses%s", i, at)
 		}
 		if kind == ObjectSegment && c.Operator == "segment" {
 			for j, v := range c.Values {
 				if v.Kind() == evaluator.KindString && v.AsString() == key {
-					return fmt.Sprintf("/if/%d/values/%d", i, j)
+					return fmt.Sprintf("/%d/values/%d", i, j)
 				}
 			}
 		}

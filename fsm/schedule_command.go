@@ -27,6 +27,14 @@ var putScheduleRow = row{number: 24, edits: true, decode: decode[PutSchedule], r
 // Verb names the change for audit rows and rights.
 func (PutSchedule) Verb() string { return verbPutSchedule }
 
+// since is the state version that knows the schedule's hash.
+func (c PutSchedule) since() int {
+	if c.Schedule == nil {
+		return OldestStateVersion
+	}
+	return evaluator.HashForm(c.Schedule.Hash)
+}
+
 func (PutSchedule) row() *row                   { return &putScheduleRow }
 func (c PutSchedule) check() evaluator.Problems { return model.CheckSchedule(c.Schedule) }
 func (c PutSchedule) in(s Scope) Command        { c.Scope = s; return c }

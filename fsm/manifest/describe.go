@@ -245,10 +245,7 @@ func (d *describer) rules(old, now []evaluator.Rule) {
 }
 
 func sameClauses(a, b []evaluator.Clause) bool {
-	return slices.EqualFunc(a, b, func(x, y evaluator.Clause) bool {
-		return x.Attribute == y.Attribute && x.Operator == y.Operator && x.Negate == y.Negate && x.IfMissing == y.IfMissing &&
-			x.Coerce == y.Coerce && x.IgnoreCase == y.IgnoreCase && x.Salt == y.Salt && slices.EqualFunc(x.Values, y.Values, evaluator.Value.Equal)
-	})
+	return slices.EqualFunc(a, b, evaluator.Clause.Equal)
 }
 
 // served reads "on", or "on 25%, off 75%" for a split.

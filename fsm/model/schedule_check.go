@@ -39,7 +39,7 @@ func CheckSchedule(s *Schedule) evaluator.Problems {
 	if s.Rule != "" {
 		problems = append(problems, CheckKey("/schedule/rule", s.Rule)...)
 	}
-	if s.Hash != "" && s.Hash != evaluator.HashMurmur3 && s.Hash != evaluator.HashRoxMD5 {
+	if !evaluator.ValidHash(s.Hash) {
 		problems = append(problems, ProblemAt("/schedule/hash", "split.hash", fmt.Sprintf("hash %q is unknown", s.Hash))...)
 	}
 	if s.Stated() {

@@ -88,6 +88,13 @@ func decodeClauses(list []*hoistv1.Clause, field string) ([]evaluator.Clause, er
 		clause := evaluator.Clause{
 			Attribute: c.GetAttribute(), Operator: c.GetOperator(), Negate: c.GetNegate(),
 			IfMissing: c.GetIfMissing(), Coerce: c.GetCoerce(), IgnoreCase: c.GetIgnoreCase(), Salt: c.GetSalt(),
+			Hash: c.GetHash(), As: c.GetAs(), Scalar: c.GetScalar(),
+		}
+		if inner := c.GetClauses(); len(inner) > 0 {
+			var err error
+			if clause.Clauses, err = decodeClauses(inner, fmt.Sprintf("%s/%d/clauses", field, i)); err != nil {
+				return nil, err
+			}
 		}
 		for j, m := range c.GetValues() {
 			v, err := DecodeValue(m, fmt.Sprintf("%s/%d/values/%d", field, i, j))
@@ -164,6 +171,7 @@ func encodeClauses(list []evaluator.Clause) []*hoistv1.Clause {
 		m := &hoistv1.Clause{
 			Attribute: c.Attribute, Operator: c.Operator, Negate: c.Negate,
 			IfMissing: c.IfMissing, Coerce: c.Coerce, IgnoreCase: c.IgnoreCase, Salt: c.Salt,
+			Hash: c.Hash, As: c.As, Scalar: c.Scalar, Clauses: encodeClauses(c.Clauses),
 		}
 		for _, v := range c.Values {
 			m.Values = append(m.Values, EncodeValue(v))

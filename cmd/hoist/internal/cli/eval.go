@@ -199,17 +199,26 @@ func showStep(a *command.App, step *hoistv1.ExplainStep) {
 		a.Print(": %s", step.GetWhy())
 	}
 	fmt.Fprintln(a.Stdout)
-	for _, clause := range step.GetClauses() {
-		a.Print("             if %s: %s%s\n", clauseText(clause), clause.GetState(), seenText(clause))
-	}
+	showClauses(a, "             if ", step.GetClauses())
 	// The user's place is one of 100,000, the limits of a share are parts of the 32-bit hash.
 	if b := step.GetBucket(); b != nil {
 		receiver := "the next rule"
 		if b.GetVariant() != "" {
 			receiver = strconv.Quote(b.GetVariant())
 		}
-		a.Print("             split: %s %q is at %s; %s covers %s to %s (salt %q)\n",
-			b.GetBy(), b.GetKey(), percentOf(uint64(b.GetUnit()), 100_000), receiver, percentOf(b.GetFrom(), 1<<32), percentOf(b.GetTo(), 1<<32), b.GetSalt())
+		hash := ""
+		if b.GetProfile() != "" {
+			hash = ", hash " + b.GetProfile()
+		}
+		a.Print("             split: %s %q is at %s; %s covers %s to %s (salt %q%s)\n",
+			b.GetBy(), b.GetKey(), percentOf(uint64(b.GetUnit()), 100_000), receiver, percentOf(b.GetFrom(), 1<<32), percentOf(b.GetTo(), 1<<32), b.GetSalt(), hash)
+	}
+}
+
+func showClauses(a *command.App, lead string, clauses []*hoistv1.ExplainClause) {
+	for _, clause := range clauses {
+		a.Print("%s%s: %s%s\n", lead, clauseText(clause), clause.GetState(), seenText(clause))
+		showClauses(a, strings.Repeat(" ", len(lead)+2), clause.GetClauses())
 	}
 }
 
@@ -220,6 +229,9 @@ func percentOf(part, whole uint64) string {
 
 func clauseText(c *hoistv1.ExplainClause) string {
 	words := []string{c.GetAttribute(), c.GetOperator(), c.GetAsked()}
+	if c.GetDialect() != "" {
+		words = append(words, "("+c.GetDialect()+")")
+	}
 	if c.GetNegate() {
 		words = append([]string{"not"}, words...)
 	}

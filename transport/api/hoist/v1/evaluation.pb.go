@@ -609,7 +609,11 @@ type ExplainClause struct {
 	// The clause is true where its comparison is not.
 	Negate bool `protobuf:"varint,7,opt,name=negate,proto3" json:"negate,omitempty"`
 	// JSON of the values it compares with, or of the segments it names; of many the first five, and how many more.
-	Asked         string `protobuf:"bytes,8,opt,name=asked,proto3" json:"asked,omitempty"`
+	Asked string `protobuf:"bytes,8,opt,name=asked,proto3" json:"asked,omitempty"`
+	// How it differs from a strict clause, such as "as number, ifMissing".
+	Dialect string `protobuf:"bytes,9,opt,name=dialect,proto3" json:"dialect,omitempty"`
+	// Of the operators any and all.
+	Clauses       []*ExplainClause `protobuf:"bytes,10,rep,name=clauses,proto3" json:"clauses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -700,6 +704,20 @@ func (x *ExplainClause) GetAsked() string {
 	return ""
 }
 
+func (x *ExplainClause) GetDialect() string {
+	if x != nil {
+		return x.Dialect
+	}
+	return ""
+}
+
+func (x *ExplainClause) GetClauses() []*ExplainClause {
+	if x != nil {
+		return x.Clauses
+	}
+	return nil
+}
+
 // ExplainBucket is where a split put the context.
 type ExplainBucket struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -710,9 +728,11 @@ type ExplainBucket struct {
 	// On the grid of 100,000.
 	Unit int32 `protobuf:"varint,5,opt,name=unit,proto3" json:"unit,omitempty"`
 	// The piece of the hash space that holds it.
-	From          uint64 `protobuf:"varint,6,opt,name=from,proto3" json:"from,omitempty"`
-	To            uint64 `protobuf:"varint,7,opt,name=to,proto3" json:"to,omitempty"`
-	Variant       string `protobuf:"bytes,8,opt,name=variant,proto3" json:"variant,omitempty"`
+	From    uint64 `protobuf:"varint,6,opt,name=from,proto3" json:"from,omitempty"`
+	To      uint64 `protobuf:"varint,7,opt,name=to,proto3" json:"to,omitempty"`
+	Variant string `protobuf:"bytes,8,opt,name=variant,proto3" json:"variant,omitempty"`
+	// The name of the hash, unless it is hoist's own.
+	Profile       string `protobuf:"bytes,9,opt,name=profile,proto3" json:"profile,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -799,6 +819,13 @@ func (x *ExplainBucket) GetTo() uint64 {
 func (x *ExplainBucket) GetVariant() string {
 	if x != nil {
 		return x.Variant
+	}
+	return ""
+}
+
+func (x *ExplainBucket) GetProfile() string {
+	if x != nil {
+		return x.Profile
 	}
 	return ""
 }
@@ -1300,7 +1327,7 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\aoutcome\x18\x03 \x01(\tR\aoutcome\x12\x10\n" +
 	"\x03why\x18\x04 \x01(\tR\x03why\x121\n" +
 	"\aclauses\x18\x05 \x03(\v2\x17.hoist.v1.ExplainClauseR\aclauses\x12/\n" +
-	"\x06bucket\x18\x06 \x01(\v2\x17.hoist.v1.ExplainBucketR\x06bucket\"\xcf\x01\n" +
+	"\x06bucket\x18\x06 \x01(\v2\x17.hoist.v1.ExplainBucketR\x06bucket\"\x9c\x02\n" +
 	"\rExplainClause\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x05R\x05index\x12\x1c\n" +
 	"\tattribute\x18\x02 \x01(\tR\tattribute\x12\x1a\n" +
@@ -1309,7 +1336,10 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x05state\x18\x05 \x01(\tR\x05state\x12\x16\n" +
 	"\x06result\x18\x06 \x01(\bR\x06result\x12\x16\n" +
 	"\x06negate\x18\a \x01(\bR\x06negate\x12\x14\n" +
-	"\x05asked\x18\b \x01(\tR\x05asked\"\xab\x01\n" +
+	"\x05asked\x18\b \x01(\tR\x05asked\x12\x18\n" +
+	"\adialect\x18\t \x01(\tR\adialect\x121\n" +
+	"\aclauses\x18\n" +
+	" \x03(\v2\x17.hoist.v1.ExplainClauseR\aclauses\"\xc5\x01\n" +
 	"\rExplainBucket\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x12\n" +
@@ -1318,7 +1348,8 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x04unit\x18\x05 \x01(\x05R\x04unit\x12\x12\n" +
 	"\x04from\x18\x06 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\a \x01(\x04R\x02to\x12\x18\n" +
-	"\avariant\x18\b \x01(\tR\avariant\"\x9e\x01\n" +
+	"\avariant\x18\b \x01(\tR\avariant\x12\x18\n" +
+	"\aprofile\x18\t \x01(\tR\aprofile\"\x9e\x01\n" +
 	"\x0ePreviewRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
 	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1b\n" +
@@ -1413,33 +1444,34 @@ var file_hoist_v1_evaluation_proto_depIdxs = []int32{
 	20, // 14: hoist.v1.ExplainResponse.position:type_name -> hoist.v1.Position
 	8,  // 15: hoist.v1.ExplainStep.clauses:type_name -> hoist.v1.ExplainClause
 	9,  // 16: hoist.v1.ExplainStep.bucket:type_name -> hoist.v1.ExplainBucket
-	21, // 17: hoist.v1.PreviewRequest.flag:type_name -> hoist.v1.Flag
-	19, // 18: hoist.v1.PreviewRequest.read:type_name -> hoist.v1.ReadOptions
-	12, // 19: hoist.v1.PreviewResponse.groups:type_name -> hoist.v1.PreviewedGroup
-	13, // 20: hoist.v1.PreviewResponse.examples:type_name -> hoist.v1.PreviewedPerson
-	20, // 21: hoist.v1.PreviewResponse.position:type_name -> hoist.v1.Position
-	0,  // 22: hoist.v1.PreviewedPerson.before:type_name -> hoist.v1.Evaluation
-	0,  // 23: hoist.v1.PreviewedPerson.after:type_name -> hoist.v1.Evaluation
-	18, // 24: hoist.v1.WatchRequest.context:type_name -> google.protobuf.Struct
-	19, // 25: hoist.v1.WatchRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 26: hoist.v1.WatchResponse.evaluations:type_name -> hoist.v1.Evaluation
-	20, // 27: hoist.v1.WatchResponse.position:type_name -> hoist.v1.Position
-	17, // 28: hoist.v1.Evaluation.MetadataEntry.value:type_name -> google.protobuf.Value
-	1,  // 29: hoist.v1.EvaluationService.Evaluate:input_type -> hoist.v1.EvaluateRequest
-	3,  // 30: hoist.v1.EvaluationService.EvaluateAll:input_type -> hoist.v1.EvaluateAllRequest
-	5,  // 31: hoist.v1.EvaluationService.Explain:input_type -> hoist.v1.ExplainRequest
-	10, // 32: hoist.v1.EvaluationService.Preview:input_type -> hoist.v1.PreviewRequest
-	14, // 33: hoist.v1.EvaluationService.Watch:input_type -> hoist.v1.WatchRequest
-	2,  // 34: hoist.v1.EvaluationService.Evaluate:output_type -> hoist.v1.EvaluateResponse
-	4,  // 35: hoist.v1.EvaluationService.EvaluateAll:output_type -> hoist.v1.EvaluateAllResponse
-	6,  // 36: hoist.v1.EvaluationService.Explain:output_type -> hoist.v1.ExplainResponse
-	11, // 37: hoist.v1.EvaluationService.Preview:output_type -> hoist.v1.PreviewResponse
-	15, // 38: hoist.v1.EvaluationService.Watch:output_type -> hoist.v1.WatchResponse
-	34, // [34:39] is the sub-list for method output_type
-	29, // [29:34] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	8,  // 17: hoist.v1.ExplainClause.clauses:type_name -> hoist.v1.ExplainClause
+	21, // 18: hoist.v1.PreviewRequest.flag:type_name -> hoist.v1.Flag
+	19, // 19: hoist.v1.PreviewRequest.read:type_name -> hoist.v1.ReadOptions
+	12, // 20: hoist.v1.PreviewResponse.groups:type_name -> hoist.v1.PreviewedGroup
+	13, // 21: hoist.v1.PreviewResponse.examples:type_name -> hoist.v1.PreviewedPerson
+	20, // 22: hoist.v1.PreviewResponse.position:type_name -> hoist.v1.Position
+	0,  // 23: hoist.v1.PreviewedPerson.before:type_name -> hoist.v1.Evaluation
+	0,  // 24: hoist.v1.PreviewedPerson.after:type_name -> hoist.v1.Evaluation
+	18, // 25: hoist.v1.WatchRequest.context:type_name -> google.protobuf.Struct
+	19, // 26: hoist.v1.WatchRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 27: hoist.v1.WatchResponse.evaluations:type_name -> hoist.v1.Evaluation
+	20, // 28: hoist.v1.WatchResponse.position:type_name -> hoist.v1.Position
+	17, // 29: hoist.v1.Evaluation.MetadataEntry.value:type_name -> google.protobuf.Value
+	1,  // 30: hoist.v1.EvaluationService.Evaluate:input_type -> hoist.v1.EvaluateRequest
+	3,  // 31: hoist.v1.EvaluationService.EvaluateAll:input_type -> hoist.v1.EvaluateAllRequest
+	5,  // 32: hoist.v1.EvaluationService.Explain:input_type -> hoist.v1.ExplainRequest
+	10, // 33: hoist.v1.EvaluationService.Preview:input_type -> hoist.v1.PreviewRequest
+	14, // 34: hoist.v1.EvaluationService.Watch:input_type -> hoist.v1.WatchRequest
+	2,  // 35: hoist.v1.EvaluationService.Evaluate:output_type -> hoist.v1.EvaluateResponse
+	4,  // 36: hoist.v1.EvaluationService.EvaluateAll:output_type -> hoist.v1.EvaluateAllResponse
+	6,  // 37: hoist.v1.EvaluationService.Explain:output_type -> hoist.v1.ExplainResponse
+	11, // 38: hoist.v1.EvaluationService.Preview:output_type -> hoist.v1.PreviewResponse
+	15, // 39: hoist.v1.EvaluationService.Watch:output_type -> hoist.v1.WatchResponse
+	35, // [35:40] is the sub-list for method output_type
+	30, // [30:35] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_evaluation_proto_init() }

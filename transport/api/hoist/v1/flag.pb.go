@@ -692,7 +692,15 @@ type Clause struct {
 	Coerce     bool `protobuf:"varint,6,opt,name=coerce,proto3" json:"coerce,omitempty"`
 	IgnoreCase bool `protobuf:"varint,7,opt,name=ignore_case,json=ignoreCase,proto3" json:"ignore_case,omitempty"`
 	// Of the operator share: decides who is drawn.
-	Salt          string `protobuf:"bytes,8,opt,name=salt,proto3" json:"salt,omitempty"`
+	Salt string `protobuf:"bytes,8,opt,name=salt,proto3" json:"salt,omitempty"`
+	// Of the operator share: the hash function; empty means murmur3-32.
+	Hash string `protobuf:"bytes,9,opt,name=hash,proto3" json:"hash,omitempty"`
+	// Another way to read the attribute: number, size, text, full-version, tagged-version or padded-version.
+	As string `protobuf:"bytes,10,opt,name=as,proto3" json:"as,omitempty"`
+	// A list is unusable; its elements are not tried.
+	Scalar bool `protobuf:"varint,11,opt,name=scalar,proto3" json:"scalar,omitempty"`
+	// Of the operators any, all and some.
+	Clauses       []*Clause `protobuf:"bytes,12,rep,name=clauses,proto3" json:"clauses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -781,6 +789,34 @@ func (x *Clause) GetSalt() string {
 		return x.Salt
 	}
 	return ""
+}
+
+func (x *Clause) GetHash() string {
+	if x != nil {
+		return x.Hash
+	}
+	return ""
+}
+
+func (x *Clause) GetAs() string {
+	if x != nil {
+		return x.As
+	}
+	return ""
+}
+
+func (x *Clause) GetScalar() bool {
+	if x != nil {
+		return x.Scalar
+	}
+	return false
+}
+
+func (x *Clause) GetClauses() []*Clause {
+	if x != nil {
+		return x.Clauses
+	}
+	return nil
 }
 
 // FlagState is a declared flag and what the server knows about it.
@@ -2321,7 +2357,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\x04R\x02to\x12\x12\n" +
-	"\x04down\x18\x04 \x01(\bR\x04down\"\xf6\x01\n" +
+	"\x04down\x18\x04 \x01(\bR\x04down\"\xde\x02\n" +
 	"\x06Clause\x12\x1c\n" +
 	"\tattribute\x18\x01 \x01(\tR\tattribute\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12.\n" +
@@ -2332,7 +2368,12 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x06coerce\x18\x06 \x01(\bR\x06coerce\x12\x1f\n" +
 	"\vignore_case\x18\a \x01(\bR\n" +
 	"ignoreCase\x12\x12\n" +
-	"\x04salt\x18\b \x01(\tR\x04salt\"\xaa\x02\n" +
+	"\x04salt\x18\b \x01(\tR\x04salt\x12\x12\n" +
+	"\x04hash\x18\t \x01(\tR\x04hash\x12\x0e\n" +
+	"\x02as\x18\n" +
+	" \x01(\tR\x02as\x12\x16\n" +
+	"\x06scalar\x18\v \x01(\bR\x06scalar\x12*\n" +
+	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xaa\x02\n" +
 	"\tFlagState\x12\"\n" +
 	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12)\n" +
@@ -2534,65 +2575,66 @@ var file_hoist_v1_flag_proto_depIdxs = []int32{
 	6,  // 11: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 12: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
 	31, // 13: hoist.v1.Clause.values:type_name -> google.protobuf.Value
-	0,  // 14: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	32, // 15: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
-	10, // 16: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	33, // 17: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	32, // 18: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	34, // 19: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	32, // 20: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	34, // 21: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	35, // 22: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 23: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	36, // 24: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	35, // 25: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 26: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	36, // 27: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 28: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	37, // 29: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 30: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 31: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 32: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 33: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 34: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 35: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	38, // 36: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	35, // 37: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	25, // 38: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	36, // 39: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	32, // 40: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	35, // 41: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 42: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	36, // 43: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	37, // 44: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	31, // 45: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	23, // 46: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	12, // 47: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	14, // 48: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	16, // 49: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	17, // 50: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	18, // 51: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	19, // 52: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	20, // 53: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	21, // 54: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	26, // 55: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	28, // 56: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	24, // 57: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	13, // 58: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	15, // 59: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	22, // 60: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	22, // 61: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	22, // 62: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	22, // 63: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	22, // 64: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	22, // 65: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	27, // 66: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	22, // 67: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	57, // [57:68] is the sub-list for method output_type
-	46, // [46:57] is the sub-list for method input_type
-	46, // [46:46] is the sub-list for extension type_name
-	46, // [46:46] is the sub-list for extension extendee
-	0,  // [0:46] is the sub-list for field type_name
+	8,  // 14: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
+	0,  // 15: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
+	32, // 16: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	10, // 17: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
+	33, // 18: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	32, // 19: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	34, // 20: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	32, // 21: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	34, // 22: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	35, // 23: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 24: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	36, // 25: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	35, // 26: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 27: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	36, // 28: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 29: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	37, // 30: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 31: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 32: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 33: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 34: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 35: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 36: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	38, // 37: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	35, // 38: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	25, // 39: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	36, // 40: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	32, // 41: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	35, // 42: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 43: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	36, // 44: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	37, // 45: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	31, // 46: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	23, // 47: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	12, // 48: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	14, // 49: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	16, // 50: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	17, // 51: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	18, // 52: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	19, // 53: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	20, // 54: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	21, // 55: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	26, // 56: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	28, // 57: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	24, // 58: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	13, // 59: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	15, // 60: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	22, // 61: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	22, // 62: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	22, // 63: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	22, // 64: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	22, // 65: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	22, // 66: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	27, // 67: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	22, // 68: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	58, // [58:69] is the sub-list for method output_type
+	47, // [47:58] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }

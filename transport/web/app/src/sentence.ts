@@ -39,12 +39,22 @@ function values(list: unknown[], wrap: (value: string) => Piece): Piece[] {
   return list.length > 5 ? [...shown, ` and ${list.length - 5} more`] : shown;
 }
 
+function group({ operator, clauses = [] }: ClauseJson): Piece[] {
+  const joint = operator === "any" ? " or " : " and ";
+  return ["(", ...clauses.flatMap((c, i) => (i === 0 ? condition(c) : [joint, ...condition(c)])), ")"];
+}
+
 export function condition(clause: ClauseJson): Piece[] {
   const list = clause.values ?? [];
   const attribute = { attribute: clause.attribute || "targetingKey" };
   switch (clause.operator) {
     case "segment":
       return [clause.negate ? "they are not in " : "they are in ", ...values(list, (segment) => ({ segment }))];
+    case "any":
+    case "all":
+      return [clause.negate ? "not " : "", ...group(clause)].filter((p) => p !== "");
+    case "some":
+      return [attribute, clause.negate ? " has no item where " : " has an item where ", ...group(clause)];
     case "exists":
       return [attribute, (list[0] === false) !== Boolean(clause.negate) ? " is missing" : " is known"];
     case "prerequisite":
@@ -57,7 +67,7 @@ export function condition(clause: ClauseJson): Piece[] {
   const many = list.length > 1;
   const verb = clause.negate ? ((many && words.manyNot) || words.not) : ((many && words.many) || words.holds);
   const tail = clause.operator === "semver-lte" && !clause.negate ? " or older" : "";
-  return [attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
+  return [clause.as === "size" ? "the size of " : "", attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
 }
 
 /** comparisons are the choices of somebody who writes a condition: an operator, and whether it must not hold. */

@@ -6,7 +6,7 @@ import { divided, restOf, withValue, wrongShares } from "../draft";
 import { percent, shares } from "../gets";
 import { Icon, tone } from "../parts/basics";
 import { Chips } from "../parts/chips";
-import { comparisons } from "../sentence";
+import { comparisons, condition } from "../sentence";
 
 export function Fault({ id, problems }: { id?: string; problems: ProblemJson[] }) {
   return problems.length > 0 ? (
@@ -37,9 +37,9 @@ export function Condition({ clause, word, before, fresh, problems, change, remov
   const segment = clause.operator === "segment";
   const compare = (index: number) => {
     const { operator, negate } = comparisons[index] ?? { operator: "in", negate: false };
-    const { negate: _, coerce, ignoreCase, ifMissing, salt, attribute, values, ...rest } = clause;
+    const { negate: _, coerce, ignoreCase, ifMissing, salt, hash, as, scalar, clauses, attribute, values, ...rest } = clause;
     const alike = operator === clause.operator; // options of one operator mean nothing to another
-    const next: ClauseJson = { ...rest, operator, ...(negate ? { negate } : {}), ...(alike ? { coerce, ignoreCase, ifMissing, salt } : {}) };
+    const next: ClauseJson = { ...rest, operator, ...(negate ? { negate } : {}), ...(alike ? { coerce, ignoreCase, ifMissing, salt, hash, as, scalar, clauses } : {}) };
     if (operator !== "segment") {
       next.attribute = attribute ?? "targetingKey";
     }
@@ -48,6 +48,17 @@ export function Condition({ clause, word, before, fresh, problems, change, remov
   };
   const id = `fault-${word}-${problems[0]?.field ?? ""}`;
   const values = (clause.values ?? []).map(text);
+  if (clause.clauses?.length) {
+    const words = condition(clause).map((piece) => (typeof piece === "string" ? piece : Object.values(piece).join("")));
+    return (
+      <>
+        <p>
+          {word} {words.join("")}. <small>Nested conditions are edited in the flag's file.</small>
+        </p>
+        <Fault id={id} problems={problems} />
+      </>
+    );
+  }
   return (
     <>
       <div class="cond">

@@ -1,0 +1,217 @@
+package evaluator
+
+import (
+	"crypto/md5"
+	"crypto/sha1"
+	"encoding/binary"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf16"
+)
+
+// The hash profiles of other systems, for Split.Hash and Clause.Hash. With them an imported flag keeps everybody's variant.
+// Each hashes the salt with the key in place of KeyMark; without the mark the key follows the salt.
+const (
+	HashLaunchDarkly    = "launchdarkly"     // the first 32 bits of SHA-1
+	HashUnleash         = "unleash"          // murmur3, 100 buckets
+	HashUnleashVariants = "unleash-variants" // murmur3 with another seed, 1000 buckets; unleash-variants/N has N
+	HashFlagdV1         = "flagd-v1"         // the magnitude of murmur3 as a signed number
+	HashFlagdV2         = "flagd-v2"         // murmur3
+	HashFlagdV3         = "flagd-v3"         // murmur3 of the text as CBOR; without KeyMark of the list [salt, key]
+	HashGrowthBookV1    = "growthbook-v1"    // FNV-1a of UTF-16, 1000 buckets
+	HashGrowthBookV2    = "growthbook-v2"    // the same of its own digits, 10,000 buckets
+	HashFlagsmith       = "flagsmith"        // MD5, 9998 buckets
+	HashGOFF            = "goff"             // FNV-1a, 100,000 buckets; goff/N has N
+)
+
+// KeyMark stands for the bucketing key in the salt of a hash profile. Of several the last one counts.
+const KeyMark = "{key}"
+
+// profile is a hash other than hoist's own, with its salt.
+type profile struct {
+	name           string
+	buckets        uint64 // 0: the hash is the place
+	prefix, suffix string
+	marked         bool // the salt has KeyMark
+}
+
+// newProfile returns nil for hoist's own hash, and false for a name that is none.
+func newProfile(hash, salt string) (*profile, bool) {
+	if hash == "" || hash == HashMurmur3 {
+		return nil, true
+	}
+	name, count, counted := strings.Cut(hash, "/")
+	p := &profile{name: name, prefix: salt}
+	switch name {
+	case HashRoxMD5:
+		return p, !counted
+	case HashLaunchDarkly, HashFlagdV1, HashFlagdV2, HashFlagdV3:
+	case HashUnleash:
+		p.buckets = 100
+	case HashUnleashVariants, HashGrowthBookV1:
+		p.buckets = 1000
+	case HashGrowthBookV2:
+		p.buckets = 10_000
+	case HashFlagsmith:
+		p.buckets = 9998
+	case HashGOFF:
+		p.buckets = 100_000
+	default:
+		return nil, false
+	}
+	if counted {
+		n, ok := parseUint(count)
+		if !ok || count[0] == '0' || n > math.MaxInt32 || name != HashUnleashVariants && name != HashGOFF {
+			return nil, false
+		}
+		p.buckets = n
+	}
+	if at := strings.LastIndex(salt, KeyMark); at >= 0 {
+		p.prefix, p.suffix, p.marked = salt[:at], salt[at+len(KeyMark):], true
+	}
+	return p, true
+}
+
+// ValidHash reports whether Split.Hash and Clause.Hash can have this name.
+func ValidHash(hash string) bool {
+	_, ok := newProfile(hash, "")
+	return ok
+}
+
+// Place is Bucket by any ValidHash: where a key lies in the hash space.
+func Place(hash, salt, key string) uint32 {
+	if p, _ := newProfile(hash, salt); p != nil {
+		return p.place(key)
+	}
+	return Bucket(salt, key)
+}
+
+// key is keyText as the system of the profile has it. p may be nil.
+func (p *profile) key(v *Value, room *[numberRoom]byte) (string, bool) {
+	if v == nil || p == nil || p.name == HashRoxMD5 {
+		return keyText(v, room)
+	}
+	switch {
+	case v.kind == KindString:
+		return v.text, v.text != "" || p.name == HashLaunchDarkly || p.name == HashFlagsmith
+	case v.kind != KindNumber && v.kind != KindBool, p.name == HashGOFF:
+		return "", false
+	case p.name == HashLaunchDarkly:
+		key, ok := keyText(v, room)
+		return key, ok && v.kind == KindNumber
+	case p.name == HashFlagsmith && v.kind == KindBool:
+		return [...]string{"False", "True"}[int(v.num)], true
+	}
+	return coercedText(v.kind, v.num, room), v.num != 0 || p.name != HashGrowthBookV1 && p.name != HashGrowthBookV2
+}
+
+// place puts a bucket at the middle of its part of the hash space. So a border that is rounded to the grid of weights still runs
+// between the same two buckets.
+func (p *profile) place(key string) uint32 {
+	hash := p.hash(key)
+	if p.buckets == 0 {
+		return hash
+	}
+	return uint32((uint64(hash)%p.buckets*2 + 1) << 31 / p.buckets)
+}
+
+func (p *profile) hash(key string) uint32 {
+	var room [256]byte // the usual lengths stay on the stack
+	text := p.appendInput(room[:0], key)
+	switch p.name {
+	case HashRoxMD5:
+		return bucketRoxMD5(p.prefix, key)
+	case HashLaunchDarkly:
+		sum := sha1.Sum(text)
+		return binary.BigEndian.Uint32(sum[:])
+	case HashUnleashVariants:
+		return murmurOf(text, 86028157)
+	case HashFlagdV1:
+		signed := int64(int32(murmurOf(text, 0)))
+		return uint32(min(2*max(signed, -signed), math.MaxUint32))
+	case HashGrowthBookV1:
+		return fnvOfUTF16(stackText(text))
+	case HashGrowthBookV2:
+		return fnvOf(strconv.AppendUint(text[:0], uint64(fnvOfUTF16(stackText(text))), 10))
+	case HashFlagsmith:
+		return flagsmithBucket(text)
+	case HashGOFF:
+		return fnvOf(text)
+	}
+	return murmurOf(text, 0)
+}
+
+// appendInput appends the bytes that are hashed.
+func (p *profile) appendInput(dst []byte, key string) []byte {
+	if p.name == HashFlagdV3 {
+		if !p.marked {
+			const listOfTwo = 0x82
+			dst = append(appendCBORHead(append(dst, listOfTwo), len(p.prefix)), p.prefix...)
+			return append(appendCBORHead(dst, len(key)), key...)
+		}
+		dst = appendCBORHead(dst, len(p.prefix)+len(key)+len(p.suffix))
+	}
+	return append(append(append(dst, p.prefix...), key...), p.suffix...)
+}
+
+// appendCBORHead appends what stands before a text of n bytes (RFC 8949).
+func appendCBORHead(dst []byte, n int) []byte {
+	switch {
+	case n < 24:
+		return append(dst, 0x60+byte(n))
+	case n <= math.MaxUint8:
+		return append(dst, 0x78, byte(n))
+	case n <= math.MaxUint16:
+		return binary.BigEndian.AppendUint16(append(dst, 0x79), uint16(n))
+	}
+	return binary.BigEndian.AppendUint32(append(dst, 0x7a), uint32(n))
+}
+
+// murmurOf is MurmurHash3 (x86, 32 bit).
+func murmurOf(text []byte, seed uint32) uint32 {
+	h, length := seed, uint32(len(text))
+	for ; len(text) >= 4; text = text[4:] {
+		h = murmurMix(h, load32(text, 0))
+	}
+	var tail [4]byte
+	copy(tail[:], text)
+	return murmurFinish(h ^ murmurScramble(load32(tail[:], 0)) ^ length)
+}
+
+// The constants of FNV-1a, 32 bit.
+const fnvOffset, fnvPrime uint32 = 0x811c9dc5, 0x01000193
+
+func fnvOf(text []byte) uint32 {
+	h := fnvOffset
+	for _, b := range text {
+		h = (h ^ uint32(b)) * fnvPrime
+	}
+	return h
+}
+
+// fnvOfUTF16 takes a code unit at each step, as JavaScript counts characters.
+func fnvOfUTF16(text string) uint32 {
+	h := fnvOffset
+	for _, r := range text {
+		if r > math.MaxUint16 {
+			high, low := utf16.EncodeRune(r)
+			h, r = (h^uint32(high))*fnvPrime, low
+		}
+		h = (h ^ uint32(r)) * fnvPrime
+	}
+	return h
+}
+
+// flagsmithBucket is MD5 modulo 9999. The last bucket would be 100 %, so whoever lands there is drawn again with the text repeated.
+func flagsmithBucket(text []byte) uint32 {
+	for once := text; ; text = append(append(text, ','), once...) {
+		bucket := uint32(0)
+		for _, b := range md5.Sum(text) {
+			bucket = (bucket<<8 | uint32(b)) % 9999
+		}
+		if bucket != 9998 {
+			return bucket
+		}
+	}
+}

@@ -1,6 +1,6 @@
-// The page behind a path of a proxy, and without most servers.
+// The page behind a path of a proxy, without most servers, and during an upgrade.
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync } from "node:fs";
 import { createServer, request } from "node:http";
@@ -73,4 +73,37 @@ test("without most servers the page says so, and shows what people get", async (
   await page.reload();
   await page.getByText("Nothing can be changed right now.").waitFor({ timeout: 30_000 });
   await page.getByText("Everybody gets on.").waitFor();
+});
+
+test("under the cluster version of an older release the page says so, and still kills", async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "hoist-upgrade-"));
+  execFileSync("tar", ["-xzf", "../../../cmd/hoist/testdata/17a7bf1/wal.tgz", "-C", folder]);
+  const [http, peer, gossip] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const start = (...more) => {
+    const server = spawn(binary, ["server", "--node-name", "one", "--bootstrap-expect", "1", "--http", http, "--peer", peer, "--gossip", gossip,
+      "--data-dir", join(folder, "wal"), "--disk-ballast", "0", "--log-level", "error", "--stop-with-stdin", ...more], { stdio: ["pipe", "ignore", "inherit"] });
+    t.after(() => server.stdin.end());
+    hoist("health", "--current", "--wait", "--timeout", "60s");
+    return server;
+  };
+  const hoist = (...args) => execFileSync(binary, [...args, "--addr", http], { encoding: "utf8", stdio: "pipe" }).trim();
+  const open = start("--insecure-no-auth"); // nobody knows the tokens of this data
+  const token = hoist("token", "create", "--kind", "admin", "--role", "admin", "--everywhere", "--owner", "ann");
+  open.stdin.end();
+  await once(open, "exit");
+  start();
+
+  const { page } = await visit(t, browser, `http://${http}`, token, "?env=dev&flag=new-checkout");
+  await page.getByRole("button", { name: /^Kill/ }).first().click();
+  await page.keyboard.press("Enter");
+  await page.getByText(/killed/i).first().waitFor();
+  assert.match(hoist("flag", "get", "new-checkout", "--token", token, "-o", "json"), /"killed": *true/);
+  await page.locator("nav.nav").getByRole("link", { name: "Servers" }).click();
+  await page.getByText(/An upgrade is under way: .*cluster version/).waitFor();
+  await page.locator("nav.nav").getByRole("link", { name: "Experiments" }).click();
+  await page.getByRole("button", { name: "New metric" }).click();
+  await page.getByLabel("Name, such as").fill("Orders");
+  await page.getByLabel("Event that your application reports").fill("purchase");
+  await page.getByRole("button", { name: "Save", exact: true }).click();
+  await page.getByRole("alert").getByText("upgrade all servers").waitFor();
 });

@@ -1,7 +1,8 @@
 // Before somebody saves, the page says whom it touches.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { binary, launch, serve, visit } from "./hoist.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 let hoist, browser;
@@ -76,7 +77,8 @@ test("a review says whom it touches, also through a segment, and a switch is no 
   await page.getByRole("row", { name: "chat off → on 1" }).waitFor();
   assert.equal(await own.served("search"), "off", "nothing is applied yet");
 
-  await own.call("EvaluationService/EvaluateAll", { environment: "staging", context: { targetingKey: "user-0" } });
+  const application = execFileSync(binary, ["token", "create", "--kind", "server", "-e", "staging", "--addr", own.url, "--token", own.admin], { encoding: "utf8" });
+  await own.call("EvaluationService/EvaluateAll", { environment: "staging", context: { targetingKey: "user-0" } }, application.trim());
   const { promotion } = await own.call("PromotionService/Create", { sourceEnvironment: "dev", targetEnvironment: "staging", promotionType: "FULL" });
   const promoted = await own.call("EvaluationService/Preview", { environment: "staging", changeId: promotion.id });
   assert.deepEqual(promoted.groups.map((g) => `${g.flag} ${g.after}`), ["banner off", "chat on", "killed off", "search on"]);

@@ -95,7 +95,9 @@ export function finished({ flag, base }: Draft): FlagJson {
     if (before.some((r) => same(r, rule))) {
       return rule;
     }
-    const clauses = rule.if?.map((c) => (c.operator === "in" && c.values?.some((v) => typeof v === "string" && ambiguous.test(v)) ? { ...c, coerce: true } : c));
+    // A condition that nobody touched keeps its meaning, and so does one that says itself how it reads its attribute.
+    const typed = (c: ClauseJson) => !c.as && !c.scalar && !before.some((r) => r.id === rule.id && r.if?.some((old) => same(old, c)));
+    const clauses = rule.if?.map((c) => (c.operator === "in" && typed(c) && c.values?.some((v) => typeof v === "string" && ambiguous.test(v)) ? { ...c, coerce: true } : c));
     if (!unsaved.test(rule.id ?? "")) {
       return { ...rule, if: clauses };
     }
@@ -147,7 +149,8 @@ export function divided(serve: ServeJson | undefined, variants: string[], wanted
   const left = 100 - [...wanted.values()].reduce((sum, p) => sum + p, 0);
   const all = variants.map((v) => [v, v === rest ? left : (wanted.get(v) ?? 0)] as const).filter(([, p]) => p !== 0);
   const [only] = all;
-  if (only && all.length === 1) {
+  // A split by the hash of another system stays one, so that the same people are in when the share changes again.
+  if (only?.[0] && all.length === 1 && !split.hash) {
     return { ...label, variant: only[0] };
   }
   return { ...label, split: { ...split, weights: all.map(([variant, p]) => ({ variant, weight: Math.round(p * 1000) })) } };
@@ -168,7 +171,7 @@ export function unfinished(flag: FlagJson): ProblemJson[] {
   const serves = [...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then })), { field: "/default", serve: flag.default }];
   const wrong = serves.map(({ field, serve }) => ({ field, message: wrongShares(serve) })).filter((p) => p.message);
   const empty = (flag.rules ?? []).flatMap((r, i) =>
-    (r.if ?? []).flatMap((c, j) => (c.operator !== "exists" && !c.values?.length ? [{ field: `/rules/${i}/if/${j}`, message: `Say for whom rule ${i + 1} is.` }] : [])),
+    (r.if ?? []).flatMap((c, j) => (c.operator !== "exists" && !c.values?.length && !c.clauses?.length ? [{ field: `/rules/${i}/if/${j}`, message: `Say for whom rule ${i + 1} is.` }] : [])),
   );
   return [...wrong, ...empty];
 }

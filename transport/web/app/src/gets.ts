@@ -19,6 +19,9 @@ export interface Share {
 
 export const percent = (p: number) => `${+p.toFixed(3)}\u00a0%`;
 
+/** shareName is what a share is called. One without a variant goes on to the next rule. */
+export const shareName = (variant: string) => variant || "what the next rule gives";
+
 /** shares says how many of the people it is for get each variant. */
 export function shares(serve: ServeJson | undefined): Share[] {
   if (serve?.split?.weights?.length) {
@@ -90,6 +93,6 @@ export function gets(state: FlagStateJson, rollout?: RolloutJson): Gets {
   if (flag.type === "boolean") {
     return boolean(flag, served);
   }
-  const rules = [...new Set((flag.rules ?? []).flatMap((r) => shares(r.then)).map((s) => s.variant))].filter((v) => !served.some((s) => s.variant === v));
+  const rules = [...new Set((flag.rules ?? []).flatMap((r) => shares(r.then)).map((s) => s.variant))].filter((v) => v && !served.some((s) => s.variant === v));
   return { shape: "value", text: [several(served), ...rules].join(", ") };
 }

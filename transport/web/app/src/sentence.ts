@@ -39,12 +39,13 @@ function values(list: unknown[], wrap: (value: string) => Piece): Piece[] {
   return list.length > 5 ? [...shown, ` and ${list.length - 5} more`] : shown;
 }
 
-function group({ operator, clauses = [] }: ClauseJson): Piece[] {
-  const joint = operator === "any" ? " or " : " and ";
-  return ["(", ...clauses.flatMap((c, i) => (i === 0 ? condition(c) : [joint, ...condition(c)])), ")"];
-}
+const joined = (clauses: ClauseJson[] | undefined, word: string): Piece[] => (clauses ?? []).flatMap((c, i) => (i === 0 ? condition(c) : [word, ...condition(c)]));
 
 export function condition(clause: ClauseJson): Piece[] {
+  return [...(clause.as === "size" ? ["the number of "] : []), ...comparison(clause), ...(clause.ifMissing ? [" (or is missing)"] : [])];
+}
+
+function comparison(clause: ClauseJson): Piece[] {
   const list = clause.values ?? [];
   const attribute = { attribute: clause.attribute || "targetingKey" };
   switch (clause.operator) {
@@ -52,9 +53,15 @@ export function condition(clause: ClauseJson): Piece[] {
       return [clause.negate ? "they are not in " : "they are in ", ...values(list, (segment) => ({ segment }))];
     case "any":
     case "all":
-      return [clause.negate ? "not " : "", ...group(clause)].filter((p) => p !== "");
+      return [clause.negate ? "not (" : "(", ...joined(clause.clauses, clause.operator === "any" ? " or " : " and "), ")"];
     case "some":
-      return [attribute, clause.negate ? " has no item where " : " has an item where ", ...group(clause)];
+      return [attribute, clause.negate ? " has no item where (" : " has an item where (", ...joined(clause.clauses, " and "), ")"];
+    case "share":
+      return [attribute, clause.negate ? " is not in the share " : " is in the share ", ...values(list, (value) => ({ value }))];
+    case "type":
+      return [attribute, clause.negate ? " is not of type " : " is of type ", ...values(list, (value) => ({ value }))];
+    case "modulo":
+      return [attribute, " divided by ", { value: text(list[0]) }, clause.negate ? " does not leave " : " leaves ", { value: text(list[1]) }];
     case "exists":
       return [attribute, (list[0] === false) !== Boolean(clause.negate) ? " is missing" : " is known"];
     case "prerequisite":
@@ -67,7 +74,7 @@ export function condition(clause: ClauseJson): Piece[] {
   const many = list.length > 1;
   const verb = clause.negate ? ((many && words.manyNot) || words.not) : ((many && words.many) || words.holds);
   const tail = clause.operator === "semver-lte" && !clause.negate ? " or older" : "";
-  return [clause.as === "size" ? "the size of " : "", attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
+  return [attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
 }
 
 /** comparisons are the choices of somebody who writes a condition: an operator, and whether it must not hold. */
@@ -84,5 +91,5 @@ export const comparisons: { operator: string; negate: boolean; words: string }[]
 
 /** conditions is the part of a rule's sentence between "If" and the comma. */
 export function conditions(rule: RuleJson): Piece[] {
-  return (rule.if ?? []).flatMap((c, i) => (i === 0 ? condition(c) : [" and ", ...condition(c)]));
+  return joined(rule.if, " and ");
 }

@@ -1,7 +1,7 @@
 // Small parts that every screen uses.
 import type { ComponentChildren } from "preact";
 import type { Gets, Share } from "../gets";
-import { percent } from "../gets";
+import { percent, shareName } from "../gets";
 
 const paths = {
   search: "M2.75 7a4.25 4.25 0 1 0 8.5 0a4.25 4.25 0 1 0-8.5 0M10.2 10.2l3.3 3.3",
@@ -94,7 +94,7 @@ export function Bar({ pieces, off, at }: { pieces: Piece[]; off?: string; at?: n
   const totals = variants.map((v) => ({ variant: v, percent: pieces.filter((p) => p.variant === v).reduce((sum, p) => sum + p.percent, 0) }));
   return (
     <>
-      <svg class="bar" role="img" aria-label={totals.map((t) => `${t.variant} ${percent(t.percent)}`).join(", ")}>
+      <svg class="bar" role="img" aria-label={totals.map((t) => `${shareName(t.variant)} ${percent(t.percent)}`).join(", ")}>
         {pieces.map((p) => {
           const kind = tone(p.variant, variants, off);
           return <rect key={p.from} class={kind} fill={`url(#${kind})`} x={`${p.from}%`} width={`${p.percent}%`} height="100%" />;
@@ -110,7 +110,7 @@ export function Bar({ pieces, off, at }: { pieces: Piece[]; off?: string; at?: n
         {totals.map((t) => (
           <li key={t.variant}>
             <i class={`swatch ${tone(t.variant, variants, off)}`} />
-            {t.variant} <b>{percent(t.percent)}</b>
+            {shareName(t.variant)} <b>{percent(t.percent)}</b>
           </li>
         ))}
       </ul>

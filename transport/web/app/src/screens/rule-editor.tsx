@@ -3,10 +3,10 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { divided, restOf, withValue, wrongShares } from "../draft";
-import { percent, shares } from "../gets";
+import { percent, shareName, shares } from "../gets";
 import { Icon, tone } from "../parts/basics";
 import { Chips } from "../parts/chips";
-import { comparisons, condition } from "../sentence";
+import { comparisons } from "../sentence";
 
 export function Fault({ id, problems }: { id?: string; problems: ProblemJson[] }) {
   return problems.length > 0 ? (
@@ -32,14 +32,58 @@ interface ConditionProps {
 
 const text = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
 
-export function Condition({ clause, word, before, fresh, problems, change, remove }: ConditionProps) {
+export const Condition = (props: ConditionProps) => (props.clause.clauses ? <Group {...props} /> : <Comparison {...props} />);
+
+const groups: Record<string, [holds: string, not: string]> = {
+  any: ["one of these holds", "none of these holds"],
+  all: ["all of these hold", "not all of these hold"],
+  some: ["has an item where", "has no item where"],
+};
+
+/** Group is a condition of conditions. Files and imports make them; here their parts are changed. */
+function Group({ clause, word, before, problems, change, remove }: ConditionProps) {
+  const inner = clause.clauses ?? [];
+  return (
+    <>
+      <div class="cond">
+        <span>{word}</span>
+        <span class="heading">
+          <b>{clause.attribute}</b> {groups[clause.operator ?? ""]?.[clause.negate ? 1 : 0]}:
+        </span>
+        {remove && (
+          <button class="btn quiet" type="button" aria-label="Remove this group of conditions" onClick={remove}>
+            ×
+          </button>
+        )}
+      </div>
+      <div class="conds">
+        {inner.map((c, i) => (
+          <Condition
+            key={i}
+            clause={c}
+            word={i === 0 ? "" : clause.operator === "any" ? "or" : "and"}
+            before={before?.clauses?.[i]}
+            fresh={false}
+            problems={[]}
+            change={(next) => change({ ...clause, clauses: inner.map((old, j) => (j === i ? next : old)) })}
+            remove={inner.length > 1 ? () => change({ ...clause, clauses: inner.filter((_, j) => j !== i) }) : undefined}
+          />
+        ))}
+      </div>
+      <Fault problems={problems} />
+    </>
+  );
+}
+
+function Comparison({ clause, word, before, fresh, problems, change, remove }: ConditionProps) {
   const chosen = comparisons.findIndex((c) => c.operator === clause.operator && c.negate === Boolean(clause.negate));
   const segment = clause.operator === "segment";
   const compare = (index: number) => {
     const { operator, negate } = comparisons[index] ?? { operator: "in", negate: false };
-    const { negate: _, coerce, ignoreCase, ifMissing, salt, hash, as, scalar, clauses, attribute, values, ...rest } = clause;
+    const { negate: _, attribute, values, ...options } = clause;
     const alike = operator === clause.operator; // options of one operator mean nothing to another
-    const next: ClauseJson = { ...rest, operator, ...(negate ? { negate } : {}), ...(alike ? { coerce, ignoreCase, ifMissing, salt, hash, as, scalar, clauses } : {}) };
+    const counts = clause.as === "size" && /^(in|[lg]te?)$/.test(operator) ? { as: clause.as } : {};
+    const next: ClauseJson = { ...(alike ? options : counts), operator, ...(negate ? { negate } : {}) };
     if (operator !== "segment") {
       next.attribute = attribute ?? "targetingKey";
     }
@@ -48,17 +92,6 @@ export function Condition({ clause, word, before, fresh, problems, change, remov
   };
   const id = `fault-${word}-${problems[0]?.field ?? ""}`;
   const values = (clause.values ?? []).map(text);
-  if (clause.clauses?.length) {
-    const words = condition(clause).map((piece) => (typeof piece === "string" ? piece : Object.values(piece).join("")));
-    return (
-      <>
-        <p>
-          {word} {words.join("")}. <small>Nested conditions are edited in the flag's file.</small>
-        </p>
-        <Fault id={id} problems={problems} />
-      </>
-    );
-  }
   return (
     <>
       <div class="cond">
@@ -69,7 +102,7 @@ export function Condition({ clause, word, before, fresh, problems, change, remov
           <input aria-label="What is compared" list="known-attributes" autocomplete="off" value={clause.attribute ?? ""} onChange={(e) => change({ ...clause, attribute: e.currentTarget.value.trim() })} />
         )}
         <select aria-label="How it is compared" value={String(chosen)} onChange={(e) => compare(Number(e.currentTarget.value))}>
-          {chosen < 0 && <option value="-1">{clause.operator}</option>}
+          {chosen < 0 && <option value="-1">{clause.negate && "not "}{clause.operator}</option>}
           {comparisons.map((c, i) => (
             <option key={c.words} value={String(i)}>
               {c.words}
@@ -113,8 +146,9 @@ interface SplitProps {
 
 /** Split divides people between variants. One of them gets what the others leave, so that it is always 100 %. */
 export function Split({ flag, serve, before, change, focus }: SplitProps) {
-  const variants = (flag.variants ?? []).map((v) => v.key ?? "");
-  const rest = restOf(flag);
+  const passesOn = before?.split?.weights?.some((w) => !w.variant); // then the rest goes on to the next rule, as it does today
+  const variants = [...(flag.variants ?? []).map((v) => v.key ?? ""), ...(passesOn ? [""] : [])];
+  const rest = passesOn ? "" : restOf(flag);
   const now = new Map(shares(serve).map((s) => [s.variant, s.percent]));
   const today = new Map(shares(before).map((s) => [s.variant, s.percent]));
   const first = useRef<HTMLInputElement>(null);
@@ -149,7 +183,7 @@ export function Split({ flag, serve, before, change, focus }: SplitProps) {
               <th scope="row">
                 <span class="inline">
                   <i class={`swatch ${tone(variant, variants, flag.off)}`} />
-                  {variant}
+                  {shareName(variant)}
                 </span>
               </th>
               <td class="num">

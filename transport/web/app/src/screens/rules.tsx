@@ -5,7 +5,7 @@ import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { FlagJson, FlagStateJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../address";
 import { addRule, draftOf, keep, moveRule, same } from "../draft";
-import { shares } from "../gets";
+import { shareName, shares } from "../gets";
 import { Act } from "../parts/act";
 import { Bar, Icon, type Piece } from "../parts/basics";
 import { conditions, type Piece as Words } from "../sentence";
@@ -47,7 +47,7 @@ function served(serve: ServeJson | undefined, who: string): ComponentChildren {
   }
   return (
     <>
-      {who === "they" ? "they get" : `${who} gets`} <b>{first?.variant ?? "the value in your code"}</b>.
+      {who === "they" ? "they get" : `${who} gets`} <b>{first ? shareName(first.variant) : "the value in your code"}</b>.
     </>
   );
 }

@@ -25,6 +25,7 @@ export function Servers() {
           <p>
             {status.clusterName}: {status.margin}
           </p>
+          {status.upgrade && !status.upgrade.startsWith("complete") && <p>An upgrade is under way: {status.upgrade}</p>}
         </div>
       </div>
       <div class="scroll" role="region" tabIndex={0} aria-label="Servers">

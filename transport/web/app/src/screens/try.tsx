@@ -11,7 +11,7 @@ import { here } from "../store";
 /** Whom somebody tries the flags with. It stays while they go from flag to flag, and is written nowhere. */
 export const person = signal<Record<string, string>>({ targetingKey: "" });
 
-const numbers = new Set(["lt", "lte", "gt", "gte"]);
+const numbers = new Set(["lt", "lte", "gt", "gte", "modulo"]);
 
 /** typed gives an attribute the type that the flag's conditions compare it with. */
 function typed(text: string, clause: ClauseJson | undefined): string | number | boolean {
@@ -23,7 +23,9 @@ function typed(text: string, clause: ClauseJson | undefined): string | number | 
   return values.some((v) => typeof v === "boolean") && /^(true|false)$/.test(text) ? text === "true" : text;
 }
 
-const clausesOf = (flag: FlagJson) => (flag.rules ?? []).flatMap((r) => r.if ?? []);
+const ungrouped = (c: ClauseJson): ClauseJson[] => (c.operator === "any" || c.operator === "all" ? (c.clauses ?? []).flatMap(ungrouped) : [c]);
+
+const clausesOf = (flag: FlagJson) => (flag.rules ?? []).flatMap((r) => r.if ?? []).flatMap(ungrouped);
 
 /** attributesOf are those that decide about this flag, besides the person. */
 const attributesOf = (flag: FlagJson) => [

@@ -1,0 +1,29 @@
+// Flags that came from another system read as sentences, and an edit changes only what was edited.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { launch, serve, visit } from "./hoist.mjs";
+
+test("groups of conditions, dialects and a share that goes on survive an edit", async (t) => {
+  const conditions = (countries) => [
+    { operator: "any", clauses: [{ attribute: "country", operator: "in", values: countries, scalar: true }, { attribute: "orders", operator: "gt", values: [2], as: "size" }] },
+    { attribute: "zip", operator: "in", values: ["10115"], negate: true, ifMissing: true },
+  ];
+  const then = { split: { weights: [{ variant: "on", weight: 10_000 }, { variant: "", weight: 90_000 }] } };
+  const hoist = await serve({ flags: [{ key: "checkout", type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }],
+    off: "off", rules: [{ id: "some", if: conditions(["DE"]), then }], default: { variant: "off" } }] });
+  t.after(hoist.stop);
+  const browser = await launch();
+  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&flag=checkout").finally(() => t.after(() => browser.close()));
+  await page.getByText("If (country is DE or the number of orders is more than 2) and zip is not 10115 (or is missing)").waitFor();
+  await page.getByRole("img", { name: /what the next rule gives 90/ }).waitFor();
+
+  await page.getByRole("button", { name: /^(Change|Edit) rule 1/ }).click();
+  await page.getByLabel("Add to Values of country").fill("AT");
+  await page.getByLabel("Share of on, in %").fill("25");
+  const saved = page.waitForResponse(/FlagService\/Put/);
+  await page.getByRole("button", { name: /^Save/ }).click();
+  await saved;
+  const [rule] = (await hoist.call("FlagService/Get", { key: "checkout" })).state.flag.rules;
+  assert.deepEqual(rule.if, conditions(["DE", "AT"]));
+  assert.deepEqual(rule.then.split.weights, [{ variant: "on", weight: 25_000 }, { weight: 75_000 }]);
+});

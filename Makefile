@@ -141,6 +141,31 @@ screenshots: build ## Take the pictures of the README and docs anew (needs Node 
 	mkdir -p docs/pictures
 	cd transport/web/app && PICTURES=../../../docs/pictures node --test browser/screenshots.test.mjs
 
+NODE_SDK = transport/client/node
+NPM_CI   = npm ci --no-audit --no-fund --prefer-offline --loglevel error
+%/node_modules/.package-lock.json: %/package-lock.json
+	cd $* && $(NPM_CI)
+
+.PHONY: package-node sdk-node bench-node
+package-node: $(NODE_SDK)/node_modules/.package-lock.json ## Build the Node SDK into bin/hoistflags-VERSION.tgz (needs Node)
+	@mkdir -p bin && rm -rf bin/hoistflags-*.tgz $(NODE_SDK)/dist
+	cd $(NODE_SDK) && npm pack --loglevel error --pack-destination $(CURDIR)/bin
+
+sdk-node: build package-node ## Lint the Node SDK, test it against hoist, and try the packed file outside the checkout
+	cd $(NODE_SDK) && export HOIST_BINARY=$(abspath $(BIN)) && npm run lint && npm test && node dist/test/packed.js $(CURDIR)/bin/hoistflags-*.tgz
+
+bench-node: build package-node bench/node/node_modules/.package-lock.json ## Time the Node SDK beside those of LaunchDarkly, Unleash and GrowthBook
+	cd bench/node && export HOIST_BINARY=$(abspath $(BIN)) && node evaluate.mjs && node follow.mjs
+
+CASES ?= 100000
+.PHONY: same-answers same-answers-node
+same-answers: ## Compare the answers of the SDKs with those of Go, on random flags and contexts: SEED=7 CASES=1000000
+	rm -rf bin/cases && $(GO) run ./evaluator/randomcases -seed $(or $(SEED),1) -cases $(CASES) -out bin/cases
+	@HOIST_CASES=$(CURDIR)/bin/cases $(MAKE) --no-print-directory -k -j 2 same-answers-node same-answers-python
+
+same-answers-node: $(NODE_SDK)/node_modules/.package-lock.json
+	cd $(NODE_SDK) && npm run -s build && node --test-reporter=spec dist/test/cases.test.js
+
 fuzz: ## Fuzz one target for a minute: make fuzz PKG=./evaluator FUZZ=FuzzParseContext
 	$(GO) test $(PKG) -run '^$$' -fuzz '$(FUZZ)' -fuzztime 60s
 

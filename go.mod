@@ -2,6 +2,8 @@ module github.com/hoistflags/hoist
 
 go 1.26.0
 
+ignore node_modules // some npm packages bring Go code along
+
 require (
 	connectrpc.com/connect v1.21.1
 	connectrpc.com/grpchealth v1.4.0

@@ -15,6 +15,8 @@ type generator struct {
 	key    string             // of the flag or segment that is being drawn
 	flags  int                // how many are finished
 	probes map[string][]probe // by the key of the flag or segment
+
+	newUnicode bool // see newLetters
 }
 
 func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
@@ -115,6 +117,9 @@ func (g *generator) clauses() []object {
 // clause draws until the clause is valid by itself. Drawing the whole flag again would make operators with strict values rare.
 func (g *generator) clause() object {
 	operator := pick(g, append(evaluator.Operators(), evaluator.OpIn, evaluator.OpMatches, evaluator.OpMatches, evaluator.OpCIDR)...)
+	if g.newUnicode && operator == evaluator.OpMatches {
+		operator = evaluator.OpContains
+	}
 	probes := g.probes[g.key]
 	for range 1000 {
 		g.probes[g.key] = probes

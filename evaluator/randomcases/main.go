@@ -69,7 +69,7 @@ func write(folder string, seed uint64, cases int) error {
 
 // generate makes one file. It depends on no other, so a smaller run repeats the beginning of a larger one.
 func generate(seed uint64, number, cases int) (caseFile, error) {
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, uint64(number))), probes: map[string][]probe{}}
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, uint64(number))), probes: map[string][]probe{}, newUnicode: number%10 == 9}
 	file := caseFile{About: fmt.Sprintf("Random cases of seed %d, file %d.", seed, number)}
 	changes := evaluator.Changes{Revision: 1}
 	for i := range segmentsPerFile {

@@ -9,11 +9,20 @@ import (
 
 // The tables are small, so that values often meet, and hold what the standard libraries of languages disagree about.
 
-// letters have, behind ASCII: special cases of case folding, digits and spaces of other scripts, a combining mark, characters that
-// UTF-16 sorts differently, and capitals that only got a lower case with Unicode 16.
-var letters = []rune("aaabbABkKsSiI019_-.:@+ \n\r\t\v\x00" + "éÉßẞİıſ\u212aΣσςǅȺⱥµя中" + "٣１\u00a0\u0085\u2028\ufeff" + "\u0307" + "😀𐐀𐐨\ufffd" + "\ua7cbɤ\u1c89")
+// letters have, behind ASCII: special cases of case folding, digits and spaces of other scripts, a combining mark, and characters
+// that UTF-16 sorts differently.
+var letters = []rune("aaabbABkKsSiI019_-.:@+ \n\r\t\v\x00" + "éÉßẞİıſ\u212aΣσςǅȺⱥµя中" + "٣１\u00a0\u0085\u2028\ufeff" + "\u0307" + "😀𐐀𐐨\ufffd")
 
-func (g *generator) letter() string { return string(pick(g, letters...)) }
+// newLetters only got a case with Unicode 16, which Go does not have yet. The engines for patterns of other languages bring their own
+// tables, so a file has either these or patterns.
+var newLetters = []rune("\ua7cbɤ\u1c89\u1c8a")
+
+func (g *generator) letter() string {
+	if g.newUnicode && g.oneIn(3) {
+		return string(pick(g, newLetters...))
+	}
+	return string(pick(g, letters...))
+}
 
 func (g *generator) text() string {
 	return strings.Join(several(pick(g, 0, 1, 1, 2, 2, 3, 3, 4, 7), g.letter), "")
@@ -61,7 +70,8 @@ func (g *generator) pattern() any {
 func (g *generator) sequence(depth int) string {
 	return strings.Join(several(pick(g, 1, 1, 1, 2, 3), func() string {
 		atom := pick(g, g.letter(), ".", pick(g, `\d`, `\D`, `\w`, `\W`, `\s`, `\S`), pick(g, `[a-k]`, `[^a-s]`, `[]a]`, `[\d-]`, `[^\W_]`, `[à-ſ]`, `[[:alpha:]]`,
-			`[[:^space:]]`, `\pL`, `\p{Lu}`, `\PN`, `\p{Greek}`, `\p{^Han}`, `\x41`, `\x{1F600}`, `\101`, `\Q.+\E`, `\.`, `\n`, `\v`, `a{,2}`))
+			`[[:^space:]]`, `\pL`, `\p{Lu}`, `\PN`, `\p{Greek}`, `\p{^Han}`, `\x41`, `\x{1F600}`, `\101`, `\Q.+\E`, `\.`, `\n`, `\v`, `a{,2}`),
+			pick(g, g.letter(), pick(g, `\p{greek}`, `\p{Lowercase_Letter}`, `[\p{ASCII}é]`, `\P{Assigned}`, `\p{LC}`, `\pl`, `[(?P<a>]`, `\Q\pl\E`)))
 		if depth > 0 && g.oneIn(6) {
 			atom = pick(g, "(", "(?:", "(?i:", "(?-i:", "(?P<name>") + g.sequence(depth-1) + pick(g, "", "|"+g.sequence(depth-1)) + ")"
 		}

@@ -1,33 +1,36 @@
-// Greets with what the flag new-checkout says, asked of a hoist server or edge for every request, and reports what people buy:
+// Greets with what the flag new-checkout says, evaluated in this process, and reports what people buy:
 //
 //   hoist dev examples/shop
-//   npm install && HOIST_TOKEN=$(hoist token create --kind server) npm start
+//   make -C ../.. package-node && npm install
+//   HOIST_TOKEN=$(hoist token create --kind server) npm start
 //   curl localhost:8081; curl -X POST localhost:8081
 import { createServer } from 'node:http';
-import { OpenFeature } from '@openfeature/server-sdk';
-import { OFREPProvider } from '@openfeature/ofrep-provider';
+import { OpenFeature, ProviderEvents } from '@openfeature/server-sdk';
+import { HoistProvider } from 'hoistflags/openfeature';
 
-const baseUrl = `http://${process.env.HOIST_ADDR ?? '127.0.0.1:7700'}`;
-const authorization = `Bearer ${process.env.HOIST_TOKEN}`;
-// For experiments: what the stock provider does not send. The server knows by itself what it showed.
-const track = (event, context, details) => {
-  const outcome = { event, units: { targetingKey: context.targetingKey }, value: details?.value ?? 0, at: new Date(), id: crypto.randomUUID() };
-  fetch(`${baseUrl}/api/v1/events`, {
-    method: 'POST', headers: { authorization, 'content-type': 'application/json' }, body: JSON.stringify({ outcomes: [outcome] }),
-  }).catch((error) => console.warn('not reported:', error.message));
-};
-const provider = new OFREPProvider({ baseUrl, headers: [['Authorization', authorization]] });
-await OpenFeature.setProviderAndWait(Object.assign(provider, { track }));
+await OpenFeature.setProviderAndWait(new HoistProvider({
+  addr: process.env.HOIST_ADDR ?? '127.0.0.1:7700',
+  token: process.env.HOIST_TOKEN,
+  cacheFile: process.env.HOIST_CACHE, // with one, the service starts while no server answers
+}));
 const flags = OpenFeature.getClient();
+flags.addHandler(ProviderEvents.ConfigurationChanged, (event) => console.log('changed:', event?.flagsChanged));
 
-const port = Number(process.env.PORT ?? 8081);
-createServer(async (request, response) => {
-  const user = new URL(request.url, 'http://localhost').searchParams.get('user') ?? 'ann';
+const server = createServer(async (request, response) => {
+  const user = new URLSearchParams(request.url?.split('?')[1]).get('user') ?? 'ann';
   if (request.method === 'POST') {
     flags.track('purchase', { targetingKey: user }, { value: 20 });
     response.end('thank you\n');
     return;
   }
   const d = await flags.getBooleanDetails('new-checkout', false, { targetingKey: user, email: `${user}@shop.example` });
+  response.setHeader('content-type', 'text/plain; charset=utf-8');
   response.end(`${user}: new checkout is ${d.value} (${d.reason}, variant ${d.variant})\n`);
-}).listen(port, '127.0.0.1', () => console.log(`listening on 127.0.0.1:${port}`));
+});
+server.listen(Number(process.env.PORT ?? 8081), '127.0.0.1', () => {
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
+  console.log(`listening on 127.0.0.1:${port}`);
+});
+
+// Closing sends the last events and saves the cache file.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close(() => OpenFeature.close()));

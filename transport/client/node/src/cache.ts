@@ -1,0 +1,129 @@
+import { createHash, randomUUID } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { mkdir, open, rename, rm } from "node:fs/promises";
+import { dirname, resolve } from "node:path";
+import { Copy } from "./copy.js";
+import { FORM } from "./evaluator/definition.js";
+import { messageOf } from "./evaluator/result.js";
+import type { Events } from "./events.js";
+import type { Options } from "./options.js";
+import type { Kept, Replica } from "./replica.js";
+
+/** The file has this line, a line with the SHA-256 of the rest, and `Content` as JSON. */
+const FIRST_LINE = "hoist node cache 1";
+/** How often the file is written when only its age has changed. */
+const REFRESH_MS = 60_000;
+/** How far ahead of the clock a file may be before its age counts as unknown. */
+const CLOCK_SLACK_MS = 5000;
+
+interface Content {
+  owner: string;
+  form: number;
+  epoch: string;
+  revision: number;
+  /** Milliseconds since 1970. */
+  knownAt: number;
+  records: [name: string, record: string][];
+  unreadable: [name: string, why: string][];
+}
+
+/** The file that holds one environment between two runs. It is a convenience: what goes wrong is reported and stops nothing. */
+export class Cache {
+  /** Until the next save. A large environment on a slow disk costs a tenth of the time at most. */
+  pauseMs = 1000;
+  readonly #path: string;
+  /** Which environment the file has to be of. Serving the flags of another would be worse than serving none. */
+  readonly #owner: string;
+  #saved = { version: 0, knownAt: -Infinity };
+  #failing = false;
+
+  constructor(
+    path: string,
+    { tenant = "", environment = "", token = "" }: Options,
+    private readonly events: Events,
+  ) {
+    this.#path = resolve(path);
+    this.#owner = `${tenant.trim()}/${environment.trim() || `token ${sha256(token.trim()).slice(0, 16)}`}`;
+  }
+
+  /** Reads the file, if there is a usable one. */
+  load(): Kept | undefined {
+    try {
+      const kept = this.#decode(readFileSync(this.#path, "utf8"));
+      this.#saved.knownAt = performance.now() - kept.ageMs;
+      return kept;
+    } catch (cause) {
+      if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+      const message = `the cache file ${this.#path} is not used: ${messageOf(cause)}; it is written anew once a server answers`;
+      this.events.report("WARNING", new Error(message, { cause }));
+      return undefined;
+    }
+  }
+
+  /** Writes the file if the replica knows more than it. */
+  async save(replica: Replica, closing: boolean): Promise<void> {
+    const began = performance.now();
+    const now = { version: replica.version, knownAt: began - replica.ageMs };
+    const due = now.version !== this.#saved.version || now.knownAt - this.#saved.knownAt > (closing ? 1000 : REFRESH_MS);
+    if (!due) return;
+    try {
+      await replaceFile(this.#path, this.#encode(replica));
+      this.#saved = now;
+      this.#failing = false;
+    } catch (error) {
+      if (!this.#failing) this.events.warn(`the cache file ${this.#path} could not be written: ${messageOf(error)}`);
+      this.#failing = true;
+    }
+    this.pauseMs = Math.max(1000, 10 * (performance.now() - began));
+  }
+
+  #encode({ copy, ageMs }: Kept): string {
+    const json = JSON.stringify({
+      owner: this.#owner,
+      form: FORM,
+      epoch: copy.epoch,
+      revision: copy.revision,
+      knownAt: Math.max(0, Math.floor(Date.now() - ageMs)),
+      records: copy.names().map((name) => [name, copy.get(name)!.record]),
+      unreadable: [...copy.unreadable],
+    } satisfies Content);
+    return `${FIRST_LINE}\n${sha256(json)}\n${json}\n`;
+  }
+
+  #decode(text: string): Kept {
+    const [first, sum, json = ""] = text.split("\n", 3).map((line) => line.trim());
+    if (first !== FIRST_LINE) throw new Error("it is not a cache file as this package writes it");
+    if (sum !== sha256(json)) throw new Error("it is cut off or was changed");
+    const content = JSON.parse(json) as Content;
+    if (content.owner !== this.#owner) throw new Error("it belongs to another environment or token");
+    const copy = new Copy(content.epoch, content.revision);
+    for (const [name, record] of content.records) copy.update(name, record);
+    for (const [name, why] of content.unreadable) copy.unreadable.set(name, why);
+    const age = Date.now() - content.knownAt;
+    return {
+      copy,
+      ageMs: age < -CLOCK_SLACK_MS ? Infinity : Math.max(0, age),
+      complete: content.form === FORM && copy.unreadable.size === 0,
+    };
+  }
+}
+
+function sha256(text: string): string {
+  return createHash("sha256").update(text).digest("hex");
+}
+
+/** Readers see the old file or the new one, also after a crash, and also when several processes share the path. */
+async function replaceFile(path: string, text: string): Promise<void> {
+  await mkdir(dirname(path), { recursive: true });
+  const temporary = `${path}.${randomUUID()}.tmp`;
+  const file = await open(temporary, "wx", 0o600);
+  try {
+    await file
+      .writeFile(text)
+      .then(() => file.sync())
+      .finally(() => file.close());
+    await rename(temporary, path);
+  } finally {
+    await rm(temporary, { force: true });
+  }
+}

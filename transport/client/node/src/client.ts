@@ -1,0 +1,197 @@
+import { checkContext, type Context } from "./evaluator/context.js";
+import type { FlagDefinition, JsonObject } from "./evaluator/definition.js";
+import { NO_METADATA, NOT_FOUND } from "./evaluator/flag.js";
+import { failure, messageOf, success, type Result } from "./evaluator/result.js";
+import type { ClientEvent, EventKind } from "./events.js";
+import type { Details, Options } from "./options.js";
+import type { Source } from "./source.js";
+import { Upstream } from "./upstream.js";
+
+/** What a client serves, and how it is connected. */
+export interface Status {
+  /** Changes when the cluster is restored from a backup. Empty: there are no flags yet. */
+  readonly epoch: string;
+  /** Everything up to it is served. */
+  readonly revision: number;
+  /** How long ago that was known to be current; Infinity if it never was. */
+  readonly ageMs: number;
+  /** Whether that is longer than `staleAfterMs`. */
+  readonly stale: boolean;
+  /** Whether a stream is open and heard. */
+  readonly connected: boolean;
+  /** Why it is not connected. */
+  readonly error: Error | undefined;
+}
+
+type Type = FlagDefinition["type"];
+
+const NOT_READY = failure("PROVIDER_NOT_READY", "no flags have arrived yet");
+const UNREADABLE = failure("FLAG_NOT_FOUND", "this release of the package cannot read it; upgrade");
+const WHEN_STALE = { stale: undefined, default: success("DEFAULT"), error: failure("GENERAL", "the flags are older than staleAfterMs") };
+
+/** Follows one environment and answers from memory. An evaluation never waits and never throws. */
+export class Client {
+  readonly #source: Source;
+  readonly #whenStale: Result | undefined;
+  readonly #hooks: Options["hooks"];
+  readonly #startTimeoutMs: number;
+
+  /** Starts a client and waits until it has flags. If none arrive in time, it is closed and the error says why. */
+  static async open(options: Options): Promise<Client> {
+    const client = new Client(options);
+    try {
+      await client.ready();
+    } catch (error) {
+      await client.close();
+      throw error;
+    }
+    return client;
+  }
+
+  /** Starts following and returns at once. Until there are flags, evaluations give your default. `source` is for hoisttest. */
+  constructor(options: Options, source: Source = new Upstream(options)) {
+    this.#source = source;
+    this.#whenStale = WHEN_STALE[options.whenStale ?? "stale"];
+    this.#hooks = options.hooks?.length ? [...options.hooks] : undefined;
+    this.#startTimeoutMs = options.startTimeoutMs ?? 10_000;
+  }
+
+  /** Waits until there are flags, from a server or the cache file. After `startTimeoutMs` it rejects, and the client goes on trying. */
+  async ready(): Promise<void> {
+    let timer: NodeJS.Timeout | undefined;
+    await Promise.race([this.#source.started, new Promise((resolve) => (timer = setTimeout(resolve, this.#startTimeoutMs)))]);
+    clearTimeout(timer);
+    const { copy, error } = this.#source;
+    if (copy.epoch === "") throw new Error(`hoist: no flags yet: ${messageOf(error)}`, { cause: error });
+  }
+
+  /** The value of a boolean flag, or `otherwise` where there is none. */
+  boolean(key: string, otherwise: boolean, context?: Context): boolean {
+    return (this.#evaluate(key, "boolean", context).value as boolean | undefined) ?? otherwise;
+  }
+
+  /** The value of a string flag, or `otherwise` where there is none. */
+  string(key: string, otherwise: string, context?: Context): string {
+    return (this.#evaluate(key, "string", context).value as string | undefined) ?? otherwise;
+  }
+
+  /** The value of a number flag, or `otherwise` where there is none. */
+  number(key: string, otherwise: number, context?: Context): number {
+    return (this.#evaluate(key, "number", context).value as number | undefined) ?? otherwise;
+  }
+
+  /** The frozen value of an object flag, or `otherwise` where there is none. Its members are not checked against T. */
+  object<T = JsonObject>(key: string, otherwise: T, context?: Context): T {
+    return (this.#evaluate(key, "object", context).value as T | undefined) ?? otherwise;
+  }
+
+  /** `boolean` with how the answer came about. */
+  booleanDetails(key: string, otherwise: boolean, context?: Context): Details<boolean> {
+    return this.#details(key, "boolean", otherwise, context);
+  }
+
+  /** `string` with how the answer came about. */
+  stringDetails(key: string, otherwise: string, context?: Context): Details<string> {
+    return this.#details(key, "string", otherwise, context);
+  }
+
+  /** `number` with how the answer came about. */
+  numberDetails(key: string, otherwise: number, context?: Context): Details<number> {
+    return this.#details(key, "number", otherwise, context);
+  }
+
+  /** `object` with how the answer came about. */
+  objectDetails<T = JsonObject>(key: string, otherwise: T, context?: Context): Details<T> {
+    return this.#details(key, "object", otherwise, context);
+  }
+
+  /** Reports for experiments that somebody did something, and what it was worth. It is sent within a second, and never throws. */
+  track(event: string, context: Context, value = 0): void {
+    try {
+      if (typeof event !== "string" || event === "") throw new TypeError("name the event");
+      if (!Number.isFinite(value)) throw new TypeError("the value must be a finite number");
+      const wrong = context ? checkContext(context)?.errorMessage : "give the context of whom it is about";
+      if (wrong) throw new TypeError(wrong);
+      this.#source.track(event, context, value);
+    } catch (error) {
+      const message = `the event ${quoted(event)} is not reported: ${messageOf(error)}`;
+      if (this.#source.events.isNew(message)) this.#source.events.warn(message);
+    }
+  }
+
+  /** Calls the listener for each such event from now on. It returns the function that ends this. */
+  on(kind: EventKind, listener: (event: ClientEvent) => unknown): () => void {
+    return this.#source.events.on(kind, listener);
+  }
+
+  /** What is served, how old it is, and how the client is connected. */
+  status(): Status {
+    const { copy, ageMs, stale, error } = this.#source;
+    return { epoch: copy.epoch, revision: copy.revision, ageMs, stale, connected: error === undefined, error };
+  }
+
+  /** The flags that only a newer release of this package can read, sorted. Their last known state is served, or your default. */
+  unreadable(): string[] {
+    return [...this.#source.copy.unreadable.keys()].sort();
+  }
+
+  /** Sends events and usage now, for a process that is frozen between requests. What no server takes is tried again later. */
+  flush(): Promise<void> {
+    return this.#source.flush();
+  }
+
+  /** Stops following, sends what is left and saves the cache file, so that the process can end. Evaluations go on. */
+  close(): Promise<void> {
+    return this.#source.close();
+  }
+
+  #evaluate(key: string, type: Type, context: Context | undefined): Result {
+    let result = this.#answer(key, context);
+    if (result.value !== undefined && typeof result.value !== type) {
+      result = failure("TYPE_MISMATCH", `its type is ${typeof result.value}, not ${type}`);
+    }
+    if (result.errorCode !== undefined) this.#report(key, result);
+    if (this.#hooks) {
+      const exposure = { ...result, key, context, revision: this.#source.copy.revision };
+      for (const hook of this.#hooks) this.#source.events.call("a hook", hook, exposure);
+    }
+    return result;
+  }
+
+  #answer(key: string, context: Context | undefined): Result {
+    const source = this.#source;
+    const { copy } = source;
+    if (copy.epoch === "") return NOT_READY;
+    if (this.#whenStale && source.stale) return this.#whenStale; // only those who asked for it pay for reading the clock
+    const flag = copy.flags.get(key);
+    if (!flag) return copy.unreadable.has(key) ? UNREADABLE : NOT_FOUND;
+    const result = copy.evaluateFlag(flag, context);
+    try {
+      source.evaluated(flag, result, context); // reads the context once more
+    } catch (error) {
+      return failure("INVALID_CONTEXT", `the context could not be read: ${messageOf(error)}`);
+    }
+    return result;
+  }
+
+  #report(key: string, result: Result): void {
+    if (result === NOT_READY || result === UNREADABLE || result === this.#whenStale) return; // their causes have events of their own
+    const { events } = this.#source;
+    const topic = `flag ${quoted(key)}: ${result.errorCode}`;
+    if (!events.isNew(topic)) return;
+    events.report("WARNING", new Error(`${topic}: ${result.errorMessage}; your default is served`), [key], result.errorCode);
+  }
+
+  #details<T>(key: string, type: Type, otherwise: T, context: Context | undefined): Details<T> {
+    const { value = otherwise, variant, reason, ruleId, label, errorCode, errorMessage } = this.#evaluate(key, type, context);
+    const { copy, ageMs, stale } = this.#source;
+    const { revision } = copy;
+    const metadata = copy.flags.get(key)?.metadata ?? NO_METADATA;
+    return { key, value: value as T, variant, reason, ruleId, label, errorCode, errorMessage, revision, ageMs, stale, metadata };
+  }
+}
+
+/** Callers without types may pass anything for a name. */
+function quoted(name: unknown): string {
+  return typeof name === "string" ? JSON.stringify(name.slice(0, 128)) : `of the type ${typeof name}`;
+}

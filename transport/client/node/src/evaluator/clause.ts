@@ -1,0 +1,118 @@
+import { isScalar, plain, selector, type Selector } from "./context.js";
+import { members, refuse, textValues, type Clause } from "./definition.js";
+import type { Evaluation } from "./evaluation.js";
+import { matcher, type Matcher } from "./matchers.js";
+
+/** The compiled clauses of a rule. */
+export type Condition = (evaluation: Evaluation) => boolean;
+
+/** Stands before the key of a segment where flags and segments are named together. No key has a slash. */
+export const SEGMENT = "segment/";
+
+// prettier-ignore
+const checkClause = members<Clause>(
+  "a clause",
+  "attribute", "operator", "values", "negate", "ifMissing", "coerce", "ignoreCase", "salt", "hash", "as", "scalar", "clauses",
+);
+
+/** Compiles clauses that all have to be true, and adds the flags and segments that they name to `references`. */
+export function condition(clauses: Clause[] | undefined, references: string[]): Condition {
+  const all = (clauses ?? []).map((clause) => compileClause(clause, references));
+  return all.length === 1 ? all[0]! : (evaluation) => all.every((holds) => holds(evaluation));
+}
+
+/** Applies `ifMissing` and `negate`, alike for every operator: only a comparison that took place can be negated. */
+function compileClause(clause: Clause, references: string[]): Condition {
+  checkClause(clause);
+  const { ifMissing = false, negate = false } = clause;
+  const compare = comparison(clause, references);
+  return (evaluation) => {
+    const hit = compare(evaluation);
+    return hit === undefined ? ifMissing : hit !== negate;
+  };
+}
+
+/** What a clause finds; undefined where its attribute is missing or unusable. */
+type Comparison = (evaluation: Evaluation) => boolean | undefined;
+
+function comparison(clause: Clause, references: string[]): Comparison {
+  switch (clause.operator) {
+    case "segment":
+      return inSegments(textValues(clause), references);
+    case "prerequisite":
+      return serves(clause.attribute ?? refuse("prerequisite needs the key of a flag as its attribute"), textValues(clause), references);
+    case "all":
+      return condition(clause.clauses, references);
+    case "any":
+      return anyOf(clause.clauses ?? [], references);
+    case "some":
+      return someElement(selector(clause.attribute), condition(clause.clauses, references));
+    case "exists":
+      return exists(selector(clause.attribute));
+    case "type":
+      return hasType(selector(clause.attribute), textValues(clause));
+  }
+  const [find, matches] = [selector(clause.attribute), matcher(clause)];
+  return clause.as === "size" ? hasSize(find, matches) : compares(find, matches, clause.scalar);
+}
+
+function inSegments(keys: string[], references: string[]): Comparison {
+  references.push(...keys.map((key) => SEGMENT + key));
+  return (evaluation) => keys.some((key) => evaluation.inSegment(key));
+}
+
+function serves(flag: string, variants: string[], references: string[]): Comparison {
+  references.push(flag);
+  return (evaluation) => {
+    const result = evaluation.otherFlag(flag);
+    return result?.value === undefined ? undefined : variants.includes(result.variant!);
+  };
+}
+
+function anyOf(clauses: Clause[], references: string[]): Comparison {
+  const all = clauses.map((clause) => compileClause(clause, references));
+  return (evaluation) => all.some((holds) => holds(evaluation));
+}
+
+function someElement(find: Selector, holds: Condition): Comparison {
+  return (evaluation) => {
+    const list = find(evaluation.context);
+    return Array.isArray(list) ? list.some((item) => plain(item) !== undefined && holds(evaluation.about(item))) : undefined;
+  };
+}
+
+function exists(find: Selector): Comparison {
+  return ({ context }) => find(context) !== undefined;
+}
+
+function hasType(find: Selector, types: string[]): Comparison {
+  return ({ context }) => {
+    const value = find(context);
+    return value === undefined ? undefined : types.includes(Array.isArray(value) ? "list" : typeof value);
+  };
+}
+
+function hasSize(find: Selector, matches: Matcher): Comparison {
+  return ({ context }) => {
+    const list = find(context);
+    return Array.isArray(list) ? matches(list.length) : undefined;
+  };
+}
+
+function compares(find: Selector, matches: Matcher, onlyScalars = false): Comparison {
+  return ({ context }) => {
+    const value = find(context);
+    if (isScalar(value)) return matches(value);
+    return Array.isArray(value) && !onlyScalars ? matchesAny(value, matches) : undefined;
+  };
+}
+
+/** One element that matches is enough. A list without a usable element is unusable. */
+function matchesAny(list: unknown[], matches: Matcher): boolean | undefined {
+  let found: boolean | undefined;
+  for (let i = 0; i < list.length && !found; i++) {
+    const element = plain(list[i]);
+    if (isScalar(element)) found = matches(element) ?? found;
+  }
+  return found;
+}

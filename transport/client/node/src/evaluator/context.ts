@@ -1,0 +1,77 @@
+import { refuse, type Scalar } from "./definition.js";
+import { failure, type Result } from "./result.js";
+
+/** Who asks: `targetingKey` and any other attributes. It means to the SDK what `JSON.stringify` of it means to a server. */
+export type Context = { readonly targetingKey?: string | null | undefined } & {
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- with unknown, values of an interface type would not fit
+  readonly [attribute: string]: any;
+};
+
+/** Finds one attribute; undefined where it is absent or null. */
+export type Selector = (context: Context) => unknown;
+
+/** The attribute that splits and segments go by unless they name another. */
+export const TARGETING_KEY = "targetingKey";
+
+const NO_OBJECT = failure("INVALID_CONTEXT", 'the context must be a plain object such as { targetingKey: "user-1" }');
+const NO_STRING = failure("INVALID_CONTEXT", "targetingKey must be a string");
+
+/** The error for a context of the wrong type. A Map, or a promise that nobody awaited, would else pass for an empty one. */
+export function checkContext(context: Context): Result | undefined {
+  if (typeof context !== "object") return NO_OBJECT;
+  const key: unknown = context.targetingKey;
+  if (typeof key === "string") return undefined;
+  if (key !== undefined && key !== null) return NO_STRING;
+  return Object.prototype.toString.call(context) === "[object Object]" ? undefined : NO_OBJECT;
+}
+
+/** Compiles the name of an attribute or, with a leading slash, a JSON pointer. */
+export function selector(reference: string | undefined): Selector {
+  if (!reference) refuse("name the attribute");
+  if (reference === TARGETING_KEY) return findKey;
+  if (!reference.startsWith("/")) return (context) => member(context, reference);
+  const steps = reference
+    .slice(1)
+    .split("/")
+    .map((step) => step.replaceAll("~1", "/").replaceAll("~0", "~"));
+  return (context) => {
+    let value: unknown = context;
+    for (const step of steps) value = isObject(value) ? member(value, step) : undefined;
+    return value;
+  };
+}
+
+const findKey: Selector = (context) => context.targetingKey ?? undefined;
+
+/** Whether JSON would write the value as an object. */
+export function isObject(value: unknown): value is Context {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function member(object: Context, name: string): unknown {
+  return Object.hasOwn(object, name) ? plain(object[name]) : undefined;
+}
+
+/** The value as JSON would carry it: a Date becomes its text. */
+export function plain(value: unknown): unknown {
+  if (typeof value === "string") return value;
+  if (typeof value === "object") {
+    const object = value as { toJSON?: () => unknown } | null;
+    return (typeof object?.toJSON === "function" ? object.toJSON() : object) ?? undefined;
+  }
+  if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : NaN;
+  return typeof value === "function" || typeof value === "symbol" ? undefined : value;
+}
+
+/** Whether clauses can compare the value. Integers beyond 2^53 may have lost digits; from 1e21 on JSON writes them as floats. */
+export function isScalar(value: unknown): value is Scalar {
+  if (typeof value !== "number") return typeof value === "string" || typeof value === "boolean";
+  const size = Math.abs(value);
+  return size <= Number.MAX_SAFE_INTEGER || (size >= 1e21 && size < Infinity);
+}
+
+/** The text by which splits and segments know a value. Only integers, booleans and texts that are not empty have one. */
+export function keyText(value: unknown): string | undefined {
+  if (typeof value === "string") return value || undefined;
+  return typeof value === "boolean" || Number.isSafeInteger(value) ? String(value) : undefined;
+}

@@ -1,0 +1,90 @@
+import { SEGMENT } from "./clause.js";
+import { checkContext, type Context } from "./context.js";
+import { refuse, type FlagDefinition, type SegmentDefinition } from "./definition.js";
+import { Evaluation } from "./evaluation.js";
+import { Flag, NOT_FOUND } from "./flag.js";
+import { failure, messageOf, type Result } from "./result.js";
+import { Segment } from "./segment.js";
+
+/**
+ * The flags and segments of one environment. A name is the key of a flag, or `segment/` and the key of a segment.
+ *
+ * It changes in place: no evaluation runs between two synchronous calls, so none sees half of a change.
+ */
+export class Environment {
+  /** By key; changed only through `put` and `remove`. */
+  readonly flags = new Map<string, Flag>();
+  /** Likewise. */
+  readonly segments = new Map<string, Segment>();
+  /** For each name, the names of all that refer to it. */
+  private readonly referrers = new Map<string, Set<string>>();
+
+  /** Throws a TypeError that names the definition that cannot be read. */
+  constructor(definitions: { flags?: FlagDefinition[]; segments?: SegmentDefinition[] } = {}) {
+    for (const flag of definitions.flags ?? []) this.put(flag.key, JSON.stringify(flag));
+    for (const segment of definitions.segments ?? []) this.put(SEGMENT + segment.key, JSON.stringify(segment));
+  }
+
+  /** Which variant a flag serves in a context, and why. It never throws. */
+  evaluate(key: string, context?: Context | null): Result {
+    const flag = this.flags.get(key);
+    return flag ? this.evaluateFlag(flag, context) : NOT_FOUND;
+  }
+
+  /** `evaluate` for a flag that was looked up already. */
+  evaluateFlag(flag: Flag, context?: Context | null): Result {
+    try {
+      context ??= {};
+      return checkContext(context) ?? flag.constant ?? flag.decide(new Evaluation(this, context));
+    } catch (error) {
+      // Getters, proxies and toJSON of the context are the caller's code.
+      return failure("INVALID_CONTEXT", `the context could not be read: ${messageOf(error)}`);
+    }
+  }
+
+  /** Adds or replaces a definition, given as JSON. One that cannot be read throws a TypeError and changes nothing. */
+  put(name: string, record: string): void {
+    const item = compile(name, record);
+    this.remove(name);
+    if (item instanceof Flag) this.flags.set(item.key, item);
+    else this.segments.set(item.key, item);
+    for (const other of item.references) this.referrers.set(other, (this.referrers.get(other) ?? new Set<string>()).add(name));
+  }
+
+  /** Removes a definition, and tells whether it was there. */
+  remove(name: string): boolean {
+    for (const other of this.get(name)?.references ?? []) {
+      const referrers = this.referrers.get(other);
+      if (referrers?.delete(name) && referrers.size === 0) this.referrers.delete(other);
+    }
+    return name.startsWith(SEGMENT) ? this.segments.delete(name.slice(SEGMENT.length)) : this.flags.delete(name);
+  }
+
+  /** The flag or segment of that name. */
+  get(name: string): Flag | Segment | undefined {
+    return name.startsWith(SEGMENT) ? this.segments.get(name.slice(SEGMENT.length)) : this.flags.get(name);
+  }
+
+  /** The names of all flags and segments. */
+  names(): string[] {
+    return [...this.flags.keys(), ...Array.from(this.segments.keys(), (key) => SEGMENT + key)];
+  }
+
+  /** The keys of the flags whose answers may differ when these definitions have changed, sorted. */
+  touchedBy(names: Iterable<string>): string[] {
+    const touched = new Set(names);
+    // A Set also iterates over what is added meanwhile.
+    for (const name of touched) this.referrers.get(name)?.forEach((referrer) => touched.add(referrer));
+    return [...touched].filter((name) => !name.startsWith(SEGMENT)).sort();
+  }
+}
+
+function compile(name: string, record: string): Flag | Segment {
+  try {
+    if (typeof name !== "string") refuse("a definition needs a key");
+    const item = name.startsWith(SEGMENT) ? new Segment(record) : new Flag(record);
+    return name === (item instanceof Flag ? "" : SEGMENT) + item.key ? item : refuse("the definition has another key");
+  } catch (cause) {
+    throw new TypeError(`${JSON.stringify(name)}: ${messageOf(cause)}`, { cause });
+  }
+}

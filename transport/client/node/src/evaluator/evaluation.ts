@@ -1,0 +1,48 @@
+import type { Context } from "./context.js";
+import type { Environment } from "./environment.js";
+import type { Result } from "./result.js";
+
+// Servers refuse cycles and deep chains. Should one arrive anyway, the prerequisite is not met and the context is not a member.
+const MAX_FLAG_DEPTH = 8;
+const MAX_SEGMENT_DEPTH = 4;
+const MAX_VISITS = 20_000;
+
+/** One question on its way through the flags and segments that it touches. */
+export class Evaluation {
+  private flagDepth = 0;
+  private segmentDepth = 0;
+  private visits = 0;
+
+  constructor(
+    private readonly environment: Environment,
+    readonly context: Context,
+  ) {}
+
+  /** The question about one element of a list, which the clauses inside `some` call `item`. */
+  about(item: unknown): Evaluation {
+    return new Evaluation(this.environment, { item });
+  }
+
+  /** The answer of another flag; undefined where that is unknown, not enabled, or too deep. */
+  otherFlag(key: string): Result | undefined {
+    const flag = this.environment.flags.get(key);
+    if (!flag?.enabled || this.flagDepth >= MAX_FLAG_DEPTH || ++this.visits > MAX_VISITS) return undefined;
+    const { segmentDepth } = this;
+    this.segmentDepth = 0;
+    this.flagDepth++;
+    const result = flag.constant ?? flag.decide(this);
+    this.flagDepth--;
+    this.segmentDepth = segmentDepth;
+    return result;
+  }
+
+  /** Whether the context belongs to a segment. An unknown one has no members. */
+  inSegment(key: string): boolean {
+    const segment = this.environment.segments.get(key);
+    if (!segment || this.segmentDepth >= MAX_SEGMENT_DEPTH || ++this.visits > MAX_VISITS) return false;
+    this.segmentDepth++;
+    const member = segment.contains(this);
+    this.segmentDepth--;
+    return member;
+  }
+}

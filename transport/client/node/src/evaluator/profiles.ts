@@ -1,0 +1,78 @@
+// The hashes of other systems. With them an imported flag keeps everybody's variant.
+import type { Bucketing } from "./bucket.js";
+import { isScalar, keyText } from "./context.js";
+import { refuse, type Scalar } from "./definition.js";
+import { fnv, md5, Murmur, sha1 } from "./hashes.js";
+import { coercedText, utf8 } from "./text.js";
+
+interface Profile {
+  /** The text of a bucketing key; undefined for what the system takes for none. */
+  key(value: Scalar): string | undefined;
+  /** `text` is the salt with the key in it. */
+  hash(text: string, salt: string, key: string): number;
+  /** Without them the hash is the place. */
+  buckets?: number;
+}
+
+/** Stands for the key in a salt. Of several the last one counts; without one the key follows the salt. */
+const KEY_MARK = "{key}";
+
+const notEmpty = (value: Scalar) => coercedText(value) || undefined;
+const truthy = (value: Scalar) => (value ? coercedText(value) : undefined);
+const onlyText = (value: Scalar) => (typeof value === "string" && value) || undefined;
+const textOrInteger = (value: Scalar) => (typeof value === "string" || Number.isSafeInteger(value) ? String(value) : undefined);
+const asInPython = (value: Scalar) => (value === true ? "True" : value === false ? "False" : coercedText(value));
+const murmur = (bytes: string, seed = 0) => new Murmur(seed).add(bytes).sum();
+
+const PROFILES = new Map<string, Profile>([
+  ["rox-md5", { key: keyText, hash: (_, salt, key) => md5(utf8(`${salt}.${key}`))[0] }],
+  ["launchdarkly", { key: textOrInteger, hash: (text) => sha1(utf8(text)) }],
+  ["unleash", { key: notEmpty, hash: (text) => murmur(utf8(text)), buckets: 100 }],
+  ["unleash-variants", { key: notEmpty, hash: (text) => murmur(utf8(text), 86028157), buckets: 1000 }],
+  ["flagd-v1", { key: notEmpty, hash: (text) => Math.min(2 * Math.abs(murmur(utf8(text)) | 0), 2 ** 32 - 1) }],
+  ["flagd-v2", { key: notEmpty, hash: (text) => murmur(utf8(text)) }],
+  ["flagd-v3", { key: notEmpty, hash: (text, salt, key) => murmur(salt.includes(KEY_MARK) ? cbor(text) : cborPair(salt, key)) }],
+  ["growthbook-v1", { key: truthy, hash: fnv, buckets: 1000 }],
+  ["growthbook-v2", { key: truthy, hash: (text) => fnv(String(fnv(text))), buckets: 10_000 }],
+  ["flagsmith", { key: asInPython, hash: flagsmithBucket, buckets: 9998 }],
+  ["goff", { key: onlyText, hash: (text) => fnv(utf8(text)), buckets: 100_000 }],
+]);
+
+/** Compiles a profile. Two of them may name their number of buckets, as in goff/90000. */
+export function profileBucketing(hash: string, salt: string): Bucketing {
+  const [, name = hash, count] = /^(unleash-variants|goff)\/([1-9]\d*)$/.exec(hash) ?? [];
+  const profile = PROFILES.get(name) ?? refuse(`the hash ${JSON.stringify(hash)} is unknown`);
+  const buckets = count ? Number(count) : profile.buckets;
+  const at = salt.lastIndexOf(KEY_MARK);
+  const [prefix, suffix] = at < 0 ? [salt, ""] : [salt.slice(0, at), salt.slice(at + KEY_MARK.length)];
+  return (value) => {
+    const key = isScalar(value) ? profile.key(value) : undefined;
+    if (key === undefined) return undefined;
+    const sum = profile.hash(prefix + key + suffix, salt, key);
+    // A bucket lies at the middle of its part of the hash space, so a rounded border still runs between the same two.
+    return buckets ? Number((BigInt(2 * (sum % buckets) + 1) << 31n) / BigInt(buckets)) : sum;
+  };
+}
+
+/** A text in CBOR (RFC 8949). */
+function cbor(text: string): string {
+  const bytes = utf8(text);
+  const n = bytes.length;
+  const head = n < 24 ? [0x60 + n] : n < 0x100 ? [0x78, n] : n < 0x10000 ? [0x79, n >> 8, n] : [0x7a, n >> 24, n >> 16, n >> 8, n];
+  return String.fromCharCode(...head.map((byte) => byte & 0xff)) + bytes;
+}
+
+function cborPair(first: string, second: string): string {
+  return "\x82" + cbor(first) + cbor(second);
+}
+
+/** MD5 modulo 9999. The last bucket would be 100 %, so whoever lands there is drawn again with the text repeated. */
+function flagsmithBucket(once: string): number {
+  for (let text = once; ; text += `,${once}`) {
+    let bucket = 0;
+    for (const word of md5(utf8(text))) {
+      for (let shift = 0; shift < 32; shift += 8) bucket = (bucket * 256 + ((word >>> shift) & 0xff)) % 9999;
+    }
+    if (bucket !== 9998) return bucket;
+  }
+}

@@ -1,0 +1,65 @@
+import { bucketing, UNITS, unitStart, type Bucketing } from "./bucket.js";
+import { keyText, selector, TARGETING_KEY, type Context, type Selector } from "./context.js";
+import { members, refuse, type Split } from "./definition.js";
+import { failure, type Reason, type Result } from "./result.js";
+
+const checkSplit = members<Split>("a split", "by", "salt", "hash", "missing", "weights", "ranges");
+const NO_KEY = failure("TARGETING_KEY_MISSING", "a split decides this flag and the context has no targetingKey");
+
+/** Where a split stands. */
+export interface Place {
+  flag: string;
+  /** Undefined for the default of the flag. */
+  ruleId: string | undefined;
+  label: string | undefined;
+}
+
+/** A compiled split. */
+export class Splitter {
+  /** The attribute by which it tells people apart. */
+  readonly by: string;
+  /** Of the rollout or experiment that it belongs to. */
+  readonly label: string | undefined;
+  private readonly find: Selector;
+  private readonly hash: Bucketing;
+  private readonly pieces: { to: number; result: Result | undefined }[];
+  private readonly withoutKey: Result | undefined;
+
+  constructor(split: Split, { flag, ruleId, label }: Place, resultOf: (reason: Reason, variant: string) => Result) {
+    checkSplit(split);
+    this.by = split.by || TARGETING_KEY;
+    this.label = label;
+    this.find = selector(this.by);
+    this.hash = bucketing(split.hash, split.salt || `${flag}/${ruleId ?? "default"}`);
+    this.pieces = layout(split).map(({ variant, to }) => ({ to, result: variant ? resultOf("SPLIT", variant) : undefined }));
+    if (!ruleId && this.pieces.some((piece) => !piece.result)) refuse("every share of the default needs a variant");
+    if (split.missing) this.withoutKey = resultOf(ruleId ? "TARGETING_MATCH" : "DEFAULT", split.missing);
+    else if (!ruleId) this.withoutKey = lacking(this.by);
+  }
+
+  /** The id under which experiments count a context, if it has one. */
+  keyOf(context: Context): string | undefined {
+    return keyText(this.find(context));
+  }
+
+  /** What a context is served. Undefined, which only the split of a rule gives, goes on to the next rule. */
+  choose(context: Context): Result | undefined {
+    const hash = this.hash(this.find(context));
+    if (hash === undefined) return this.withoutKey;
+    return this.pieces.find((piece) => hash < piece.to)?.result;
+  }
+}
+
+function lacking(by: string): Result {
+  if (by === TARGETING_KEY || by === `/${TARGETING_KEY}`) return NO_KEY;
+  return failure("INVALID_CONTEXT", `a split decides this flag and the context lacks ${JSON.stringify(by)}`);
+}
+
+/** The ranges by their place. A split that no server has stored has none, and is laid out as a server would do it first. */
+function layout({ ranges, weights }: Split): { variant?: string; to: number }[] {
+  let units = 0;
+  const pieces = ranges?.length
+    ? ranges.toSorted((a, b) => a.to - b.to)
+    : weights.map(({ variant, weight }) => ({ variant, to: unitStart((units += weight)) }));
+  return pieces.at(-1)?.to === unitStart(UNITS) ? pieces : refuse(`the weights of a split must add up to ${UNITS}`);
+}

@@ -1,0 +1,93 @@
+import { SyncService } from "./api/hoist/v1/sync_pb.js";
+import { FORM } from "./evaluator/definition.js";
+import { messageOf } from "./evaluator/result.js";
+import type { Events } from "./events.js";
+import type { Replica } from "./replica.js";
+import { Refusal, type Server } from "./server.js";
+import { pause } from "./timing.js";
+
+/** Without a frame for so long a connection counts as dead. One whose other end is gone can stay open for hours. */
+const SILENCE_MS = 15_000;
+/** The same for the first frame while other addresses are still untried, so that one dead host does not use up the start. */
+const FIRST_FRAME_MS = 5000;
+const FIRST_PAUSE_MS = 500;
+const LONGEST_PAUSE_MS = 30_000;
+
+/** The pause after so many failures before this one. It is random: thousands who lost one server must not come back together. */
+export function backoff(failures: number): number {
+  return Math.random() * Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures);
+}
+
+/** Keeps one stream open, on one server after the other, and gives its frames to the replica. */
+export class Follower {
+  #turn: number;
+  #failures = 0;
+  /** The causes that were reported since a stream was last of use. */
+  readonly #reported = new Set<string>();
+
+  constructor(
+    private readonly servers: Server[],
+    private readonly replica: Replica,
+    private readonly events: Events,
+    private readonly reportsUse: boolean,
+  ) {
+    this.#turn = Math.floor(Math.random() * servers.length); // spreads clients over the cluster
+  }
+
+  /** The server that is followed, or was last. */
+  get server(): Server {
+    return this.servers[this.#turn % this.servers.length]!;
+  }
+
+  /** Follows until the signal. It never rejects. */
+  async run(closed: AbortSignal): Promise<void> {
+    for (; ; this.#turn++) {
+      const wait = await this.#follow(closed).catch((error: unknown) => (closed.aborted ? 0 : this.#lost(error)));
+      if (!(await pause(wait, closed))) return;
+    }
+  }
+
+  /** Reads one stream. Where another server should take over, it returns the pause before that. */
+  async #follow(closed: AbortSignal): Promise<number> {
+    const stream = new AbortController();
+    const stop = () => stream.abort();
+    const giveUpAfter = (ms: number) => setTimeout(() => stream.abort(new Error(`nothing was heard for ${ms / 1000} s`)), ms);
+    let alarm = giveUpAfter(this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
+    closed.addEventListener("abort", stop);
+    const began = performance.now();
+    const request = { ...this.replica.begin(), reportsUse: this.reportsUse, form: FORM };
+    try {
+      for await (const { frame } of this.server.stream(SyncService.method.follow, request, stream.signal)) {
+        if (frame.case === "goAway") return Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs)));
+        if (this.replica.take(frame)) {
+          this.#failures = 0;
+          this.#reported.clear();
+        }
+        clearTimeout(alarm);
+        alarm = giveUpAfter(SILENCE_MS);
+        // The server answers, but has not heard of a leader for long. Another may know more.
+        const cutOff = frame.case === "progress" && performance.now() - began > LONGEST_PAUSE_MS && this.replica.ageMs > SILENCE_MS;
+        if (cutOff && this.servers.length > 1) return backoff(0);
+      }
+      throw new Error("the stream broke off");
+    } catch (error) {
+      throw stream.signal.aborted ? stream.signal.reason : error;
+    } finally {
+      clearTimeout(alarm);
+      closed.removeEventListener("abort", stop);
+    }
+  }
+
+  /** Reports an outage once, and again only for a refusal that somebody has to act on. It returns the pause. */
+  #lost(cause: unknown): number {
+    const why = messageOf(cause)
+      .replace(/^aborted$/, "the connection was lost")
+      .replace(/^write EPROTO.*wrong version number.*/s, "it does not speak TLS; check the port, or write http://");
+    const error = new Error(`following ${this.server.address} failed: ${why}`, { cause });
+    const topic = cause instanceof Refusal && cause.lasting ? cause.code : "outage";
+    this.replica.lose(error);
+    if (!this.#reported.has(topic)) this.events.report("ERROR", error);
+    this.#reported.add(topic);
+    return backoff(this.#failures++);
+  }
+}

@@ -1,0 +1,5 @@
+/** Feature flags of hoist, evaluated in your process. */
+export { Client, type Status } from "./client.js";
+export type { Context, ErrorCode, JsonObject, JsonValue, Reason, Value } from "./evaluator/index.js";
+export type { ClientEvent, EventKind } from "./events.js";
+export type { Details, Exposure, Logger, Options } from "./options.js";

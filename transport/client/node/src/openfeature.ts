@@ -1,0 +1,93 @@
+/** The provider for `@openfeature/server-sdk`, which you install beside this package. */
+import { ErrorCode, OpenFeatureEventEmitter, ProviderEvents } from "@openfeature/server-sdk";
+import type {
+  EvaluationContext,
+  FlagMetadata,
+  JsonValue,
+  Provider,
+  ResolutionDetails,
+  TrackingEventDetails,
+} from "@openfeature/server-sdk";
+import { Client } from "./client.js";
+import { checkOptions, type Details, type Options } from "./options.js";
+
+/** Evaluates the flags of one environment in your process. OpenFeature starts and stops it, and may start it again. */
+export class HoistProvider implements Provider {
+  readonly metadata = { name: "hoist" };
+  readonly runsOn = "server";
+  readonly events = new OpenFeatureEventEmitter();
+  readonly #from: Options | Client;
+  #client: Client | undefined;
+  #subscriptions: (() => void)[] = [];
+
+  /** Takes options, or a client that you close yourself, such as the `Flags` of hoisttest. */
+  constructor(from: Options | Client) {
+    if (!(from instanceof Client)) checkOptions(from);
+    this.#from = from;
+  }
+
+  /** Waits for flags. If none arrive within `startTimeoutMs` it rejects and goes on trying; READY follows. */
+  async initialize(): Promise<void> {
+    if (this.#client) return this.#client.ready();
+    const client = (this.#client = this.#from instanceof Client ? this.#from : new Client(this.#from));
+    try {
+      await client.ready();
+    } finally {
+      if (this.#client === client) this.#forwardEvents(client); // OpenFeature itself announces how the start went
+    }
+    // That is READY also for an old cache file, so the correction has to come after it.
+    if (!client.status().stale) return;
+    setImmediate(() => this.#client === client && client.status().stale && this.events.emit(ProviderEvents.Stale));
+  }
+
+  /** Stops following, sends what is left and saves the cache file. */
+  async onClose(): Promise<void> {
+    const client = this.#client;
+    this.#client = undefined;
+    for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
+    if (client !== this.#from) await client?.close();
+  }
+
+  resolveBooleanEvaluation(key: string, otherwise: boolean, context: EvaluationContext): Promise<ResolutionDetails<boolean>> {
+    return resolution(otherwise, this.#client?.booleanDetails(key, otherwise, context));
+  }
+
+  resolveStringEvaluation(key: string, otherwise: string, context: EvaluationContext): Promise<ResolutionDetails<string>> {
+    return resolution(otherwise, this.#client?.stringDetails(key, otherwise, context));
+  }
+
+  resolveNumberEvaluation(key: string, otherwise: number, context: EvaluationContext): Promise<ResolutionDetails<number>> {
+    return resolution(otherwise, this.#client?.numberDetails(key, otherwise, context));
+  }
+
+  resolveObjectEvaluation<T extends JsonValue>(key: string, otherwise: T, context: EvaluationContext): Promise<ResolutionDetails<T>> {
+    return resolution(otherwise, this.#client?.objectDetails(key, otherwise, context));
+  }
+
+  /** Reports an outcome for experiments. Of the details only the value is sent. */
+  track(event: string, context: EvaluationContext, details?: TrackingEventDetails): void {
+    this.#client?.track(event, context, details?.value);
+  }
+
+  #forwardEvents(client: Client): void {
+    this.#subscriptions = [
+      client.on("READY", () => this.events.emit(ProviderEvents.Ready)),
+      client.on("STALE", () => this.events.emit(ProviderEvents.Stale)),
+      client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
+      client.on("ERROR", ({ error }) => this.events.emit(ProviderEvents.Error, { message: error?.message })),
+    ];
+  }
+}
+
+function resolution<T>(otherwise: T, details: Details<T> | undefined): Promise<ResolutionDetails<T>> {
+  if (!details) {
+    const errorMessage = "the provider has not started";
+    return Promise.resolve({ value: otherwise, reason: "ERROR", errorCode: ErrorCode.PROVIDER_NOT_READY, errorMessage });
+  }
+  const { value, variant, reason, ruleId, label, errorCode, errorMessage } = details;
+  if (errorCode) return Promise.resolve({ value, reason, errorCode: ErrorCode[errorCode], errorMessage });
+  const flagMetadata: FlagMetadata = { ...details.metadata, "hoist.revision": details.revision };
+  if (ruleId) flagMetadata["hoist.rule"] = ruleId;
+  if (label) flagMetadata["hoist.label"] = label;
+  return Promise.resolve({ value, variant, reason, flagMetadata });
+}

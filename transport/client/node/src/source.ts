@@ -1,0 +1,26 @@
+import type { Copy } from "./copy.js";
+import type { Context } from "./evaluator/context.js";
+import type { Flag } from "./evaluator/flag.js";
+import type { Result } from "./evaluator/result.js";
+import type { Events } from "./events.js";
+
+/** Where a client gets its flags from and reports to: servers, or a test. */
+export interface Source {
+  readonly events: Events;
+  /** What is served. */
+  readonly copy: Copy;
+  /** How long ago that was known to be current. */
+  readonly ageMs: number;
+  readonly stale: boolean;
+  /** Why it is not connected; undefined while it is. */
+  readonly error: Error | undefined;
+  /** Resolves when there is something to serve, or the source is closed. */
+  readonly started: Promise<void>;
+  /** Notes an evaluation. */
+  evaluated(flag: Flag, result: Result, context: Context | undefined): void;
+  /** Notes what somebody did. */
+  track(event: string, context: Context, value: number): void;
+  /** Sends what was noted. */
+  flush(): Promise<void>;
+  close(): Promise<void>;
+}

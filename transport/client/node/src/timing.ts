@@ -1,0 +1,30 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
+/** Waits, and tells whether the time passed without the signal. */
+export function pause(ms: number, signal: AbortSignal): Promise<boolean> {
+  return sleep(ms, undefined, { signal }).then(
+    () => !signal.aborted,
+    () => false,
+  );
+}
+
+/** Does a job after every pause, and once more at the signal. */
+export async function repeat(pauseMs: () => number, signal: AbortSignal, job: () => Promise<void>): Promise<void> {
+  while (await pause(pauseMs(), signal)) await job();
+  await job();
+}
+
+/** Runs a call with a signal that ends with `parent` or after a time. `AbortSignal.any` would leak in early releases of Node 20. */
+export async function within<T>(ms: number, parent: AbortSignal, call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  parent.throwIfAborted();
+  const limit = new AbortController();
+  const abort = () => limit.abort();
+  const timer = setTimeout(abort, ms);
+  parent.addEventListener("abort", abort);
+  try {
+    return await call(limit.signal);
+  } finally {
+    clearTimeout(timer);
+    parent.removeEventListener("abort", abort);
+  }
+}

@@ -1,0 +1,128 @@
+import { EventService } from "./api/hoist/v1/event_pb.js";
+import { SyncService } from "./api/hoist/v1/sync_pb.js";
+import { Cache } from "./cache.js";
+import type { Copy } from "./copy.js";
+import type { Context } from "./evaluator/context.js";
+import type { Flag } from "./evaluator/flag.js";
+import type { Result } from "./evaluator/result.js";
+import { Events } from "./events.js";
+import { Follower } from "./follower.js";
+import { checkOptions, type Options } from "./options.js";
+import { Replica } from "./replica.js";
+import { Server } from "./server.js";
+import type { Source } from "./source.js";
+import { repeat, within } from "./timing.js";
+import { Tracker } from "./tracker.js";
+import { Usage } from "./usage.js";
+
+const SEND_EVERY_MS = 1000;
+const REPORT_EVERY_MS = 60_000;
+const CALL_TIMEOUT_MS = 10_000;
+/** How long the last reports may take. */
+const CLOSE_TIMEOUT_MS = 2000;
+
+/** The source that follows servers. It wires the parts together and owns all that runs in the background. */
+export class Upstream implements Source {
+  readonly events: Events;
+  readonly started: Promise<void>;
+  readonly #replica: Replica;
+  readonly #tracker: Tracker;
+  readonly #usage: Usage | undefined;
+  /** Ends the jobs, which then do their last round. */
+  readonly #closing = new AbortController();
+  /** Ends the calls of that round. */
+  readonly #closed = new AbortController();
+  readonly #done: Promise<void>;
+
+  constructor(options: Options) {
+    checkOptions(options);
+    const { reportUse = true, cacheFile } = options;
+    const closing = this.#closing.signal;
+    const events = (this.events = new Events(options.logger));
+    const replica = (this.#replica = new Replica(events, options.staleAfterMs));
+    const follower = new Follower(Server.all(options), replica, events, reportUse);
+    this.started = new Promise((resolve) => {
+      events.on("READY", () => resolve());
+      events.on("STALE", () => resolve());
+      closing.addEventListener("abort", () => resolve());
+    });
+
+    const cache = cacheFile ? new Cache(cacheFile, options, events) : undefined;
+    const kept = cache?.load();
+    if (kept) replica.restore(kept);
+
+    const call: Server["call"] = (method, request, signal) =>
+      within(CALL_TIMEOUT_MS, signal, (s) => follower.server.call(method, request, s));
+    const closed = this.#closed.signal;
+    const tracker = (this.#tracker = new Tracker((batch) => call(EventService.method.record, batch, closed), replica, events));
+    const usage = reportUse ? new Usage((flags) => call(SyncService.method.reportUse, { flags }, closed), events) : undefined;
+    this.#usage = usage;
+
+    const jobs = [
+      follower.run(closing),
+      repeat(
+        () => SEND_EVERY_MS,
+        closing,
+        () => tracker.send(),
+      ),
+    ];
+    if (usage)
+      jobs.push(
+        repeat(
+          () => REPORT_EVERY_MS * (1 + Math.random() / 4),
+          closing,
+          () => usage.send(),
+        ),
+      );
+    if (cache)
+      jobs.push(
+        repeat(
+          () => cache.pauseMs,
+          closing,
+          () => cache.save(replica, closing.aborted),
+        ),
+      );
+    this.#done = Promise.all(jobs).then(() => {
+      replica.close();
+      tracker.close();
+    });
+  }
+
+  get copy(): Copy {
+    return this.#replica.copy;
+  }
+
+  get ageMs(): number {
+    return this.#replica.ageMs;
+  }
+
+  get stale(): boolean {
+    return this.#replica.stale;
+  }
+
+  get error(): Error | undefined {
+    return this.#replica.error;
+  }
+
+  evaluated(flag: Flag, result: Result, context: Context | undefined): void {
+    this.#usage?.flags.add(flag.key);
+    if (result.label !== undefined && context) this.#tracker.exposed(flag, result, context);
+  }
+
+  track(event: string, context: Context, value: number): void {
+    if (this.#closing.signal.aborted) throw new Error("the client is closed");
+    this.#tracker.track(event, context, value);
+  }
+
+  async flush(): Promise<void> {
+    await Promise.all([this.#tracker.send(), this.#usage?.send()]);
+  }
+
+  async close(): Promise<void> {
+    const timer = setTimeout(() => this.#closed.abort(), CLOSE_TIMEOUT_MS);
+    this.#closing.abort();
+    await this.#done;
+    clearTimeout(timer);
+    this.#closed.abort();
+  }
+}

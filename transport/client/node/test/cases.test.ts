@@ -1,0 +1,34 @@
+// The contract of evaluation, or with HOIST_CASES the random cases of `make same-answers`.
+import assert from "node:assert/strict";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { Environment, type Context, type FlagDefinition, type Result, type SegmentDefinition } from "../src/evaluator/index.js";
+
+interface CaseFile {
+  flags: FlagDefinition[];
+  segments?: SegmentDefinition[];
+  cases: { name: string; flag: string; context: Context; expect: Partial<Result> }[];
+}
+
+const COMPARED = ["value", "variant", "reason", "ruleId", "label", "errorCode"] as const;
+const folder = process.env.HOIST_CASES ?? "../../../evaluator/testdata/cases";
+
+test("every case has the answer of Go", (t) => {
+  const differences = [];
+  let count = 0;
+  for (const name of readdirSync(folder).filter((name) => name.endsWith(".json"))) {
+    const file = JSON.parse(readFileSync(join(folder, name), "utf8")) as CaseFile;
+    const environment = new Environment(file);
+    count += file.cases.length;
+    for (const each of file.cases) {
+      const got = environment.evaluate(each.flag, each.context);
+      if (COMPARED.every((member) => isDeepStrictEqual(got[member], each.expect[member]))) continue;
+      differences.push(`${name}: ${JSON.stringify({ ...each, got })}\n${environment.get(each.flag)?.record}`);
+    }
+  }
+  assert.ok(count > 0, `${folder} has no cases`);
+  assert.equal(differences.length, 0, `${differences.length} of ${count} answers differ:\n${differences.slice(0, 10).join("\n\n")}`);
+  t.diagnostic(`${count} answers are equal`);
+});

@@ -1,0 +1,127 @@
+// What callers can pass, through the client of hoisttest.
+import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { md5, sha1 } from "../src/evaluator/hashes.js";
+import type { Clause } from "../src/evaluator/index.js";
+import { utf8 } from "../src/evaluator/text.js";
+import { Flags } from "../src/hoisttest.js";
+import { Client, type Context, type Options } from "../src/index.js";
+import { flag, quiet } from "./helpers.js";
+
+function fail(): never {
+  throw new Error("broken");
+}
+
+function logged(hooks: Options["hooks"] = []) {
+  const log: string[] = [];
+  return { log, flags: new Flags({}, { hooks, logger: { warn: (line) => void log.push(line) } }) };
+}
+
+const MISTAKES: [name: string, key: unknown, context: unknown, code: string][] = [
+  ["a text as context", "split", "ann", "INVALID_CONTEXT"],
+  ["a list as context", "split", [], "INVALID_CONTEXT"],
+  ["a Map as context", "split", new Map([["targetingKey", "ann"]]), "INVALID_CONTEXT"],
+  ["a promise as context", "split", Promise.resolve({}), "INVALID_CONTEXT"],
+  ["a context that throws", "split", new Proxy({}, { get: fail }), "INVALID_CONTEXT"],
+  ["a number as targetingKey", "split", { targetingKey: 7 }, "INVALID_CONTEXT"],
+  ["no targetingKey", "split", null, "TARGETING_KEY_MISSING"],
+  ["an unknown flag", "__proto__", {}, "FLAG_NOT_FOUND"],
+  ["a symbol as flag", Symbol(), {}, "FLAG_NOT_FOUND"],
+  ["a flag of another type", "text", {}, "TYPE_MISMATCH"],
+];
+for (const [name, key, context, code] of MISTAKES) {
+  test(`${name} gives the default, a reason, one event and one log line`, async () => {
+    const { flags, log } = logged();
+    flags.set("text", "x").define({ ...flag("split"), rules: [], default: { split: { weights: [{ variant: "off", weight: 100_000 }] } } });
+    const codes: unknown[] = [];
+    flags.on("WARNING", (event) => codes.push(event.errorCode));
+    assert.equal(flags.boolean(key as string, true, context as Context), true);
+    const { value, reason, errorCode } = flags.booleanDetails(key as string, true, context as Context);
+    await nextTurn();
+    assert.deepEqual([value, reason, errorCode, codes, log.length], [true, "ERROR", code, [code], 1]);
+  });
+}
+
+test("values that JSON does not have", () => {
+  const cases: [Clause, unknown, boolean][] = [
+    [{ operator: "after", values: ["2024-01-01T00:00:00Z"] }, new Date("2024-01-01T00:00:00.001Z"), true],
+    [{ operator: "before", values: [1] }, [new Date(0)], true],
+    [{ operator: "exists" }, new Date(NaN), false],
+    [{ operator: "exists" }, fail, false],
+    [{ operator: "in", values: [7] }, 7n, true],
+    [{ operator: "gt", values: [7] }, 10n ** 30n, false],
+    [{ operator: "gt", values: [7], negate: true }, NaN, false],
+    [{ operator: "starts-with", values: ["https:"] }, new URL("https://shop.example"), true],
+    [{ operator: "matches", values: ["^(a+)+$"] }, `${"a".repeat(500)}!`, false], // RegExp would never end
+  ];
+  for (const [clause, a, want] of cases) {
+    assert.equal(new Flags().define(flag("f", { attribute: "a", ...clause })).boolean("f", !want, { a }), want, JSON.stringify(clause));
+  }
+});
+
+test("hashes and UTF-8 are those of Node at every length", () => {
+  for (let length = 0; length < 200; length++) {
+    const text = "a".repeat(length) + "é中😀\ud800";
+    assert.equal(md5(utf8(text))[3], createHash("md5").update(text).digest().readUInt32LE(12));
+    assert.equal(sha1(utf8(text)), createHash("sha1").update(text).digest().readUInt32BE());
+  }
+});
+
+test("hooks and listeners that fail are logged once and stop nothing", async () => {
+  const { flags, log } = logged([fail]);
+  flags.on("CHANGED", () => Promise.reject(new Error("broken")));
+  assert.deepEqual([flags.set("a", 1).number("a", 9), flags.set("a", 0).number("a", 9)], [1, 0]);
+  await nextTurn();
+  assert.deepEqual(log, ["hoist: a hook failed: broken", "hoist: a listener of CHANGED failed: broken"]);
+});
+
+test("a wrong call of track is logged", () => {
+  const { flags, log } = logged();
+  flags.track("", {});
+  flags.track("purchase", "ann" as never);
+  flags.track("purchase", { targetingKey: "ann" }, NaN);
+  assert.deepEqual([flags.tracked, log.length], [[], 3]);
+});
+
+test("no caller can change the value of another", () => {
+  const limits = new Flags({ limits: { hosts: ["a"] } }).object("limits", { hosts: [""] });
+  assert.throws(() => limits.hosts.push("b"), TypeError);
+});
+
+test("hoisttest follows segments and prerequisites, and keeps exposures", async () => {
+  const flags = new Flags({ other: 1 }, { logger: quiet })
+    .define(flag("a", { operator: "segment", values: ["staff"] }))
+    .define({ ...flag("b"), prerequisites: [{ flag: "a", variants: ["on"] }] });
+  await nextTurn();
+  const changed: unknown[] = [];
+  flags.on("CHANGED", (event) => changed.push(event.flags));
+  flags.on("CHANGED", () => changed.push("unsubscribed"))();
+  flags.defineSegment({ key: "staff", include: ["ann"] }).boolean("b", false, { targetingKey: "ann" });
+  flags.remove("a").defineSegment({ key: "staff" }).boolean("b", false, { targetingKey: "ann" });
+  await nextTurn();
+  assert.deepEqual(changed, [
+    ["a", "b"],
+    ["a", "b"],
+  ]);
+  assert.deepEqual(
+    flags.exposures.map((exposure) => exposure.reason),
+    ["TARGETING_MATCH", "PREREQUISITE_FAILED"],
+  );
+  assert.throws(() => flags.set("c", [] as never), /"c": a flag serves/);
+  assert.throws(() => flags.define(flag("c", { attribute: "a", operator: "equals" })), /"c": the operator "equals" is unknown/);
+});
+
+test("wrong options are named before anything starts", () => {
+  const cases: [object, RegExp][] = [
+    [{ addr: undefined }, /name a server/],
+    [{ addr: [] }, /must be a URL/],
+    [{ addr: "ftp://127.0.0.1:0" }, /must be a URL/],
+    [{ addr: "http://ann:secret@127.0.0.1:0" }, /no user or password/],
+    [{ staleAfterMs: 30 }, /staleAfterMs must be milliseconds from 5000/],
+    [{ token: "a\nb" }, /token must be one line/],
+    [{ cachefile: "x" }, /"cachefile" is unknown; there are .*cacheFile/],
+  ];
+  for (const [options, message] of cases) assert.throws(() => void new Client({ addr: "127.0.0.1:0", ...options }).close(), message);
+});

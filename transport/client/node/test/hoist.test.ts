@@ -1,0 +1,136 @@
+// Against the real program.
+import assert from "node:assert/strict";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { Agent } from "node:https";
+import { join } from "node:path";
+import { test } from "node:test";
+import { startFake } from "./fake.js";
+import { flag, scratch, until, watch } from "./helpers.js";
+import { startHoist } from "./hoist.js";
+
+const tester = { targetingKey: "user-7" };
+
+test("answers like the server, and hears of kills and deletions", async (t) => {
+  const hoist = await startHoist(t);
+  const { client, next, log } = watch(t, { ...hoist.options, token: `${hoist.token("server")}\r\n` });
+  await next("READY");
+  for (let i = 0; i < 30; i++) {
+    const context = { targetingKey: `üser-${i}` };
+    const headers = { authorization: `Bearer ${hoist.token("server")}`, "content-type": "application/json" };
+    const answer = await fetch(`${hoist.addr}/ofrep/v1/evaluate/flags/buy-button`, {
+      method: "POST",
+      headers,
+      body: JSON.stringify({ context }),
+    });
+    assert.equal(client.string("buy-button", "", context), ((await answer.json()) as { value: string }).value);
+  }
+  assert.equal(client.booleanDetails("new-checkout", false, tester).ruleId, "beta");
+  await hoist.run("flag kill payments-v2");
+  assert.deepEqual((await next("CHANGED")).flags, ["new-checkout", "payments-v2"]);
+  assert.equal(client.booleanDetails("payments-v2", true).label, "kill");
+  assert.equal(client.boolean("new-checkout", true, tester), false);
+  await client.flush();
+  assert.deepEqual(log, []);
+  await hoist.run("flag delete gift-cards");
+  assert.deepEqual((await next("CHANGED")).flags, ["gift-cards"]);
+  assert.equal(client.booleanDetails("gift-cards", true).errorCode, "FLAG_NOT_FOUND");
+});
+
+test("a segment of several frames arrives whole", async (t) => {
+  const include = Array.from({ length: 60_000 }, (_, i) => `größere-kundin-${i}`);
+  const hoist = await startHoist(t, {
+    flags: [flag("a", { operator: "segment", values: ["many"] })],
+    segments: [{ key: "many", include }],
+  });
+  const { client } = watch(t, hoist.options);
+  await client.ready();
+  assert.ok(include.every((targetingKey) => client.boolean("a", false, { targetingKey })));
+});
+
+test("goes on at the next address when an edge dies", async (t) => {
+  const hoist = await startHoist(t);
+  const edge = await hoist.edge();
+  await watch(t, { ...hoist.options, addr: edge.addr }).client.ready();
+  t.mock.method(Math, "random", () => 0);
+  const { client, next } = watch(t, { ...hoist.options, addr: [edge.addr, hoist.addr] });
+  await next("READY");
+  await edge.stop();
+  await next("ERROR");
+  await hoist.run("flag enable gift-cards");
+  await next("READY");
+  await until(() => client.boolean("gift-cards", false));
+});
+
+test("TLS trusts the authority of the agent, and no stranger", async (t) => {
+  const hoist = await startHoist(t);
+  await hoist.run("certificate create 127.0.0.1");
+  const file = (name: string) => join(hoist.home, "certificates", name);
+  const { addr } = await hoist.edge("--tls-cert-file", file("127.0.0.1.pem"), "--tls-key-file", file("127.0.0.1.key"));
+  await watch(t, { ...hoist.options, addr, agent: new Agent({ ca: readFileSync(file("ca.pem")) }) }).client.ready();
+  assert.match(String((await watch(t, { ...hoist.options, addr }).next("ERROR")).error), /certificate/);
+});
+
+test("a token that ends is reported once, and what was known is served", async (t) => {
+  const hoist = await startHoist(t);
+  const token = await hoist.run("token create --kind server");
+  const { client, next, log } = watch(t, { addr: hoist.addr, token });
+  await next("READY");
+  await hoist.run(`token revoke ${token.split("_")[2]}`);
+  const { error } = await next("ERROR");
+  await until(() => client.status().error !== error); // one more attempt
+  assert.match(log.join("\n"), /^hoist: .*unauthenticated.*$/);
+  assert.deepEqual([client.boolean("payments-v2", false), client.status().connected], [true, false]);
+});
+
+test("the cache file", async (t) => {
+  const hoist = await startHoist(t);
+  const cacheFile = join(scratch(), "new folder", "flags");
+  const first = watch(t, { ...hoist.options, cacheFile }).client;
+  await first.ready();
+  await first.close();
+  const saved = readFileSync(cacheFile);
+  assert.equal(statSync(cacheFile).mode & 0o077, 0);
+  const offline = { ...hoist.options, addr: (await startFake(t)).addr, cacheFile };
+
+  for (const [name, shiftMs] of [
+    ["an hour later", 3_600_000],
+    ["with the clock set back", -3_600_000],
+  ] as const) {
+    await t.test(`starts without a server and is stale ${name}`, async (t) => {
+      const now = Date.now.bind(Date);
+      t.mock.method(Date, "now", () => now() + shiftMs);
+      const { client, next } = watch(t, offline);
+      assert.equal(client.boolean("new-checkout", false, tester), true);
+      assert.ok(client.status().ageMs >= 3_600_000);
+      await next("STALE");
+    });
+  }
+
+  await t.test("is continued with what was missed", async (t) => {
+    await hoist.run("flag enable gift-cards");
+    assert.deepEqual((await watch(t, { ...hoist.options, cacheFile }).next("CHANGED")).flags, ["gift-cards"]);
+  });
+
+  for (const [name, content, options, why] of [
+    ["cut in half", saved.subarray(0, saved.length >> 1), {}, /cut off/],
+    ["edited", saved.toString().replace("user-7", "user-8"), {}, /was changed/],
+    ["empty", "", {}, /not a cache file/],
+    ["of another environment", saved, { environment: "production" }, /another environment/],
+    ["of another token", saved, { token: "other" }, /or token/],
+  ] as const) {
+    await t.test(`is not used when ${name}`, async (t) => {
+      writeFileSync(cacheFile, content);
+      const { client, next, log } = watch(t, { ...offline, ...options });
+      assert.equal(client.booleanDetails("payments-v2", false).errorCode, "PROVIDER_NOT_READY");
+      assert.match(String((await next("WARNING")).error), why);
+      assert.equal(log.length, 1);
+    });
+  }
+
+  await t.test("stops nothing when it cannot be written", async (t) => {
+    const { client, log } = watch(t, { ...hoist.options, cacheFile: scratch() });
+    await client.ready();
+    await client.close();
+    assert.match(log.join(), /could not be written/);
+  });
+});

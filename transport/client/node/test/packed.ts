@@ -1,0 +1,38 @@
+// Installs the packed file outside the checkout, and runs the example with it: node dist/test/packed.js FILE
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { copyFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { test } from "node:test";
+import { scratch, until } from "./helpers.js";
+import { repository, serve, startHoist } from "./hoist.js";
+
+test("the packed file works by itself", async (t) => {
+  const cwd = scratch();
+  const hoist = await startHoist(t);
+  const env = { ...process.env, HOIST_ADDR: hoist.addr, HOIST_TOKEN: hoist.token("server"), HOIST_CACHE: join(cwd, "flags"), PORT: "0" };
+  const run = (program: string, ...args: string[]) => execFileSync(program, args, { cwd, env, encoding: "utf8", timeout: 180_000 });
+  const install = (...names: string[]) => run("npm", "install", "--prefix", cwd, "--no-audit", "--no-fund", "--prefer-offline", ...names);
+
+  // Without OpenFeature. The process has to end by itself once the client is closed.
+  install(resolve(process.argv[2]!));
+  const script = `
+    import { Client } from "hoistflags";
+    import { Environment } from "hoistflags/evaluator";
+    import { Flags } from "hoistflags/hoisttest";
+    const flags = await Client.open({ addr: process.env.HOIST_ADDR, token: process.env.HOIST_TOKEN });
+    console.log([flags.number("cart.max-items", 0), new Flags({ a: 1 }).number("a", 0), new Environment().evaluate("a").reason].join());
+    await flags.close();`;
+  assert.equal(run(process.execPath, "--input-type=module", "-e", script), "99,1,ERROR\n");
+
+  install("@openfeature/server-sdk@1.23.0", "@openfeature/core@1.12.0", "@types/node@20.19.43");
+  const example = join(cwd, "server.mjs");
+  copyFileSync(join(repository, "examples/node-service/server.mjs"), example);
+  run(resolve("node_modules/.bin/tsc"), ..."--noEmit --checkJs --strict --skipLibCheck --module nodenext --types node".split(" "), example);
+  const service = await serve(t, [example], env, process.execPath);
+  const page = async () => (await fetch(`http://${service.addr}`)).text();
+  assert.match(await page(), /new checkout is true/);
+  await hoist.run("flag kill new-checkout");
+  await until(async () => (await page()).includes("new checkout is false"));
+  assert.deepEqual(await service.stop("SIGTERM"), [0, null]);
+});

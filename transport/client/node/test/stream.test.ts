@@ -1,0 +1,175 @@
+import assert from "node:assert/strict";
+import type { ServerResponse } from "node:http";
+import { test } from "node:test";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { backoff } from "../src/follower.js";
+import { Client, type Options } from "../src/index.js";
+import { envelope } from "../src/server.js";
+import { config, difference, encode, goAway, progress, record, snapshot, startFake } from "./fake.js";
+import { flag, quiet, until, watch, type Scope } from "./helpers.js";
+
+/** A client that serves the config `a` as "five" at revision 5. */
+async function following(t: Scope, options: Partial<Options> = {}, ageMs = 0n) {
+  const fake = await startFake(t);
+  const watched = watch(t, { addr: fake.addr, ...options });
+  const stream = await fake.accept();
+  stream.send(snapshot(5n, [config("a", "five")]), progress(5n, ageMs));
+  await watched.client.ready();
+  return { ...watched, fake, stream };
+}
+
+test("a server that lags is not served until it has caught up", async (t) => {
+  const { client, fake, stream, next, kinds } = await following(t);
+  stream.send(goAway);
+  const second = await fake.accept();
+  assert.deepEqual([second.asked.epoch, second.asked.revision], ["e", 5n]);
+  second.send(snapshot(3n, [config("a", "three")]), progress(3n), difference(3n, 6n, [config("a", "five"), config("b", "new")]));
+  assert.deepEqual((await next("CHANGED")).flags, ["b"]);
+  assert.equal(client.string("a", ""), "five");
+  assert.deepEqual(kinds(), ["READY", "CHANGED"]);
+});
+
+test("an old difference changes nothing, and a gap asks for a snapshot", async (t) => {
+  const { client, fake, stream } = await following(t);
+  stream.send(difference(3n, 4n, [config("a", "four")]), difference(7n, 8n, [config("a", "eight")]));
+  assert.equal((await fake.accept()).asked.epoch, "");
+  assert.equal(client.string("a", ""), "five");
+});
+
+test("another epoch counts only if its server knows more of the present", async (t) => {
+  const { client, fake, stream, next } = await following(t);
+  stream.send(snapshot(9n, [config("a", "left behind")], "old"), progress(9n, 600_000n, "old"));
+  const second = await fake.accept();
+  assert.equal(client.string("a", ""), "five");
+  second.send(snapshot(2n, [config("b", "restored")], "new"), progress(2n, 0n, "new"));
+  assert.deepEqual((await next("CHANGED")).flags, ["a", "b"]);
+  assert.equal(client.status().revision, 2);
+});
+
+test("half a difference is never served; pieces may end anywhere", async (t) => {
+  const { client, fake, stream, next } = await following(t);
+  stream.send(difference(5n, 6n, [config("a", "half")], true), goAway);
+  const { response } = await fake.accept();
+  const whole = config("b", "😀");
+  const [head, tail] = [
+    { ...whole, body: whole.body.subarray(0, -4), more: true },
+    { ...whole, body: whole.body.subarray(-4) },
+  ];
+  for (const byte of encode(difference(5n, 6n, [head], true), difference(5n, 6n, [tail]))) await nextTurn(response.write(Buffer.of(byte)));
+  await next("CHANGED");
+  assert.deepEqual([client.string("a", ""), client.string("b", "")], ["five", "😀"]);
+});
+
+test("a kill arrives beside definitions of an unknown form, and within one", async (t) => {
+  const { client, stream, next, log } = await following(t);
+  const newer = [
+    { ...config("a", ""), form: 99 },
+    record(flag("b", { attribute: "x", operator: "new" })),
+    record({ ...flag("c"), novel: 1 }),
+  ];
+  const killed = record({ ...flag("d"), novel: 1, rules: [], default: { variant: "off", label: "kill" } });
+  stream.send(difference(5n, 6n, [...newer, killed]));
+  assert.deepEqual((await next("WARNING")).flags, ["a", "b", "c"]);
+  assert.deepEqual([client.string("a", ""), client.boolean("c", false), client.boolean("d", true)], ["five", false, false]);
+  stream.send(snapshot(7n, newer), difference(7n, 8n, [record(flag("c"))]));
+  await until(() => client.status().revision === 8);
+  assert.deepEqual([client.string("a", ""), client.unreadable(), log.length], ["five", ["a", "b"], 1]);
+});
+
+for (const [whenStale, ...want] of [
+  ["stale", "five", undefined],
+  ["default", "mine", undefined],
+  ["error", "mine", "GENERAL"],
+] as const) {
+  test(`the age of the server counts, with whenStale ${whenStale}`, async (t) => {
+    const { client, stream, next } = await following(t, { whenStale }, 14_700n);
+    await next("STALE");
+    stream.send(difference(5n, 6n, [config("b", "")])); // says nothing about the present
+    await next("CHANGED");
+    const { value, errorCode, stale, ageMs } = client.stringDetails("a", "mine");
+    assert.deepEqual([value, errorCode, stale, ageMs > 15_000], [...want, true, true]);
+    stream.send(progress(6n));
+    await next("READY");
+    assert.equal(client.string("a", "mine"), "five");
+  });
+}
+
+const NONSENSE: Record<string, (response: ServerResponse) => unknown> = {
+  "a web page": (r) => r.setHeader("content-type", "text/html").end("<html>"),
+  "the JSON of a proxy": (r) => r.writeHead(502, { "content-type": "application/json" }).end("null"),
+  "lines in an error": (r) => r.writeHead(503, { "content-type": "application/json" }).end('{"code":"x","message":"a\\nb\\u001b"}'),
+  "a frame of 4 GiB": (r) => r.write(Buffer.of(0, 255, 255, 255, 255)),
+  "no protobuf": (r) => r.write(envelope(Buffer.alloc(9, 255))),
+  "half a frame": (r) => r.end(encode(progress(1n)).subarray(0, 7)),
+  "a mark without flags": (r) => r.write(encode(progress(1n, 0n, ""))),
+  "a record that is cut off": (r) => r.write(encode(snapshot(1n, [{ ...config("a", ""), more: true }]))),
+  "a closed connection": (r) => r.destroy(),
+};
+for (const [name, answer] of Object.entries(NONSENSE)) {
+  test(`${name} gives the default, one event and one log line`, async (t) => {
+    const fake = await startFake(t);
+    const { client, log, kinds } = watch(t, { addr: fake.addr });
+    t.mock.method(Math, "random", () => 0);
+    for (let i = 0; i < 3; i++) answer((await fake.accept()).response);
+    const good = await fake.accept();
+    const { value, errorCode } = client.stringDetails("a", "mine");
+    assert.deepEqual([value, errorCode], ["mine", "PROVIDER_NOT_READY"]);
+    good.send(snapshot(1n, []), progress(1n));
+    await client.ready();
+    assert.deepEqual(kinds(), ["ERROR", "READY"]);
+    assert.match(log.join("\n"), /^hoist: following \P{Cc}+$/u);
+  });
+}
+
+test("a silent server is left for the next address", async (t) => {
+  const [silent, other] = [await startFake(t), await startFake(t)];
+  t.mock.method(Math, "random", () => 0);
+  const { log } = watch(t, { addr: `${silent.addr}, ${other.addr}` });
+  await other.accept();
+  assert.match(log.join(), /nothing was heard for 5 s/);
+});
+
+test("open says why there are no flags", async (t) => {
+  const { addr } = await startFake(t);
+  await assert.rejects(Client.open({ addr, startTimeoutMs: 20, logger: quiet }), /no flags yet: no server has answered/);
+});
+
+test("pauses double up to 30 s", (t) => {
+  t.mock.method(Math, "random", () => 0.5);
+  assert.deepEqual([0, 1, 2, 6, 5000].map(backoff), [250, 500, 1000, 15_000, 15_000]);
+});
+
+test("events and usage outlast an outage, hold only ids, and are sent once", async (t) => {
+  const { client, fake, stream, next, log } = await following(t);
+  const split = { by: "account", weights: [{ variant: "on", weight: 100_000 }] };
+  stream.send(difference(5n, 6n, [record({ ...flag("b"), rules: [], default: { split, label: "experiment/x" } })]));
+  await next("CHANGED");
+  const ann = { targetingKey: "ann", account: 7, email: "ann@shop.example" };
+  fake.calls.status = 503;
+  client.boolean("b", false, ann);
+  for (let i = 0; i < 20_004; i++) client.track("purchase", ann, i);
+  await client.flush();
+  fake.calls.status = 200;
+  await client.flush();
+  client.boolean("b", false, ann);
+  await client.close();
+  const { batches, used } = fake.calls;
+  assert.deepEqual(
+    batches.map((batch) => batch.exposures.length + batch.outcomes.length),
+    Array(20).fill(1000),
+  );
+  assert.deepEqual(
+    batches[0]?.exposures.map((exposure) => ({ ...exposure.units })),
+    [{ account: "7" }],
+  );
+  assert.deepEqual({ ...batches[0]?.outcomes[0]?.units }, { targetingKey: "ann", account: "7" });
+  assert.deepEqual(used, ["b"]);
+  assert.match(log.join(), /^hoist: 5 events of experiments were dropped/);
+});
+
+test("without reportUse no key leaves the process", async (t) => {
+  const { client, fake, stream } = await following(t, { reportUse: false });
+  client.string("a", "");
+  await client.close();
+  assert.deepEqual([stream.asked.reportsUse, fake.calls.used], [false, []]);
+});

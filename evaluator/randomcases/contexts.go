@@ -2,8 +2,11 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
 )
 
 // probe is an attribute that a definition reads, and how to draw values that tell right from wrong there. Contexts drawn
@@ -18,6 +21,9 @@ func (g *generator) attribute(draw func() any) string {
 	path := []string{pick(g, "a", "b", "c", "d", "e", "f", "g", "targetingKey", "user.plan", "größe", "constructor", "__proto__")}
 	if g.oneIn(8) {
 		path = append([]string{pick(g, "a", "user")}, several(g.IntN(3), func() string { return pick(g, "id", "a/b", "~1", "0", "length") })...)
+	}
+	if g.inList {
+		path[0] = evaluator.Item
 	}
 	g.probes[g.key] = append(g.probes[g.key], probe{path, draw})
 	if len(path) == 1 && !g.oneIn(20) {
@@ -36,9 +42,9 @@ func (g *generator) refer(key string) string {
 	return key
 }
 
-func (g *generator) context(flag string) object {
+func (g *generator) context(probes []probe) object {
 	context := object{}
-	for _, p := range slices.Backward(g.probes[flag]) {
+	for _, p := range slices.Backward(probes) {
 		switch g.IntN(16) {
 		case 0: // missing
 		case 1:
@@ -49,7 +55,8 @@ func (g *generator) context(flag string) object {
 			put(context, p.path, p.draw())
 		}
 	}
-	// The API refuses other keys before anything is evaluated.
+	// The API refuses longer values and other keys before anything is evaluated.
+	maps.DeleteFunc(context, func(_ string, value any) bool { return len(encode(value)) > 4096 })
 	if key, ok := context["targetingKey"].(string); !ok && context["targetingKey"] != nil || len(key) > 512 {
 		context["targetingKey"] = g.text()
 	}

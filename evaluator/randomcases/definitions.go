@@ -17,6 +17,8 @@ type generator struct {
 	probes map[string][]probe // by the key of the flag or segment
 
 	newUnicode bool // see newLetters
+	depth      int  // of the clause that is being drawn, inside others
+	inList     bool // it stands inside OpSome
 }
 
 func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
@@ -104,8 +106,8 @@ func (g *generator) split(inRule bool) object {
 	// The weights have changed once, so that the ranges are out of order and in pieces.
 	before, weights := draw(), draw()
 	return object{
-		"by": g.attribute(g.bucketingKey), "salt": pick(g, "", g.word()), "missing": pick(g, "", "", g.variant()),
-		"hash":    pick(g, "", "", evaluator.HashRoxMD5),
+		"by": g.attribute(g.bucketingKey), "salt": pick(g, "", g.salt(), g.salt()), "missing": pick(g, "", "", g.variant()),
+		"hash":    g.hash(),
 		"weights": weights, "ranges": evaluator.Reallocate(evaluator.Reallocate(nil, before), weights),
 	}
 }
@@ -117,7 +119,10 @@ func (g *generator) clauses() []object {
 // clause draws until the clause is valid by itself. Drawing the whole flag again would make operators with strict values rare.
 func (g *generator) clause() object {
 	operator := pick(g, append(evaluator.Operators(), evaluator.OpIn, evaluator.OpMatches, evaluator.OpMatches, evaluator.OpCIDR)...)
-	if g.newUnicode && operator == evaluator.OpMatches {
+	switch {
+	case g.newUnicode && operator == evaluator.OpMatches,
+		g.inList && (operator == evaluator.OpSegment || operator == evaluator.OpPrerequisite),
+		g.depth > 2:
 		operator = evaluator.OpContains
 	}
 	probes := g.probes[g.key]
@@ -138,9 +143,14 @@ func (g *generator) clause() object {
 func (g *generator) clauseOf(operator string) object {
 	c := object{"operator": operator, "negate": g.oneIn(3)}
 	// compares draws values with one function, and attributes near them or with the other.
-	compares := func(value, attribute func() any) {
+	compares := func(value, attribute func() any, readings ...string) {
+		if len(readings) > 0 && g.oneIn(3) {
+			c["as"], value, attribute = g.reading(readings...)
+		} else {
+			c["coerce"] = g.oneIn(2)
+		}
 		values := several(pick(g, 1, 1, 1, 1, 1, 2, 2, 3, 12), value)
-		c["values"], c["ifMissing"], c["coerce"] = values, g.oneIn(3), g.oneIn(2)
+		c["values"], c["ifMissing"], c["scalar"] = values, g.oneIn(3), g.oneIn(5)
 		c["attribute"] = g.attribute(func() any { return pick(g, g.near(pick(g, values...)), attribute()) })
 		if g.oneIn(100) {
 			delete(c, "values")
@@ -148,7 +158,7 @@ func (g *generator) clauseOf(operator string) object {
 	}
 	switch operator {
 	case evaluator.OpIn:
-		compares(g.scalar, g.scalar)
+		compares(g.scalar, g.scalar, evaluator.AsNumber, evaluator.AsSize)
 		c["ignoreCase"] = g.oneIn(2)
 	case evaluator.OpStartsWith, evaluator.OpEndsWith, evaluator.OpContains:
 		compares(func() any { return pick(g, g.text(), g.letter(), pick(g, "e+", "e-0", "1", "0.", "5", "tr")) }, g.scalar)
@@ -157,18 +167,29 @@ func (g *generator) clauseOf(operator string) object {
 		compares(g.pattern, g.subject)
 		c["ignoreCase"] = g.oneIn(3)
 	case evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual:
-		compares(g.number, func() any { return pick[any](g, g.number(), g.numberText()) })
+		compares(g.number, func() any { return pick[any](g, g.number(), g.numberText()) }, evaluator.AsNumber, evaluator.AsSize, evaluator.AsText)
+	case evaluator.OpModulo:
+		compares(g.smallNumber, g.number, evaluator.AsNumber, evaluator.AsSize)
 	case evaluator.OpBefore, evaluator.OpAfter:
 		compares(g.instant, func() any { return pick(g, g.instant(), g.looseInstant()) })
 	case evaluator.OpSemverEqual, evaluator.OpSemverLess, evaluator.OpSemverLTE, evaluator.OpSemverMore, evaluator.OpSemverGTE:
-		compares(g.version, g.version)
+		compares(g.version, g.version, evaluator.AsFullVersion, evaluator.AsTaggedVersion, evaluator.AsPaddedVersion)
 	case evaluator.OpCIDR:
 		compares(g.prefix, g.address)
 	case evaluator.OpShare:
-		c["attribute"], c["salt"], c["ifMissing"] = g.attribute(g.bucketingKey), g.word(), g.oneIn(3)
+		c["attribute"], c["salt"], c["ifMissing"] = g.attribute(g.bucketingKey), g.salt(), g.oneIn(3)
+		c["hash"], c["scalar"] = g.hash(), g.oneIn(5)
 		c["values"] = several(1+g.IntN(2), func() string { return pick(g, "50%", "20-45.5%", "33.333-100%", "0.001%", "10-60%") })
 	case evaluator.OpExists:
 		c["attribute"] = g.attribute(g.anything)
+	case evaluator.OpType:
+		c["attribute"], c["ifMissing"] = g.attribute(g.anything), g.oneIn(3)
+		c["values"] = several(2, func() string { return pick(g, "string", "number", "boolean", "list", "object") })
+	case evaluator.OpAny, evaluator.OpAll:
+		c["clauses"] = g.innerClauses()
+	case evaluator.OpSome:
+		c["attribute"], c["clauses"] = g.some()
+		c["ifMissing"] = g.oneIn(3)
 	case evaluator.OpSegment:
 		c["values"] = several(1+g.IntN(2), func() string { return g.refer(segmentKey(g.IntN(segmentsPerFile + 1))) })
 	case evaluator.OpPrerequisite:

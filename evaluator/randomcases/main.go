@@ -89,7 +89,7 @@ func generate(seed uint64, number, cases int) (caseFile, error) {
 	snapshot := evaluator.EmptySnapshot("random").With(changes)
 	for i := range cases {
 		c := testCase{Name: fmt.Sprint("case ", i), Flag: flagKey(i / casesPerFlag)}
-		c.Context = encode(g.context(c.Flag))
+		c.Context = encode(g.context(g.probes[c.Flag]))
 		var context evaluator.Context
 		if err := evaluator.ParseContext(c.Context, &context); err != nil {
 			return file, fmt.Errorf("context %s: %w", c.Context, err)

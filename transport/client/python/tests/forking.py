@@ -18,11 +18,11 @@ forked = threading.Event()
 
 
 def evaluate() -> None:
-    while not forked.is_set():
+    while not forked.wait(0.0001):
         pattern.found_in(b"a" * 500)
 
 
-threading.Thread(target=evaluate).start()
+threading.Thread(target=evaluate, daemon=True).start()
 for child in range(4):
     if os.fork() == 0:
         flags.track("purchase", STAFF, child)
@@ -32,7 +32,7 @@ for child in range(4):
         assert pattern.found_in(b"a")
         sys.exit()
 forked.set()
-assert os.wait()[1] == 0
+assert os.waitpid(-1, 0)[1] == 0
 print("forked", flush=True)
 assert changed.wait(PATIENCE)
-assert [os.wait()[1] for _ in range(3)] == [0, 0, 0]
+assert [os.waitpid(-1, 0)[1] for _ in range(3)] == [0, 0, 0]

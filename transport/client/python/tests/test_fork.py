@@ -10,9 +10,10 @@ import pytest
 from support import PATIENCE, ROOT, Hoist, fetch, until
 
 
-def test_children_follow_by_themselves_and_repeat_no_event(hoist: Hoist) -> None:
+@pytest.mark.parametrize("runner", [[], ["-m", "gevent.monkey"]], ids=["threads", "gevent"])
+def test_children_follow_by_themselves_and_repeat_no_event(hoist: Hoist, runner: list[str]) -> None:
     hoist.start_experiment()
-    program = [sys.executable, "-Wignore:This process", str(Path(__file__).with_name("forking.py"))]
+    program = [sys.executable, "-Wignore:This process", *runner, str(Path(__file__).with_name("forking.py"))]
     with Popen([*program, hoist.addr, hoist.token, hoist.home / "flags"], stdout=PIPE, stderr=PIPE, text=True) as parent:
         assert parent.stdout
         parent.stdout.readline()

@@ -8,13 +8,13 @@ import json
 import math
 import os
 import sys
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+from ._background import Stop
 from ._evaluator import FORM, Flag, Segment, Snapshot
 from ._json import Fields, each, get, parse
 from ._live import Live, State, log
@@ -51,14 +51,15 @@ class Cache:
         self._live.publish(self._saved)
         log.info("serving revision %d from %s until a server answers", self._saved.revision, self._path)
 
-    def run(self, stopped: threading.Event) -> None:
+    def run(self, stopped: Stop) -> None:
         """Save changes until stopped, and once more then. Saving takes a tenth of the time at most."""
         pause = _SAVE_EVERY
         while not stopped.wait(pause):
             began = time.monotonic()
             self._save(_REFRESH_EVERY)
             pause = max(_SAVE_EVERY, 10 * (time.monotonic() - began))
-        self._save(0)
+        if not stopped.forked:
+            self._save(0)
 
     def _read(self) -> tuple[Fields, bytes]:
         data = self._path.read_bytes()

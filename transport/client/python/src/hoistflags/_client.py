@@ -10,8 +10,10 @@ import time
 from collections.abc import AsyncGenerator, Callable, Iterable
 from contextlib import aclosing, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from ._background import Stop, spawn
 from ._cache import Cache
 from ._connect import Server
 from ._evaluator import Context, scalar
@@ -47,12 +49,11 @@ class _Threads:
     def __init__(self, live: Live, source: _Source) -> None:
         self.follower = Follower(live, source.servers, source.report_use)
         self.reporter = Reporter(live, self.follower.upstream, source.report_use)
-        self._stopped = threading.Event()
-        self._writers = [threading.Thread(target=self.reporter.run, args=(self._stopped,), name="hoist-reporter", daemon=True)]
+        self._stopped = Stop()
+        spawn("follower", self.follower.run)
+        self._writers = [spawn("reporter", partial(self.reporter.run, self._stopped))]
         if source.cache:
-            self._writers.append(threading.Thread(target=source.cache.run, args=(self._stopped,), name="hoist-cache", daemon=True))
-        for thread in (threading.Thread(target=self.follower.run, name="hoist-follower", daemon=True), *self._writers):
-            thread.start()
+            self._writers.append(spawn("cache", partial(source.cache.run, self._stopped)))
 
     def stop(self) -> None:
         self.follower.stop()  # not waited for: it may be connecting, and has nothing to finish
@@ -107,6 +108,8 @@ class Client(Getters):
         self._setup(live, _Source(servers, cache, report_use), when_stale, hooks)
         if cache:
             cache.restore()
+        if (uwsgi := sys.modules.get("uwsgi")) and uwsgi.worker_id() == 0 and uwsgi.masterpid() in (0, os.getpid()):
+            live.warn("uwsgi", "uWSGI forks without telling Python, so its workers will hear of no change; start it with --lazy-apps")
         self._start()
 
     def _setup(self, live: Live, source: _Source | None, when_stale: WhenStale, hooks: Iterable[Hook]) -> None:
@@ -240,8 +243,6 @@ class Client(Getters):
 
     def _continue_in_child(self) -> None:
         """Start again at once. At the first evaluation would be too late: an idle worker would answer it from before a kill."""
-        if self._threads:
-            self._threads.follower.disown()
         self._live.watchers.clear()  # they belong to threads and loops of the parent
         self._live.publish(replace(self._live.state, connected=False))
         self._start()
@@ -272,6 +273,10 @@ def _close_all() -> None:
 
 
 def _continue_all_in_child() -> None:
+    # All streams first: with gevent, starting a thread lets the old readers run, and they would take frames from the parent.
+    for client in _running.copy():
+        if client._threads:
+            client._threads.follower.disown()
     for client in _running.copy():
         client._continue_in_child()
 

@@ -108,12 +108,13 @@ class Stream:
 
     def interrupt(self) -> None:
         """Wake the thread that reads."""
-        with suppress(OSError):  # it has ended already
-            socket.socket.shutdown(self._socket, socket.SHUT_RDWR)  # beneath TLS, whose state that thread is using
+        # On a copy, beneath TLS, whose state that thread is using. An error means that the stream has ended already.
+        with suppress(OSError), socket.fromfd(self._socket.fileno(), self._socket.family, socket.SOCK_STREAM) as plain:
+            plain.shutdown(socket.SHUT_RDWR)
 
     def disown(self) -> None:
         """After a fork: drop this process's copy of the connection without a word, because the parent goes on using it."""
-        with suppress(OSError):  # as above
+        with suppress(OSError):  # it has ended already
             os.close(self._socket.detach())
 
 

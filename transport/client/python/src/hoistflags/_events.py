@@ -4,7 +4,9 @@ import asyncio
 import threading
 from collections.abc import AsyncGenerator, Callable
 from contextlib import suppress
+from functools import partial
 
+from ._background import spawn
 from ._live import Event, Live, log
 
 
@@ -55,7 +57,7 @@ class Subscription:
     def start(self) -> None:
         """Start the thread; also after stop or a fork."""
         self._wake = threading.Event()
-        threading.Thread(target=self._run, args=(self._wake,), name="hoist-listener", daemon=True).start()
+        spawn("listener", partial(self._run, self._wake))
 
     def stop(self) -> None:
         """End the thread, without waiting for it: the listener itself may be the caller."""

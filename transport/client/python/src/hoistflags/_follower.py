@@ -8,6 +8,7 @@ from contextlib import closing
 from dataclasses import replace
 
 from ._assembly import Assembly
+from ._background import Stop
 from ._connect import Server, ServerError, Stream, describe
 from ._evaluator import FORM
 from ._json import Fields, get, whole
@@ -35,7 +36,7 @@ class Follower:
         self._servers = chance.sample(servers, len(servers))  # which spreads clients over the cluster
         self._assembly = Assembly(live.state)
         self._stream: Stream | None = None
-        self._stopped = threading.Event()
+        self._stopped = Stop()
         self._publishing = threading.RLock()  # nothing is published once stop has returned
         self._failures = 0
         self._logged: set[str] = set()  # kinds of errors since the last success

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterable
 from datetime import datetime, timezone
 from typing import Literal, NamedTuple
 
+from ._background import Stop
 from ._connect import FAILURES, Server, ServerError, describe
 from ._evaluator import TARGETING_KEY, Context, Flag, Result, Selector, Snapshot, key_text, utf8
 from ._follower import chance
@@ -69,7 +70,7 @@ class Reporter:
             self._units = snapshot, selectors
         self._put("outcomes", {"event": utf8(event).decode(), "value": value, "id": secrets.token_hex(16)}, _ids(selectors, context))
 
-    def run(self, stopped: threading.Event) -> None:
+    def run(self, stopped: Stop) -> None:
         """Send until stopped, and then what is left."""
         use_due, forget_due = time.monotonic() + _USE_EVERY * chance.uniform(1, 1.25), time.monotonic() + _SHOWN_AGAIN
         while not stopped.wait(_SEND_EVERY):
@@ -80,6 +81,8 @@ class Reporter:
                 self._send_use(_SEND_WAIT)
             if now >= forget_due:
                 forget_due, self._shown = now + _SHOWN_AGAIN, set()
+        if stopped.forked:
+            return
         self.flush(_LAST_WAIT)
         self._dropped += len(self._queue)
         self._log_dropped()

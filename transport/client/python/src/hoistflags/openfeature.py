@@ -4,7 +4,7 @@ api.set_provider_and_wait(HoistProvider(Client("http://10.0.0.1:7700", token=tok
 """
 
 import os
-import threading
+import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeAlias, TypeVar
 
@@ -16,6 +16,7 @@ from openfeature.provider import AbstractProvider, Metadata
 from openfeature.track import TrackingEventDetails
 
 from . import Client, Context, Details, Event, NotReadyError
+from ._background import spawn
 
 __all__ = ["HoistProvider"]
 
@@ -73,12 +74,11 @@ class HoistProvider(AbstractProvider):
         """After initialize OpenFeature sets the state by itself, over the STALE of an old cache file, say. It does not tell when."""
 
         def correct() -> None:
+            time.sleep(1)
             if (state := self._state) and state.kind != announced:
                 self._emit(state)
 
-        timer = threading.Timer(1, correct)
-        timer.daemon = True
-        timer.start()
+        spawn("provider", correct)
 
     def _hear(self, event: Event) -> None:
         if event.kind in ("READY", "STALE", "ERROR"):

@@ -65,10 +65,11 @@ func (d rollouts) move(c MoveRollout) error {
 	if err := d.fence(c, old); err != nil {
 		return err
 	}
-	if old.Settled(c.Move, d.proposal.Actor, c.Reason, d.state.version) {
+	table := model.MoveTable{Rollout: old, Version: d.state.version}
+	if table.Settled(c.Move, d.proposal.Actor, c.Reason) {
 		return nil
 	}
-	if !old.Allows(c.Move, d.state.version) {
+	if !table.Allows(c.Move) {
 		return refusedMove(c, old.Illegal(c.Move, ""))
 	}
 	if f := d.env.FrozenFor(old.Flag); f != nil && c.Move.BlockedByFreeze() {

@@ -43,9 +43,7 @@ type Rollout struct {
 	EndedAt   int64    `json:"endedAt,omitzero"`
 	Events    uint64   `json:"events"` // how many there were
 
-	// Of a plan that compares what people do; see rollout_outcomes.go.
-	Compared []MetricOutcomes  `json:"compared,omitempty"`
-	Rounds   []ExperimentRound `json:"rounds,omitempty"`
+	Comparison // empty unless the plan compares what people do
 
 	plan   *planRecord
 	events []Event // the last 200, oldest first

@@ -18,10 +18,11 @@ func (r *Rollout) Effect(old *Effect) *Effect {
 			olds[ring.Name] = rangesOf(ring.Serve)
 		}
 	}
-	e := &Effect{Serve: r.split(r.Weight, ranges)}
+	d := drawOf(r)
+	e := &Effect{Serve: d.split(r.Weight, ranges)}
 	for _, name := range r.Rings {
 		ring, _ := r.plan.plan.Ring(name)
-		e.Rings = append(e.Rings, Ring{Name: name, Segments: ring.Segments, Serve: r.split(ring.Share(), olds[name])})
+		e.Rings = append(e.Rings, Ring{Name: name, Segments: ring.Segments, Serve: d.split(ring.Share(), olds[name])})
 	}
 	return e
 }
@@ -33,26 +34,30 @@ func rangesOf(s evaluator.Serve) []evaluator.Range {
 	return s.Split.Ranges
 }
 
+// draw is how a rollout chooses who gets the candidate.
+type draw struct{ candidate, stable, label, by, salt string }
+
+// drawOf gives each rollout a salt of its own: two rollouts do not always try their changes on the same people first.
+func drawOf(r *Rollout) draw {
+	d := draw{candidate: r.Candidate, stable: r.Stable, label: r.Label(), by: r.Plan().Target.By, salt: r.ID}
+	if r.Plan().Resalt && r.Attempt > 1 {
+		d.salt = fmt.Sprintf("%s.%d", r.ID, r.Attempt)
+	}
+	return d
+}
+
 // split gives a share of people the candidate, and all others the stable variant. old are the ranges that stand there now;
 // nil: none do.
-func (r *Rollout) split(weight Percent, old []evaluator.Range) evaluator.Serve {
+func (d draw) split(weight Percent, old []evaluator.Range) evaluator.Serve {
 	at := func(w Percent) []evaluator.Weight {
-		return []evaluator.Weight{{Variant: r.Candidate, Weight: int(w)}, {Variant: r.Stable, Weight: int(All - w)}}
+		return []evaluator.Weight{{Variant: d.candidate, Weight: int(w)}, {Variant: d.stable, Weight: int(All - w)}}
 	}
 	// Begin with a split in which nobody has the candidate. So the first share is taken in the same way as every later raise.
 	if old == nil {
 		old = evaluator.Reallocate(nil, at(0))
 	}
-	return evaluator.Serve{Label: r.Label(), Split: &evaluator.Split{By: r.plan.plan.Target.By, Salt: r.salt(),
-		Missing: r.Stable, Weights: at(weight), Ranges: evaluator.Reallocate(old, at(weight))}}
-}
-
-// salt is the rollout's own: two rollouts do not always try their changes on the same people first.
-func (r *Rollout) salt() string {
-	if r.plan.plan.Resalt && r.Attempt > 1 {
-		return fmt.Sprintf("%s.%d", r.ID, r.Attempt)
-	}
-	return r.ID
+	return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.by, Salt: d.salt,
+		Missing: d.stable, Weights: at(weight), Ranges: evaluator.Reallocate(old, at(weight))}}
 }
 
 // VersionKeyless is the state version that knows people who lack the attribute by which a flag draws.
@@ -72,4 +77,12 @@ func (r *Rollout) UnseenBy(from *evaluator.Snapshot, version int) string {
 		unseen = from.UnseenWithKeys
 	}
 	return unseen(r.Flag, r.Label(), r.Candidate, r.Plan().Target.By)
+}
+
+// Label is what evaluations say that the rollout decided. Programs report what people were shown where it begins as that of an experiment.
+func (r *Rollout) Label() string {
+	if len(r.Compared) > 0 {
+		return OwnerExperiment + r.Owner()
+	}
+	return r.Owner()
 }

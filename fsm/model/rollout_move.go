@@ -58,3 +58,12 @@ const (
 
 // MoveUnfreeze is made by the end of a freeze, not by a person or the controller. Its text is an older word, which records carry.
 const MoveUnfreeze Move = "thaw"
+
+// BlockedByFreeze: what raises, or leads there, waits; what lowers never does.
+func (m Move) BlockedByFreeze() bool {
+	switch m {
+	case MovePromote, MovePromoteFull, MoveSkip, MoveRetry, MoveAdvance, MoveComplete, MoveApprove:
+		return true
+	}
+	return false
+}

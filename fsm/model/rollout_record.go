@@ -38,29 +38,29 @@ type Evidence struct {
 // evidenceKept is how many measurements of a metric an event keeps.
 const evidenceKept = 3
 
-// was notes how the rollout stood before a move, for its event. Whoever replays the move needs no more than that, the plan
+// newWas notes how the rollout stood before a move, for its event. Whoever replays the move needs no more than that, the plan
 // and the evidence.
-func (r *Rollout) was(in *Surroundings) *Was {
+func newWas(r *Rollout, in *Surroundings) *Was {
 	w := &Was{Phase: r.Phase, Reason: r.Reason, Weight: r.Weight, Rings: r.Rings, Since: r.Since, HoldEnd: r.HoldEnd, RaisedAt: r.RaisedAt,
 		Stalled: r.Stalled, Frozen: in.Frozen, Burn: in.Burn}
-	if in.Version >= VersionWaits && r.newly() {
+	if in.Version >= VersionWaits && needsWaits(r) {
 		w.Version, w.Waits, w.Approvals, w.ClockFrom = in.Version, r.Waits, r.Approvals, r.ClockFrom
 	}
 	return w
 }
 
-// newly tells whether a controller of state version 1 could decide otherwise than one of version 2, or needs to know more. Other records
+// needsWaits tells whether a controller of state version 1 could decide otherwise than one of version 2, or needs to know more. Other records
 // keep their first form, which older command lines can replay.
-func (r *Rollout) newly() bool {
+func needsWaits(r *Rollout) bool {
 	one := len(r.Waits) == 0 || len(r.Waits) == 1 && r.Waits[0].Reason == r.Reason && (r.Reason == ReasonManual || r.Reason == ReasonNoData)
 	approved := len(r.Approvals) > 0 && r.stepWait() == ""
 	return !one || approved || r.ClockFrom > max(r.Since, r.HoldEnd) || len(r.Doubtful()) > 0
 }
 
-// evidence is what the runs of the attempt that are open, or have just ended, say.
-func (r *Rollout) evidence() []Evidence {
+// evidenceOf is what the runs of the attempt that are open, or have just ended, say.
+func evidenceOf(r *Rollout) []Evidence {
 	var out []Evidence
-	newly := r.newly()
+	full := needsWaits(r)
 	for _, kind := range []RunKind{RunInline, RunBackground} {
 		run := r.LastRun(kind)
 		if run == nil {
@@ -68,7 +68,7 @@ func (r *Rollout) evidence() []Evidence {
 		}
 		for _, m := range run.Metrics {
 			m.Last = m.Last[max(0, len(m.Last)-evidenceKept):]
-			if !newly {
+			if !full {
 				m.ErrorsSinceRaise = 0
 			}
 			out = append(out, Evidence{Run: run.ID, Kind: kind, Step: run.Step, Started: run.Started, Of: run.Phase, MetricState: m})

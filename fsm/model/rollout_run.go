@@ -250,16 +250,24 @@ func (run *Run) finish(now int64) {
 	run.end(now, phase)
 }
 
-// open begins a run of the rollout.
-func (r *Rollout) open(kind RunKind, metrics []Metric, now int64) {
-	r.RunCount++
-	run := Run{ID: r.RunCount, Kind: kind, Step: r.Step, Attempt: r.Attempt, Started: now, Phase: RunPending}
-	for i := range metrics {
-		run.Metrics = append(run.Metrics, MetricState{Name: metrics[i].Name, Index: i, Phase: RunPending,
-			DryRun: r.plan.plan.DryRun(metrics[i].Name)})
+// doubtful names the metrics that had more errors than successes.
+func (run *Run) doubtful() (names []string) {
+	if run.Kind != RunBackground || !run.Phase.open() && run.Phase != RunSuccessful {
+		return nil
 	}
-	// Copied, because other forms of the rollout share the list.
-	r.Runs = append(slices.Clone(r.Runs[max(0, len(r.Runs)-maxRuns+1):]), run)
+	for i := range run.Metrics {
+		if m := &run.Metrics[i]; !m.DryRun && (m.Errors > m.Successful || m.ErrorsSinceRaise > m.SinceRaise) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// forgetEvidence: what was measured under a smaller audience says nothing about the larger one.
+func (run *Run) forgetEvidence() {
+	for i := range run.Metrics {
+		run.Metrics[i].SinceRaise, run.Metrics[i].ErrorsSinceRaise = 0, 0
+	}
 }
 
 // openRun finds the run of a kind that is under way.

@@ -14,21 +14,23 @@ func (m *Transition) enter(step int) {
 		case s.SetWeight != nil:
 			raised = *s.SetWeight > r.Weight
 			r.Weight = *s.SetWeight
-			r.beginRound(now)
+			r.beginRound(r.Weight, now)
 		case s.SetRing != "":
 			raised = !slices.Contains(r.Rings, s.SetRing)
 			if raised {
 				r.Rings = append(slices.Clip(r.Rings), s.SetRing)
 			}
 		case s.Analysis != nil:
-			r.open(RunInline, s.Analysis.Metrics, now)
+			m.open(RunInline, s.Analysis.Metrics)
 		default:
 			m.wait(now)
 		}
 	}
 	if raised {
 		r.RaisedAt = now
-		r.forgetEvidence()
+		for i := range r.Runs {
+			r.Runs[i].forgetEvidence()
+		}
 	}
 	m.watch(raised)
 	if m.beside() {
@@ -59,15 +61,6 @@ func (m *Transition) rest(why Reason, now int64) {
 	m.Rollout.Phase, m.Rollout.Reason, m.Rollout.PausedAt, m.Event.Kind = PhasePaused, why, now, EventPaused
 }
 
-// forgetEvidence: what was measured under a smaller audience says nothing about the larger one.
-func (r *Rollout) forgetEvidence() {
-	for i := range r.Runs {
-		for j := range r.Runs[i].Metrics {
-			r.Runs[i].Metrics[j].SinceRaise, r.Runs[i].Metrics[j].ErrorsSinceRaise = 0, 0
-		}
-	}
-}
-
 // watch keeps exactly one background run going, from the step the plan names. One that ended starts again at a raise.
 func (m *Transition) watch(raised bool) {
 	r, b := m.Rollout, m.Rollout.plan.plan.Analysis.Background
@@ -76,7 +69,7 @@ func (m *Transition) watch(raised bool) {
 	}
 	last := r.lastRun(RunBackground, -1)
 	if last == nil || last.Phase == RunOverridden || raised && r.plan.plan.Repeats() {
-		r.open(RunBackground, b.Metrics, m.in.Now)
+		m.open(RunBackground, b.Metrics)
 	}
 }
 
@@ -123,12 +116,25 @@ func (m *Transition) resume() {
 
 // measureAnew replaces the runs that stopped the rollout by new ones, whose counters begin at zero.
 func (m *Transition) measureAnew() {
-	r, now := m.Rollout, m.in.Now
+	r := m.Rollout
 	if s := r.Current(); s != nil && s.Analysis != nil && r.openRun(RunInline) == nil {
-		r.open(RunInline, s.Analysis.Metrics, now)
+		m.open(RunInline, s.Analysis.Metrics)
 	}
 	b := r.plan.plan.Analysis.Background
 	if last := r.lastRun(RunBackground, -1); b != nil && last != nil && !last.Phase.open() && last.Phase != RunSuccessful {
-		r.open(RunBackground, b.Metrics, now)
+		m.open(RunBackground, b.Metrics)
 	}
+}
+
+// open begins a run of the rollout.
+func (m *Transition) open(kind RunKind, metrics []Metric) {
+	r, now := m.Rollout, m.in.Now
+	r.RunCount++
+	run := Run{ID: r.RunCount, Kind: kind, Step: r.Step, Attempt: r.Attempt, Started: now, Phase: RunPending}
+	for i := range metrics {
+		run.Metrics = append(run.Metrics, MetricState{Name: metrics[i].Name, Index: i, Phase: RunPending,
+			DryRun: r.plan.plan.DryRun(metrics[i].Name)})
+	}
+	// Copied, because other forms of the rollout share the list.
+	r.Runs = append(slices.Clone(r.Runs[max(0, len(r.Runs)-maxRuns+1):]), run)
 }

@@ -5,90 +5,6 @@ import (
 	"slices"
 )
 
-// settled: repeating what ended the rollout is no change and no error.
-func (r *Rollout) settled(m Move) bool {
-	stopped := r.Phase.Retriable()
-	switch m {
-	case MoveAbort, MoveRollback:
-		return stopped
-	case MoveDismiss:
-		return stopped && !r.Previewed
-	case MovePause:
-		return r.Phase == PhasePaused
-	}
-	return false
-}
-
-// allows is the table of state version 1. allowsBeside has what differs since then, and asks this one for the rest.
-func (r *Rollout) allows(m Move) bool {
-	moving := r.Phase == PhaseProgressing || r.Phase == PhaseHolding
-	paused := r.Phase == PhasePaused
-	switch m {
-	case MovePause, MoveAdvance, MoveComplete:
-		return moving
-	case MoveResume:
-		return paused && r.Reason.Rank() >= ReasonManual.Rank()
-	case MovePromote, MoveSkip, MoveAbort, MoveRollback, MoveHold, MoveStall:
-		return r.Phase.Live()
-	case MovePromoteFull:
-		return r.Phase.Live() || r.Phase.Retriable()
-	case MoveApprove:
-		return paused && r.Reason == ReasonApproval
-	case MoveRetry, MoveDismiss:
-		return r.Phase.Retriable()
-	case MoveContinue:
-		return paused && r.Reason == ReasonNoData
-	}
-	return false
-}
-
-// BlockedByFreeze: what raises, or leads there, waits; what lowers never does.
-func (m Move) BlockedByFreeze() bool {
-	switch m {
-	case MovePromote, MovePromoteFull, MoveSkip, MoveRetry, MoveAdvance, MoveComplete, MoveApprove:
-		return true
-	}
-	return false
-}
-
-// Settled tells whether a move would only repeat what the rollout has done already: that is no change and no error.
-func (r *Rollout) Settled(m Move, by Actor, why string, version int) bool {
-	if version >= VersionWaits && m == MovePause {
-		return r.pausedBy(by, why)
-	}
-	return r.settled(m)
-}
-
-// Allows is the table of phases: what it does not list is illegal and changes nothing.
-func (r *Rollout) Allows(m Move, version int) bool {
-	if version >= VersionWaits {
-		return r.allowsBeside(m)
-	}
-	return r.allows(m)
-}
-
-// Illegal says why a move is not possible in the phase in which the rollout is.
-func (r *Rollout) Illegal(move Move, hint string) *Error {
-	phase := string(r.Phase)
-	if r.Reason != "" {
-		phase += "(" + string(r.Reason) + ")"
-	}
-	detail := fmt.Sprintf("the rollout is %s, so %s is not possible", phase, move)
-	switch {
-	case hint != "":
-		detail += "; " + hint
-	case r.Phase.Retriable() && move != MoveResume:
-		detail += "; start it again with retry"
-	case r.Reason == ReasonUnseen && move == MoveResume:
-		detail += "; it goes on by itself when people can see the candidate: " + r.HiddenSince().Why
-	case r.Phase == PhasePaused && move == MoveResume:
-		detail += "; this wait is ended by promote or by an approval"
-	case !r.Phase.Live():
-		detail += "; it has ended, start a new one"
-	}
-	return &Error{Kind: KindIllegal, Revision: r.Revision, Detail: detail}
-}
-
 // Surroundings is what a transition has to know besides the rollout: the time, who asks, and what stands in its way. It is the same on
 // every server, because it comes from one entry of the log and the state before it.
 type Surroundings struct {
@@ -433,7 +349,7 @@ func (m *Transition) Noted() Event {
 	}
 	if m.Old != nil {
 		e.From = m.Old.Step
-		e.Was, e.Evidence = m.Old.was(&m.in), m.Old.evidence()
+		e.Was, e.Evidence = newWas(m.Old, &m.in), evidenceOf(m.Old)
 	}
 	return e
 }

@@ -80,31 +80,9 @@ func (r *Rollout) Silent() (names []string) {
 // beside tells whether a rollout may have several reasons to wait beside each other, as since state version 2.
 func (m *Transition) beside() bool { return m.in.Version >= VersionWaits }
 
-// allowsBeside is allows where reasons stand beside each other.
-func (r *Rollout) allowsBeside(m Move) bool {
-	switch m {
-	case MovePause:
-		return r.Phase.Live()
-	case MoveResume:
-		return r.Phase == PhasePaused && slices.ContainsFunc(r.waits(), Wait.ofPerson)
-	case MoveApprove:
-		return r.WaitsFor(ReasonApproval)
-	case MoveContinue:
-		return r.WaitsFor(ReasonNoData)
-	}
-	return r.allows(m)
-}
-
 // ofPerson tells whether a person may end the wait by saying so. The wait for somebody who can see the candidate ends only when there is
 // somebody.
 func (w Wait) ofPerson() bool { return w.Reason != ReasonUnseen }
-
-// pausedBy tells whether the person's pause stands already, with these words.
-func (r *Rollout) pausedBy(by Actor, why string) bool {
-	return r.Phase == PhasePaused && slices.ContainsFunc(r.waits(), func(w Wait) bool {
-		return w.Reason == ReasonManual && SamePerson(w.By, by) && (why == "" || why == w.Why)
-	})
-}
 
 // await puts a reason beside those that stand. Each person has one pause of their own.
 func (m *Transition) await(reason Reason, why string) {
@@ -217,7 +195,7 @@ func (m *Transition) resumeBeside() {
 func (m *Transition) setAside() {
 	by := m.in.Actor
 	for i := range m.Rollout.Runs {
-		if run := &m.Rollout.Runs[i]; run.Attempt == m.Rollout.Attempt && len(m.Rollout.doubtful(run)) > 0 {
+		if run := &m.Rollout.Runs[i]; run.Attempt == m.Rollout.Attempt && len(run.doubtful()) > 0 {
 			run.end(m.in.Now, RunOverridden)
 			run.By = &by
 		}
@@ -228,21 +206,9 @@ func (m *Transition) setAside() {
 // grew. What was heard then is too little to go on by.
 func (r *Rollout) Doubtful() []string {
 	if run := r.lastRun(RunBackground, -1); run != nil {
-		return r.doubtful(run)
+		return run.doubtful()
 	}
 	return nil
-}
-
-func (r *Rollout) doubtful(run *Run) (names []string) {
-	if run.Kind != RunBackground || !run.Phase.open() && run.Phase != RunSuccessful {
-		return nil
-	}
-	for i := range run.Metrics {
-		if m := &run.Metrics[i]; !m.DryRun && (m.Errors > m.Successful || m.ErrorsSinceRaise > m.SinceRaise) {
-			names = append(names, m.Name)
-		}
-	}
-	return names
 }
 
 // seen ends the wait for somebody who can see the candidate. The time in which nothing was measured is left out of how long a metric

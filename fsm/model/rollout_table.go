@@ -1,0 +1,93 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+)
+
+// MoveTable says which moves a rollout can make where it stands. What a move does is up to a Transition.
+type MoveTable struct {
+	Rollout *Rollout // that is asked to move
+	Version int      // of the state: which rules hold
+}
+
+// Settled tells whether a move would only repeat what the rollout has done already: that is no change and no error.
+func (t MoveTable) Settled(m Move, by Actor, why string) bool {
+	r := t.Rollout
+	switch m {
+	case MoveAbort, MoveRollback:
+		return r.Phase.Retriable()
+	case MoveDismiss:
+		return r.Phase.Retriable() && !r.Previewed
+	case MovePause:
+		own := func(w Wait) bool {
+			return w.Reason == ReasonManual && SamePerson(w.By, by) && (why == "" || why == w.Why)
+		}
+		return r.Phase == PhasePaused && (t.Version < VersionWaits || slices.ContainsFunc(r.waits(), own))
+	}
+	return false
+}
+
+// Allows tells whether a move is legal. One that is not changes nothing.
+func (t MoveTable) Allows(m Move) bool {
+	if t.Version < VersionWaits {
+		return t.byPhase(m)
+	}
+	switch r := t.Rollout; m {
+	case MovePause:
+		return r.Phase.Live()
+	case MoveResume:
+		return r.Phase == PhasePaused && slices.ContainsFunc(r.waits(), Wait.ofPerson)
+	case MoveApprove:
+		return r.WaitsFor(ReasonApproval)
+	case MoveContinue:
+		return r.WaitsFor(ReasonNoData)
+	}
+	return t.byPhase(m)
+}
+
+// byPhase is the table of state version 1.
+func (t MoveTable) byPhase(m Move) bool {
+	r := t.Rollout
+	moving := r.Phase == PhaseProgressing || r.Phase == PhaseHolding
+	paused := r.Phase == PhasePaused
+	switch m {
+	case MovePause, MoveAdvance, MoveComplete:
+		return moving
+	case MoveResume:
+		return paused && r.Reason.Rank() >= ReasonManual.Rank()
+	case MovePromote, MoveSkip, MoveAbort, MoveRollback, MoveHold, MoveStall:
+		return r.Phase.Live()
+	case MovePromoteFull:
+		return r.Phase.Live() || r.Phase.Retriable()
+	case MoveApprove:
+		return paused && r.Reason == ReasonApproval
+	case MoveRetry, MoveDismiss:
+		return r.Phase.Retriable()
+	case MoveContinue:
+		return paused && r.Reason == ReasonNoData
+	}
+	return false
+}
+
+// Illegal says why a move is not possible in the phase in which the rollout is.
+func (r *Rollout) Illegal(move Move, hint string) *Error {
+	phase := string(r.Phase)
+	if r.Reason != "" {
+		phase += "(" + string(r.Reason) + ")"
+	}
+	detail := fmt.Sprintf("the rollout is %s, so %s is not possible", phase, move)
+	switch {
+	case hint != "":
+		detail += "; " + hint
+	case r.Phase.Retriable() && move != MoveResume:
+		detail += "; start it again with retry"
+	case r.Reason == ReasonUnseen && move == MoveResume:
+		detail += "; it goes on by itself when people can see the candidate: " + r.HiddenSince().Why
+	case r.Phase == PhasePaused && move == MoveResume:
+		detail += "; this wait is ended by promote or by an approval"
+	case !r.Phase.Live():
+		detail += "; it has ended, start a new one"
+	}
+	return &Error{Kind: KindIllegal, Revision: r.Revision, Detail: detail}
+}

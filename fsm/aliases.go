@@ -242,6 +242,7 @@ const (
 	ReasonApproval        = model.ReasonApproval
 	ReasonDeadline        = model.ReasonDeadline
 	ReasonFailed          = model.ReasonFailed
+	ReasonGate            = model.ReasonGate
 	ReasonHold            = model.ReasonHold
 	ReasonInconclusive    = model.ReasonInconclusive
 	ReasonManual          = model.ReasonManual

@@ -78,6 +78,7 @@ func commandRows() []*row {
 		&startRolloutRow,
 		&moveRolloutRow,
 		&measuredRow,
+		&judgeGatesRow,
 		&killRolloutsRow,
 		&freezeRow,
 		&unfreezeRow,

@@ -1,8 +1,12 @@
 package fsm
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -91,4 +95,107 @@ func (s rolloutTable) watch() {
 		d.rollouts().watchEach(e.rollouts.open)
 		s.replaceEnvironment(d.env)
 	}
+}
+
+// gateFacts answers what the gates of a rollout ask about the state; see model.GateFacts.
+type gateFacts struct {
+	state *State
+	env   *Environment // of the rollout
+}
+
+// Approves asks the table of rights, and the groups of the token.
+func (f gateFacts) Approves(by Actor, groups []string) bool {
+	return Can(f.state, by, moveVerb(MoveApprove), Target{Tenant: f.env.tenant, Environment: f.env.key}) == nil && f.state.Eligible(by, groups)
+}
+
+// Governance is that of the rollout's environment.
+func (f gateFacts) Governance() Governance {
+	g, _ := f.state.Governance(f.env.tenant, f.env.key)
+	return g
+}
+
+// Halted looks at freezes and at the error budget.
+func (f gateFacts) Halted(flag string) string {
+	if frozen := f.env.FrozenFor(flag); frozen != nil {
+		return "frozen: " + frozen.Reason
+	}
+	if _, burn, _ := f.env.Budget(); burn.Tier == BurnPage {
+		return "the error budget burns"
+	}
+	return ""
+}
+
+// flag finds the flag that a gate names; nil where it or its environment is not there.
+func (f gateFacts) flag(g *model.RolloutGate) (*Environment, *FlagRecord) {
+	env, ok := f.state.Environment(f.env.tenant, cmp.Or(g.Environment, f.env.key))
+	if !ok {
+		return nil, nil
+	}
+	record, _ := env.Flag(g.Flag)
+	return env, record
+}
+
+// Dependency counts no rollout of a flag that has been switched off or set back since, or of a deleted flag with the same key.
+func (f gateFacts) Dependency(g *model.RolloutGate) (*Rollout, string) {
+	name := fmt.Sprintf("flag %q in %s", g.Flag, cmp.Or(g.Environment, f.env.key))
+	env, record := f.flag(g)
+	if record == nil {
+		return nil, "there is no " + name
+	}
+	flag, all := record.Flag(), env.Rollouts()
+	// One that was begun anew is newer than its place in the list says.
+	at := slices.IndexFunc(all, func(r *Rollout) bool { return r.Flag == g.Flag && r.Phase.Live() })
+	if at < 0 {
+		for i, r := range all {
+			if r.Flag == g.Flag && r.Revision > record.Created && (at < 0 || r.EndedAt > all[at].EndedAt) {
+				at = i
+			}
+		}
+	}
+	switch {
+	case model.Killed(env.Overrides(g.Flag)):
+		return nil, name + " is killed"
+	case !flag.Enabled || flag.Archived:
+		return nil, name + " is switched off"
+	case at < 0:
+		return nil, name + " has no rollout yet"
+	}
+	r := all[at]
+	if serve := model.ServeAt(flag, r.Seat); r.Phase == PhaseCompleted && (serve == nil || serve.Variant != r.Candidate) {
+		return nil, fmt.Sprintf("%s no longer serves %q, which rollout %s brought", name, r.Candidate, r.ID)
+	}
+	return r, ""
+}
+
+// passable refuses a plan with a gate that could never open, so that nobody waits for a misspelt name.
+func (d rollouts) passable(c StartRollout) error {
+	var problems evaluator.Problems
+	for at, g := range c.Plan.StepGates() {
+		refuse := func(field, format string, args ...any) {
+			problems = append(problems, problem(at+field, "plan.gate", fmt.Sprintf(format, args...))...)
+		}
+		if g.Approval != nil && !g.Approval.Reachable(d.proposal.Actor) {
+			refuse("/approval/of", "too few people for %d approvals, since whoever starts a rollout cannot approve it; name more", max(1, g.Approval.Count))
+		}
+		other := g.Rollout
+		if other == nil {
+			continue
+		}
+		where := cmp.Or(other.Environment, d.env.key)
+		if err := Can(d.state, d.proposal.Actor, VerbReadConfig, Target{Tenant: d.env.tenant, Environment: where}); err != nil {
+			return err // the verdict tells what goes on there
+		}
+		switch _, record := (gateFacts{d.state, d.env}).flag(other); {
+		case record == nil:
+			refuse("/rollout/flag", "there is no flag %q in %q; check the key and the environment", other.Flag, where)
+		case other.Flag == c.Plan.Flag && where == d.env.key:
+			refuse("/rollout/flag", "the rollout would wait for itself; name another flag or environment")
+		case other.Variant != "" && !slices.ContainsFunc(record.Flag().Variants, func(v evaluator.Variant) bool { return v.Key == other.Variant }):
+			refuse("/rollout/variant", "flag %q has no variant %q", other.Flag, other.Variant)
+		}
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problems, Detail: "a gate could never open; correct the named fields"}
 }

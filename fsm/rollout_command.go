@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 const (
@@ -38,9 +39,12 @@ func (StartRollout) Verb() string { return verbStartRollout }
 func (StartRollout) row() *row              { return &startRolloutRow }
 func (c StartRollout) apply(d *draft) error { return d.rollouts().start(c) }
 
-// since: plans that compare people's outcomes came with experiments.
+// since: gates, and plans that compare people's outcomes, came after the first version.
 func (c StartRollout) since() int {
-	if c.Plan != nil && slices.ContainsFunc(c.Plan.Gates(), func(m *Metric) bool { return m.Outcomes != nil }) {
+	if c.Plan != nil && c.Plan.HasGates() {
+		return model.VersionGates
+	}
+	if c.Plan != nil && slices.ContainsFunc(c.Plan.Metrics(), func(m *Metric) bool { return m.Outcomes != nil }) {
 		return sinceExperiments
 	}
 	return OldestStateVersion
@@ -114,6 +118,42 @@ func (c MoveRollout) check() evaluator.Problems {
 		problems = append(problems, problem("/reason", "command.required", "this passes over what was planned: say why")...)
 	}
 	return problems
+}
+
+// JudgeGates judges the gates at which a rollout stands, and stores the verdicts. The controller sends it when one of them has changed,
+// with its term and the revision that it looked at.
+type JudgeGates struct {
+	Scope
+	ID       string                  `json:"id"`                 // of the rollout
+	Observed []model.GateObservation `json:"observed,omitempty"` // of gates that the state cannot judge itself
+}
+
+var judgeGatesRow = row{number: 63, decode: decode[JudgeGates], rights: rights{moveVerb(model.MoveGates): {Reach: ReachSystem}}}
+
+// Verb names the change for audit rows and rights.
+func (JudgeGates) Verb() string { return moveVerb(model.MoveGates) }
+
+func (JudgeGates) row() *row              { return &judgeGatesRow }
+func (JudgeGates) since() int             { return model.VersionGates }
+func (c JudgeGates) target() Target       { return c.Target(ObjectRollout, c.ID) }
+func (c JudgeGates) apply(d *draft) error { return d.rollouts().judgeGates(c) }
+
+func (c JudgeGates) check() evaluator.Problems {
+	problems := checkKey("/id", c.ID)
+	for i, o := range c.Observed {
+		problems = append(problems, checkText(fmt.Sprintf("/observed/%d/why", i), o.Why, maxReason)...)
+	}
+	return problems
+}
+
+// Verdicts are what the command would store in a state; nil where the rollout stands at no gates.
+func (c JudgeGates) Verdicts(s *State) model.GateVerdicts {
+	if env, ok := s.Environment(c.Tenant, c.Environment); ok {
+		if r, ok := env.Rollout(c.ID); ok {
+			return model.JudgeGates(r, gateFacts{s, env}, c.Observed)
+		}
+	}
+	return nil
 }
 
 // Measured stores measurements of any number of rollouts, in one entry. Those of analysis runs that are over are dropped.

@@ -29,6 +29,9 @@ func (d rollouts) start(c StartRollout) error {
 	if err := d.allowed(c); err != nil {
 		return err
 	}
+	if err := d.passable(c); err != nil {
+		return err
+	}
 	place := cmp.Or(c.Plan.Seat, PlaceDefault)
 	if err := d.clear(c, c.Plan.Flag, place); err != nil {
 		return err
@@ -87,6 +90,26 @@ func (d rollouts) move(c MoveRollout) error {
 	return nil
 }
 
+// judgeGates stores how the gates of a rollout's step stand now.
+func (d rollouts) judgeGates(c JudgeGates) error {
+	if d.proposal.ControllerTerm == 0 || d.proposal.ExpectedRevision == nil {
+		return &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(), Detail: "the controller names its term and the rollout's revision"}
+	}
+	old, ok := d.env.Rollout(c.ID)
+	if !ok || len(old.Gates) == 0 {
+		return nil
+	}
+	m := model.BeginMove(d.surroundings(c, old.Flag), model.MoveRequest{Move: model.MoveGates}, old)
+	switch {
+	case m.ObserveGates(c.Observed):
+		d.commit(m)
+	case !slices.Equal(old.Gates, m.Rollout.Gates):
+		d.state.rolloutTable().put(d.env, old, m.Rollout)
+		d.alsoChanged = true
+	}
+	return nil
+}
+
 // fence refuses a move of the controller that was decided on another state than this one. The term was compared in State.admit
 // and the revision in draft.expect; here it is the number of the move, and that none of the three is missing. A person's move
 // without a number is not fenced.
@@ -119,7 +142,7 @@ func refusedMove(c Command, err error) error {
 // surroundings collects what a transition has to know besides the rollout: time, actor, freezes and error budget.
 func (d rollouts) surroundings(c Command, flag string) model.Surroundings {
 	in := model.Surroundings{Now: d.state.now, Version: d.state.version, Actor: d.proposal.Actor, Frozen: d.env.FrozenFor(flag),
-		FrozenSince: d.env.frozenSince(flag), RolloutRules: rolloutRules{d.draft, c}}
+		FrozenSince: d.env.frozenSince(flag), Facts: gateFacts{d.state, d.env}, RolloutRules: rolloutRules{d.draft, c}}
 	if b := d.env.budget; b != nil && b.Burn.Tier != BurnNone {
 		in.Burn = &b.Burn
 	}

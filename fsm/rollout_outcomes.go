@@ -13,18 +13,18 @@ func (d rollouts) compares(c StartRollout) (metrics []OutcomeMetric, err error) 
 	refuse := func(at, format string, args ...any) {
 		problems = append(problems, problem(at+"/outcomes/metric", "plan.outcomes", fmt.Sprintf(format, args...))...)
 	}
-	for at, gate := range c.Plan.GatesAt() {
-		if gate.Outcomes == nil {
+	for at, by := range c.Plan.MetricsAt() {
+		if by.Outcomes == nil {
 			continue
 		}
-		key := gate.Outcomes.Metric
+		key := by.Outcomes.Metric
 		m, ok := d.env.Metric(key)
 		switch {
 		case !ok:
 			refuse(at, "there is no metric %q; make it first", key)
 		case !m.Kind.IsRate():
 			refuse(at, "metric %q is a %s, and only people with and without an event can be compared while the weight changes: name one of kind rate or quantile", key, m.Kind)
-		case c.Plan.EarlyPromote && m.Margin == 0 && !c.Plan.DryRun(gate.Name):
+		case c.Plan.EarlyPromote && m.Margin == 0 && !c.Plan.DryRun(by.Name):
 			refuse(at, "nothing proves metric %q safe, so it cannot cut a hold short: give it a margin, or take earlyPromote away", key)
 		case !slices.ContainsFunc(metrics, func(known OutcomeMetric) bool { return known.Key == key }):
 			metrics = append(metrics, *m)

@@ -148,6 +148,7 @@ func sampleLog(t *testing.T) *node {
 	n.use(fsm.NoteUse{Flags: []string{"filed"}, Whole: true})
 	sampleExperiments(n)
 	sampleCompared(n)
+	sampleGates(n)
 	sampleRoutes(n)
 	n.sampleSessions()
 	n.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "members", Include: []string{"ann"}}})

@@ -8,6 +8,8 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/fsm/zone"
 )
 
 // maxArgument is the most bytes of an argument's value.
@@ -19,23 +21,19 @@ func Check(p *fsm.Plan) evaluator.Problems {
 	if problems := checkPatterns(p.Analysis.DryRun); len(problems) > 0 {
 		return problems // the state machine compiles them over and over, on every node
 	}
-	if len(p.Gates()) > fsm.MaxMetrics { // likewise
+	if len(p.Metrics()) > fsm.MaxMetrics { // likewise
 		return evaluator.Problems{{Field: "/analysis", Code: "plan.size", Message: fmt.Sprintf("at most %d metrics", fsm.MaxMetrics)}}
 	}
 	problems := p.Check()
-	for at, m := range p.GatesAt() {
-		problems = append(problems, checkCondition(at+"/successCondition", m.SuccessCondition)...)
-		problems = append(problems, checkCondition(at+"/failureCondition", m.FailureCondition)...)
-		problems = append(problems, checkArguments(at, p, texts(m))...)
-		if m.Web != nil {
-			if _, err := parsePath(m.Web.JSONPath); err != nil {
-				problems = append(problems, evaluator.Problem{Field: at + "/web/jsonPath", Code: "plan.path", Message: err.Error()})
-			}
-		}
+	for at, m := range p.MetricsAt() {
+		problems = append(problems, checkQuestion(at, p, m)...)
 		if m.Outcomes != nil && comparesStable(m) {
 			problems = append(problems, evaluator.Problem{Field: at, Code: "plan.condition",
 				Message: "outcomes compares with the stable variant by itself; a condition is for a fixed limit, such as result > 0.05"})
 		}
+	}
+	for at, g := range p.StepGates() {
+		problems = append(problems, checkGate(at, p, g)...)
 	}
 	for name, value := range p.Analysis.Args {
 		if len(value) > maxArgument {
@@ -47,6 +45,34 @@ func Check(p *fsm.Plan) evaluator.Problems {
 		}
 	}
 	return problems
+}
+
+// checkQuestion checks what a metric or a gate asks, and the conditions over the answer.
+func checkQuestion(at string, p *fsm.Plan, m *fsm.Metric) (problems evaluator.Problems) {
+	problems = append(problems, checkCondition(at+"/successCondition", m.SuccessCondition)...)
+	problems = append(problems, checkCondition(at+"/failureCondition", m.FailureCondition)...)
+	problems = append(problems, checkArguments(at, p, texts(m))...)
+	if m.Web != nil {
+		if _, err := parsePath(m.Web.JSONPath); err != nil {
+			problems = append(problems, evaluator.Problem{Field: at + "/web/jsonPath", Code: "plan.path", Message: err.Error()})
+		}
+	}
+	return problems
+}
+
+// checkGate checks what the state machine cannot: expressions and time zones.
+func checkGate(at string, p *fsm.Plan, g *model.Gate) evaluator.Problems {
+	switch {
+	case g.Window != nil:
+		if _, err := zone.Load(g.Window.Zone); err != nil {
+			return model.ProblemAt(at+"/window/zone", "plan.gate", err.Error())
+		}
+	case g.Prometheus != nil && !givesScalar(g.Prometheus.Query) && wantsNumber(g.SuccessCondition):
+		return model.ProblemAt(at+"/successCondition", "plan.condition", "Prometheus gives a list, so the gate would never open; write result[0]")
+	case g.Asks():
+		return checkQuestion(at, p, g.Metric())
+	}
+	return nil
 }
 
 // Warnings are what is allowed and probably not meant.
@@ -65,7 +91,7 @@ func Warnings(p *fsm.Plan) (out []string) {
 			}
 		}
 	}
-	for _, m := range p.Gates() {
+	for _, m := range p.Metrics() {
 		for _, condition := range []string{m.SuccessCondition, m.FailureCondition} {
 			if m.Prometheus != nil && !givesScalar(m.Prometheus.Query) && wantsNumber(condition) {
 				out = append(out, fmt.Sprintf("metric %s: Prometheus gives a list, so %s gives no boolean; write result[0]", m.Name, condition))

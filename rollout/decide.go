@@ -14,6 +14,8 @@ type Gates struct {
 	Burn    fsm.Burn    // of its environment's error budget
 	Proxies string      // that do not send people where its flag says, and why; empty: all do
 	Version int         // of the state; before 2 a rollout has one reason to wait, and a more serious one takes its place
+
+	Unconfirmed bool // this leader has not seen for itself that the gates of the step stand as the rollout says
 }
 
 // Decision is what to do now. An empty Move means: nothing until Wake.
@@ -169,7 +171,7 @@ func (c *choice) burning() bool {
 func (c *choice) blamed() bool {
 	b, r := c.gates.Burn, c.r
 	return c.burning() && b.Long > 0 && r.RaisedAt > 0 && b.At-r.RaisedAt < int64(b.Long) && r.RaisedAt <= b.At &&
-		(len(r.Plan().Gates()) == 0 || r.Weight == fsm.All)
+		(len(r.Plan().Metrics()) == 0 || r.Weight == fsm.All)
 }
 
 // run finds a run that decides about the rollout now, in one of the phases.
@@ -339,9 +341,9 @@ func (c *choice) proven() (Decision, bool) {
 	return d, true
 }
 
-// unfinished is D7: the step needs more time, or its analysis more answers.
+// unfinished is D7: the step needs more time, or its analysis or its gates more answers.
 func (c *choice) unfinished() (Decision, bool) {
-	if c.r.StepDone(c.now) {
+	if c.r.StepDone(c.now) && !c.gates.Unconfirmed {
 		return Decision{}, false
 	}
 	d := Decision{Rule: "D7", Why: "the step is not done", Wake: c.measure()}
@@ -402,6 +404,8 @@ func (c *choice) forward() Decision {
 		why = "its analysis was successful"
 	case s.Approval != nil:
 		why = "it is approved"
+	case s.Gates != nil:
+		why = c.r.Gates.String()
 	}
 	if c.r.Step >= len(c.r.Steps())-1 {
 		return Decision{Move: fsm.MoveComplete, Rule: "D10", Why: "the last step is done: " + why, Conditions: c.conditions}

@@ -29,6 +29,8 @@ type Query struct {
 	Address  string
 	Text     string // of the query; empty for web
 	JSONPath string // web only
+
+	StatusOnly bool // web only: no condition reads the answer, so it need not be JSON
 }
 
 // Answer is what a provider said.
@@ -90,7 +92,7 @@ func (s Sources) ask(ctx context.Context, args *strings.Replacer, m *fsm.Metric)
 		q = Query{Address: args.Replace(p.Address), Text: strings.TrimSpace(args.Replace(p.Query))}
 		timeout = orElse(p.Timeout, timeout)
 	} else {
-		q = Query{Address: args.Replace(m.Web.URL), JSONPath: m.Web.JSONPath}
+		q = Query{Address: args.Replace(m.Web.URL), JSONPath: m.Web.JSONPath, StatusOnly: m.SuccessCondition+m.FailureCondition == ""}
 		source, timeout = s.Web, orElse(m.Web.Timeout, webTimeout)
 	}
 	out := reply{asked: true, text: q.Text}

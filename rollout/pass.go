@@ -25,6 +25,8 @@ type session struct {
 	version    int                  // of the state that the present pass looks at
 	decided    map[place]remembered // of each rollout
 	scheduled  map[place]remembered // of each environment: when its next schedule is due
+	watching   map[place]*gateWatch // of each rollout that stands at gates
+	watched    map[place]*gateWatch // the same of the pass before; what this pass does not take over is forgotten
 	refused    map[string]bool      // request ids of schedules that were answered without a move
 	asking     map[question]bool    // under way, or answered and not yet committed
 	answers    chan answer
@@ -46,9 +48,7 @@ type place struct{ tenant, environment, id string }
 // remembered is a decision to wait, and for which form of the rollout, and of the freeze around it, it was made.
 type remembered struct {
 	revision uint64
-	frozen   *fsm.Frozen   // of a rollout
-	burn     fsm.Burn      // likewise
-	proxies  string        // likewise
+	around   Gates         // of a rollout
 	freezes  []*fsm.Frozen // of an environment
 	wake     time.Time
 }
@@ -99,6 +99,7 @@ func (s *session) pass() time.Duration {
 	s.version = state.ClusterVersion()
 	next = sooner(next, s.news.pass(now, state))
 	next = sooner(next, s.outbox.pass(now, state))
+	s.watched, s.watching = s.watching, map[place]*gateWatch{}
 	seen := 0
 	for _, env := range state.Moving() {
 		seen += len(env.LiveRollouts())
@@ -143,13 +144,16 @@ func (s *session) rollouts(now time.Time, env *fsm.Environment) time.Time {
 			return next
 		}
 		at, frozen, proxies := place{env.Tenant(), env.Key(), r.ID}, env.FrozenFor(r.Flag), env.RoutesLack(r.Flag)
+		current, look := s.gates(now, at, r)
+		next = sooner(next, look)
+		g := Gates{Frozen: frozen, Burn: burn, Proxies: proxies, Version: s.version, Unconfirmed: !current}
 		// A freeze never changes once it is stored, so the same pointer is the same freeze.
-		if was, ok := s.decided[at]; ok && was.revision == r.Revision && was.frozen == frozen && was.burn == burn && was.proxies == proxies && now.Before(was.wake) {
+		if was, ok := s.decided[at]; ok && was.revision == r.Revision && was.around == g && now.Before(was.wake) {
 			next = sooner(next, was.wake)
 			continue
 		}
-		wake := s.rollout(now, at, r, Gates{Frozen: frozen, Burn: burn, Proxies: proxies, Version: s.version})
-		s.decided[at] = remembered{revision: r.Revision, frozen: frozen, burn: burn, proxies: proxies, wake: wake}
+		wake := s.rollout(now, at, r, g)
+		s.decided[at] = remembered{revision: r.Revision, around: g, wake: wake}
 		next = sooner(next, wake)
 	}
 	return next

@@ -44,13 +44,18 @@ func writtenNames(problems evaluator.Problems) evaluator.Problems {
 			problems[i].Field = "/" + controls
 		case "/rollbackWindow/landings":
 			problems[i].Field = "/rollbackWindow/" + rollouts
+			if p.Code == "plan.window" {
+				problems[i].Message = "from 1 to 100 rollouts"
+			}
 		}
 		switch p.Code {
 		case "plan.seat":
 			value, _, _ := strings.Cut(p.Message, " is no seat")
 			problems[i].Message = value + " is no part of a flag: write default or rule:ID"
-		case "plan.window":
-			problems[i].Message = "from 1 to 100 rollouts"
+		case "plan.step": // the log keeps refusals with the words that they had before there were steps of gates
+			problems[i].Message = strings.Replace(p.Message, "approval and analysis", "approval, analysis and gates", 1)
+		case "plan.gates":
+			problems[i].Message = strings.Replace(p.Message, "no gates", "no metrics", 1)
 		}
 	}
 	return problems

@@ -75,6 +75,7 @@ type Step struct {
 	Hold      *Hold         `json:"hold,omitzero"`
 	Approval  *Approval     `json:"approval,omitzero"`
 	Analysis  *StepAnalysis `json:"analysis,omitzero"`
+	Gates     *GateList     `json:"gates,omitzero"` // a pointer, because programs compare steps
 }
 
 // Approval waits for Count people, none of whom started the rollout.
@@ -100,6 +101,7 @@ type Generator struct {
 	Fibonacci   bool         `json:"fibonacci,omitzero"` // 5, 8, 13, … capped at 100
 	List        []Percent    `json:"list,omitempty"`
 	Hold        Hold         `json:"hold"`
+	Gates       *GateList    `json:"gates,omitzero"` // stand before each raise
 }
 
 // Linear rises by Step up to Max.
@@ -236,16 +238,21 @@ type Outcomes struct {
 }
 
 // Gates lists every metric of the plan in order.
-func (p *Plan) Gates() []*Metric {
+//
+// Deprecated: use Metrics. The gates of steps are in StepGates.
+func (p *Plan) Gates() []*Metric { return p.Metrics() }
+
+// Metrics lists every metric of the plan in order.
+func (p *Plan) Metrics() []*Metric {
 	var out []*Metric
-	for _, m := range p.GatesAt() {
+	for _, m := range p.MetricsAt() {
 		out = append(out, m)
 	}
 	return out
 }
 
-// GatesAt walks the same metrics, each with the path of its field.
-func (p *Plan) GatesAt() iter.Seq2[string, *Metric] {
+// MetricsAt walks the same metrics, each with the path of its field.
+func (p *Plan) MetricsAt() iter.Seq2[string, *Metric] {
 	return func(yield func(string, *Metric) bool) {
 		list := func(at string, metrics []Metric) bool {
 			for i := range metrics {

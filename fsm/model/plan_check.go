@@ -55,6 +55,7 @@ func (p *Plan) Check() evaluator.Problems {
 	c.rings()
 	c.steps()
 	c.gates()
+	c.analyses()
 	return c.problems
 }
 
@@ -227,7 +228,7 @@ func (c *planCheck) steps() {
 			c.add(at(i), "plan.raise", "it raises again without a hold, an approval or an analysis after step %d; put one between", raised)
 		case raises:
 			raised = i
-		case s.SetWeight == nil:
+		case s.SetWeight == nil && (s.Gates == nil || s.Gates.needsPerson()):
 			raised = -1 // a hold, an approval or an analysis
 		}
 	}
@@ -239,7 +240,7 @@ func (c *planCheck) steps() {
 // step checks one step. False: it is none, so nothing can be said about its place among the others.
 func (c *planCheck) step(at string, s *Step) bool {
 	set := 0
-	for _, one := range []bool{s.SetWeight != nil, s.SetRing != "", s.Hold != nil, s.Approval != nil, s.Analysis != nil} {
+	for _, one := range []bool{s.SetWeight != nil, s.SetRing != "", s.Hold != nil, s.Approval != nil, s.Analysis != nil, s.Gates != nil} {
 		if one {
 			set++
 		}
@@ -257,8 +258,8 @@ func (c *planCheck) step(at string, s *Step) bool {
 	return true
 }
 
-// gates checks the metrics of every analysis. A plan without any has to say `analysis: none`, so that nobody forgets them.
-func (c *planCheck) gates() {
+// analyses checks the metrics of every analysis. A plan without any has to say `analysis: none`, so that nobody forgets them.
+func (c *planCheck) analyses() {
 	p := c.plan
 	for i := range p.Steps {
 		if a := p.Steps[i].Analysis; a != nil {
@@ -278,18 +279,18 @@ func (c *planCheck) gates() {
 		}
 		c.list("/analysis/background/metrics", b.Metrics)
 	}
-	gates := p.Gates()
-	if len(gates) > MaxMetrics {
+	metrics := p.Metrics()
+	if len(metrics) > MaxMetrics {
 		c.add("/analysis", "plan.size", "at most %d metrics", MaxMetrics)
 	}
 	switch {
-	case len(gates) == 0 && !p.Analysis.None:
+	case len(metrics) == 0 && !p.Analysis.None:
 		c.add("/analysis", "plan.gates", "the plan has no gates: give it an analysis, or write `analysis: none` if it shall go on by time alone")
-	case len(gates) > 0 && p.Analysis.None:
+	case len(metrics) > 0 && p.Analysis.None:
 		c.add("/analysis", "plan.gates", "the plan says none, but its steps have an analysis; take the word away")
 	}
 	// Asked once for all patterns, because it is costly: one that matches is enough.
-	reports := slices.ContainsFunc(gates, func(m *Metric) bool { return p.DryRun(m.Name) })
+	reports := slices.ContainsFunc(metrics, func(m *Metric) bool { return p.DryRun(m.Name) })
 	for i, pattern := range p.Analysis.DryRun {
 		at := fmt.Sprintf("/analysis/dryRun/%d", i)
 		if _, err := regexp.Compile(pattern); err != nil {

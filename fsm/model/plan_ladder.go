@@ -21,10 +21,19 @@ func (p *Plan) Ladder() []Step {
 // ladder waits after each raise, also after the last.
 func (g *Generator) ladder() []Step {
 	var out []Step
+	last := Percent(0)
+	gate := func(to Percent) {
+		if g.Gates != nil && to > last {
+			out = append(out, Step{Gates: g.Gates})
+		}
+		last = to
+	}
 	for _, w := range g.weights() {
 		weight, hold := w, g.Hold
+		gate(w)
 		out = append(out, Step{SetWeight: &weight}, Step{Hold: &hold})
 	}
+	gate(All) // the completion
 	return out
 }
 

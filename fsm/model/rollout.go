@@ -43,6 +43,8 @@ type Rollout struct {
 	EndedAt   int64    `json:"endedAt,omitzero"`
 	Events    uint64   `json:"events"` // how many there were
 
+	Gates GateVerdicts `json:"gates,omitempty"` // of the current step, if it is one of gates
+
 	Comparison // empty unless the plan compares what people do
 
 	plan   *planRecord
@@ -67,7 +69,7 @@ type Phase string
 const (
 	PhaseProgressing Phase = "progressing" // carries out a step, such as an analysis
 	PhaseHolding     Phase = "holding"     // a timed hold runs
-	PhasePaused      Phase = "paused"      // waits for a person, for data, or until somebody can see the candidate; see Reason
+	PhasePaused      Phase = "paused"      // waits for a person, for data, at a gate, or until somebody can see the candidate; see Reason
 	PhaseCompleted   Phase = "completed"   // the flag itself now declares the candidate
 	PhaseAborted     Phase = "aborted"     // stopped by a person
 	PhaseRolledBack  Phase = "rolled_back" // stopped by the controller
@@ -86,6 +88,7 @@ type Reason string
 // The reasons, the least serious first. Until state version 2 a more serious one takes the place of a less serious one.
 const (
 	ReasonUnseen          Reason = "unseen"           // nobody can see the candidate
+	ReasonGate            Reason = "gate"             // a gate of the step is closed that opens without a person
 	ReasonHold            Reason = "hold"             // the step lasts until a person promotes
 	ReasonApproval        Reason = "approval"         // the step needs more approvals
 	ReasonManual          Reason = "manual"           // a person paused it
@@ -99,7 +102,7 @@ const (
 
 // Rank orders the reasons by how serious they are.
 func (r Reason) Rank() int {
-	return slices.Index([]Reason{"", ReasonUnseen, ReasonHold, ReasonApproval, ReasonManual, ReasonNoData, ReasonDeadline,
+	return slices.Index([]Reason{"", ReasonUnseen, ReasonGate, ReasonHold, ReasonApproval, ReasonManual, ReasonNoData, ReasonDeadline,
 		ReasonNoDataTimeout, ReasonInconclusive, ReasonStableUnhealthy, ReasonFailed}, r)
 }
 
@@ -174,7 +177,7 @@ func (r *Rollout) Owner() string { return OwnerRollout + r.ID }
 func (r *Rollout) NeedsHuman() bool { return r.Phase == PhasePaused && r.Reason.NeedsPerson() }
 
 // NeedsPerson tells whether a person has to end the wait; the others end by themselves.
-func (r Reason) NeedsPerson() bool { return r != ReasonNoData && r != ReasonUnseen }
+func (r Reason) NeedsPerson() bool { return r != ReasonNoData && r != ReasonUnseen && r != ReasonGate }
 
 // Current is the step being carried out; nil when the last is done or the rollout has ended.
 func (r *Rollout) Current() *Step {
@@ -184,7 +187,7 @@ func (r *Rollout) Current() *Step {
 	return &r.plan.steps[r.Step]
 }
 
-// StepDone tells whether time, evidence and approvals leave nothing to wait for in the current step. A hold until somebody
+// StepDone tells whether time, evidence, approvals and gates leave nothing to wait for in the current step. A hold until somebody
 // promotes is never done: that move ends it.
 func (r *Rollout) StepDone(now int64) bool {
 	s := r.Current()
@@ -195,6 +198,8 @@ func (r *Rollout) StepDone(now int64) bool {
 		return !s.Hold.Forever() && now >= r.HoldEnd
 	case s.Approval != nil:
 		return len(r.Approvals) >= s.Approval.Needed()
+	case s.Gates != nil:
+		return r.Gates.Open()
 	case s.Analysis != nil:
 		run := r.openRun(RunInline)
 		if run == nil {

@@ -67,3 +67,6 @@ func (m Move) BlockedByFreeze() bool {
 	}
 	return false
 }
+
+// MoveGates is what the history calls it when gates begin or cease to hold a rollout; the command JudgeGates makes it.
+const MoveGates Move = "gates"

@@ -23,6 +23,8 @@ type Was struct {
 	ClockFrom int64    `json:"clockFrom,omitzero"`
 	Frozen    *Frozen  `json:"frozen,omitzero"` // what covered its flag
 	Burn      *Burn    `json:"burn,omitzero"`   // of the error budget, where that was burning
+
+	Gates GateVerdicts `json:"gates,omitempty"` // of the step, if it was one of gates
 }
 
 // Evidence is what one metric had to say when a move was made.
@@ -42,7 +44,7 @@ const evidenceKept = 3
 // and the evidence.
 func newWas(r *Rollout, in *Surroundings) *Was {
 	w := &Was{Phase: r.Phase, Reason: r.Reason, Weight: r.Weight, Rings: r.Rings, Since: r.Since, HoldEnd: r.HoldEnd, RaisedAt: r.RaisedAt,
-		Stalled: r.Stalled, Frozen: in.Frozen, Burn: in.Burn}
+		Stalled: r.Stalled, Frozen: in.Frozen, Burn: in.Burn, Gates: r.Gates}
 	if in.Version >= VersionWaits && needsWaits(r) {
 		w.Version, w.Waits, w.Approvals, w.ClockFrom = in.Version, r.Waits, r.Approvals, r.ClockFrom
 	}
@@ -54,7 +56,7 @@ func newWas(r *Rollout, in *Surroundings) *Was {
 func needsWaits(r *Rollout) bool {
 	one := len(r.Waits) == 0 || len(r.Waits) == 1 && r.Waits[0].Reason == r.Reason && (r.Reason == ReasonManual || r.Reason == ReasonNoData)
 	approved := len(r.Approvals) > 0 && r.stepWait() == ""
-	return !one || approved || r.ClockFrom > max(r.Since, r.HoldEnd) || len(r.Doubtful()) > 0
+	return !one || approved || r.ClockFrom > max(r.Since, r.HoldEnd) || len(r.Doubtful()) > 0 || len(r.Gates) > 0
 }
 
 // evidenceOf is what the runs of the attempt that are open, or have just ended, say.
@@ -109,7 +111,8 @@ func Recall(p *Plan, e *Event) (*Rollout, bool) {
 	}
 	w := e.Was
 	r := &Rollout{Candidate: p.Target.Variant, Flag: p.Flag, Phase: w.Phase, Reason: w.Reason, Weight: w.Weight, Rings: w.Rings, Attempt: e.Attempt, Step: e.From,
-		Since: w.Since, HoldEnd: w.HoldEnd, RaisedAt: w.RaisedAt, Stalled: w.Stalled, Waits: w.Waits, Approvals: w.Approvals, ClockFrom: w.ClockFrom, plan: newPlanRecord(p)}
+		Since: w.Since, HoldEnd: w.HoldEnd, RaisedAt: w.RaisedAt, Stalled: w.Stalled, Waits: w.Waits, Approvals: w.Approvals, ClockFrom: w.ClockFrom,
+		Gates: w.Gates, plan: newPlanRecord(p)}
 	for _, x := range e.Evidence {
 		// The plan may be another one, in which the metric has another index or is missing. Its name decides.
 		index := slices.IndexFunc(r.plan.metrics(x.Kind, x.Step), func(m Metric) bool { return m.Name == x.Name })

@@ -1,13 +1,16 @@
 package model
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // enter begins a step and carries it out. A hold begins in an entry of its own, after the weight is live, so it is
 // always served in full.
 func (m *Transition) enter(step int) {
 	r, now := m.Rollout, m.in.Now
 	r.Step, r.Since, r.ClockFrom, r.HoldEnd, r.Approvals, r.Stalled = step, now, now, 0, nil, false
-	r.Phase, m.Event.Kind = PhaseProgressing, EventStep
+	r.Phase, r.Gates, m.Event.Kind = PhaseProgressing, nil, EventStep
 	raised := false
 	if s := r.Current(); s != nil {
 		switch {
@@ -22,6 +25,10 @@ func (m *Transition) enter(step int) {
 			}
 		case s.Analysis != nil:
 			m.open(RunInline, s.Analysis.Metrics)
+		case s.Gates != nil:
+			if m.judgeGates(nil) {
+				m.Event.Kind, m.Event.Why = EventPaused, strings.TrimPrefix(m.Event.Why+"; "+r.Gates.String(), "; ")
+			}
 		default:
 			m.wait(now)
 		}
@@ -65,6 +72,9 @@ func (m *Transition) rest(why Reason, now int64) {
 func (m *Transition) watch(raised bool) {
 	r, b := m.Rollout, m.Rollout.plan.plan.Analysis.Background
 	if b == nil || r.Current() == nil || r.Step < b.StartingStep || r.openRun(RunBackground) != nil {
+		return
+	}
+	if len(r.Gates) > 0 && r.RaisedAt == 0 { // nobody has the candidate yet, and the wait for data about it would never end
 		return
 	}
 	last := r.lastRun(RunBackground, -1)

@@ -84,6 +84,8 @@ func (r *Rollout) Illegal(move Move, hint string) *Error {
 		detail += "; start it again with retry"
 	case r.Reason == ReasonUnseen && move == MoveResume:
 		detail += "; it goes on by itself when people can see the candidate: " + r.HiddenSince().Why
+	case r.Reason == ReasonGate:
+		detail += "; " + r.Gates.String() + "; it goes on by itself when they are, and promote overrides them"
 	case r.Phase == PhasePaused && move == MoveResume:
 		detail += "; this wait is ended by promote or by an approval"
 	case !r.Phase.Live():

@@ -15,7 +15,8 @@ type Surroundings struct {
 	FrozenSince int64   // since when the clocks of the flag's rollouts stand still; 0: they run
 	Burn        *Burn   // of the environment's error budget, where that is burning
 
-	RolloutRules // asked only by the moves that need to know
+	Facts        GateFacts // asked only at a step of gates
+	RolloutRules           // asked only by the moves that need to know
 }
 
 // RolloutRules are those about a rollout that only the state as a whole can judge.
@@ -180,6 +181,10 @@ func (m *Transition) done(c MoveRequest) error {
 	if !m.Rollout.StepDone(m.in.Now) && !m.Rollout.Proven() {
 		return m.Rollout.Illegal(c.Move, "the step is not done")
 	}
+	// What a gate depends on may have changed since it was found open, and that leaves the revision of this rollout alone.
+	if gates := JudgeGates(m.Rollout, m.in.Facts, nil); !gates.Open() {
+		return m.Rollout.Illegal(c.Move, gates.String())
+	}
 	if s := m.Rollout.Current(); s != nil && s.Hold != nil {
 		if missing := m.Rollout.EvidenceMissing(); len(missing) > 0 {
 			return m.Rollout.Illegal(c.Move, fmt.Sprintf("%v has not succeeded since the last raise", missing))
@@ -215,7 +220,7 @@ func (m *Transition) promote(c MoveRequest) error {
 			m.setAside()
 		}
 	}
-	if h := m.Rollout.Current().Hold; h != nil && !h.Forever() || c.Move == MoveSkip {
+	if h := m.Rollout.Current().Hold; h != nil && !h.Forever() || len(m.Rollout.Gates) > 0 || c.Move == MoveSkip {
 		m.Event.Override = true
 	}
 	if c.Move == MoveSkip { // the next step is left out: the rollout goes to the one behind it
@@ -253,6 +258,9 @@ func (m *Transition) approve(c MoveRequest) error {
 	}
 	m.Rollout.Approvals = append(m.Rollout.Approvals, by)
 	m.Event.Kind = EventApproved
+	if len(m.Rollout.Gates) > 0 {
+		return m.approveGates()
+	}
 	if len(m.Rollout.Approvals) < m.Rollout.Current().Approval.Needed() {
 		return nil
 	}
@@ -300,7 +308,7 @@ func (m *Transition) complete() error {
 	m.Earlier = append(m.Earlier, last)
 	m.Rollout.Phase, m.Rollout.Reason, m.Rollout.Waits, m.Rollout.PausedAt, m.Rollout.HoldEnd, m.Rollout.EndedAt = PhaseCompleted, "", nil, 0, 0, m.in.Now
 	m.Rollout.Step, m.Rollout.Weight, m.Rollout.Rings, m.Rollout.Previewed, m.Rollout.Cause = len(m.Rollout.plan.steps), All, nil, false, ""
-	m.Event.Kind, m.Completes = EventCompleted, true
+	m.Rollout.Gates, m.Event.Kind, m.Completes = nil, EventCompleted, true
 	return nil
 }
 
@@ -315,7 +323,7 @@ func (m *Transition) stop(phase Phase, runs RunPhase, cause string) {
 	// decides.
 	keep := m.Rollout.plan.plan.KeepsPreview() && slices.Contains(m.Rollout.Rings, RingPreview) && phase != PhaseSuperseded
 	m.Rollout.Phase, m.Rollout.Reason, m.Rollout.Waits, m.Rollout.PausedAt, m.Rollout.HoldEnd, m.Rollout.EndedAt = phase, "", nil, 0, 0, m.in.Now
-	m.Rollout.Weight, m.Rollout.Rings, m.Rollout.Previewed, m.Rollout.Cause = 0, nil, keep, cause
+	m.Rollout.Weight, m.Rollout.Rings, m.Rollout.Previewed, m.Rollout.Cause, m.Rollout.Gates = 0, nil, keep, cause, nil
 	if keep {
 		m.Rollout.Rings = []string{RingPreview}
 	}

@@ -24,10 +24,12 @@ func (r *Rollout) Waiting() []Wait {
 		return nil
 	}
 	out := slices.Clone(r.waits())
-	switch r.stepWait() {
-	case ReasonHold:
+	switch reason := r.stepWait(); {
+	case reason != "" && len(r.Gates) > 0:
+		out = append(out, Wait{Reason: reason, Since: r.Since, Why: r.Gates.String()})
+	case reason == ReasonHold:
 		out = append(out, Wait{Reason: ReasonHold, Since: r.Since, Why: "the step lasts until a person promotes"})
-	case ReasonApproval:
+	case reason == ReasonApproval:
 		out = append(out, Wait{Reason: ReasonApproval, Since: r.Since, Why: fmt.Sprintf("%d of %d approvals are given", len(r.Approvals), r.Current().Approval.Needed())})
 	}
 	return out
@@ -35,7 +37,7 @@ func (r *Rollout) Waiting() []Wait {
 
 // waits are the reasons that do not follow from the step. A record of state version 1 has one at most, and says who gave it in its events.
 func (r *Rollout) waits() []Wait {
-	if len(r.Waits) > 0 || r.Phase != PhasePaused || r.Reason == ReasonHold || r.Reason == ReasonApproval {
+	if len(r.Waits) > 0 || r.Phase != PhasePaused || r.Reason == ReasonHold || r.Reason == ReasonApproval || r.Reason == ReasonGate {
 		return r.Waits
 	}
 	w := Wait{Reason: r.Reason, Since: r.PausedAt}
@@ -53,7 +55,7 @@ func (r *Rollout) WaitsFor(reason Reason) bool {
 	return r.Phase == PhasePaused && (r.stepWait() == reason && reason != "" || slices.ContainsFunc(r.waits(), func(w Wait) bool { return w.Reason == reason }))
 }
 
-// stepWait is what the current step asks of a person and has not got.
+// stepWait is what the current step asks of a person or of its gates and has not got.
 func (r *Rollout) stepWait() Reason {
 	switch s := r.Current(); {
 	case s == nil:
@@ -61,6 +63,8 @@ func (r *Rollout) stepWait() Reason {
 		return ReasonHold
 	case s.Approval != nil && len(r.Approvals) < s.Approval.Needed():
 		return ReasonApproval
+	case s.Gates != nil:
+		return r.Gates.wait()
 	}
 	return ""
 }

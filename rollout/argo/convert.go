@@ -128,7 +128,7 @@ func (c *converter) plan(root field) *fsm.Plan {
 		strategy.refuse("a Rollout needs the strategy canary or blueGreen")
 	}
 	c.dryRun(p)
-	if len(p.Gates()) == 0 {
+	if len(p.Metrics()) == 0 {
 		p.Analysis.None = true
 		c.note("the Rollout has no analysis: the plan says `analysis: none` and goes on by time alone")
 	}

@@ -42,9 +42,11 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Answer, er
 	if err != nil {
 		return rollout.Answer{}, fmt.Errorf("web: %w", err)
 	}
-	request.Header.Set("Accept", "application/json")
+	if !q.StatusOnly {
+		request.Header.Set("Accept", "application/json")
+	}
 	raw, err := s.get(request)
-	if err != nil {
+	if err != nil || q.StatusOnly {
 		return rollout.Answer{}, err
 	}
 	selected, err := Read(raw, q.JSONPath)

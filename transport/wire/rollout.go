@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -23,6 +24,7 @@ func EncodeRollout(env *fsm.Environment, r *fsm.Rollout, detail bool) (*hoistv1.
 		Step: int32(r.Step), Weight: percent(r.Weight), Rings: r.Rings, CreatedAt: millis(r.CreatedAt), Since: millis(r.Since),
 		HoldEnd: later(r.HoldEnd), EndedAt: later(r.EndedAt), By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
 		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: steps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
+		Gates: encodeGates(r.Gates),
 	}
 	if r.Phase.Live() {
 		m.EvidenceMissing, m.Proxies = r.EvidenceMissing(), env.RoutesLack(r.Flag)
@@ -127,10 +129,23 @@ func stepText(s *fsm.Step) string {
 		return fmt.Sprintf("approval by %d", max(1, s.Approval.Count))
 	}
 	var names []string
+	if s.Gates != nil {
+		for _, g := range *s.Gates {
+			names = append(names, g.Name)
+		}
+		return "gates " + strings.Join(names, ", ")
+	}
 	for _, m := range s.Analysis.Metrics {
 		names = append(names, m.Name)
 	}
 	return "analysis of " + strings.Join(names, ", ")
+}
+
+func encodeGates(list model.GateVerdicts) (out []*hoistv1.RolloutGate) {
+	for _, v := range list {
+		out = append(out, &hoistv1.RolloutGate{Name: v.Name, Kind: v.Kind, State: string(v.State), Why: v.Why, NeedsApproval: v.NeedsApproval})
+	}
+	return out
 }
 
 func encodeRun(r *fsm.Rollout, run *fsm.Run) *hoistv1.RolloutRun {
@@ -161,6 +176,9 @@ func encodeEvent(r *fsm.Rollout, e *fsm.Event) *hoistv1.RolloutEvent {
 	m := &hoistv1.RolloutEvent{Seq: e.Seq, Revision: e.Revision, At: millis(e.At), Kind: e.Kind, Move: string(e.Move),
 		Actor: EncodeActor(e.Actor), Attempt: int32(e.Attempt), From: int32(e.From), Step: int32(e.Step), Weight: percent(e.Weight),
 		Phase: string(e.Phase), Reason: string(cmp.Or(e.Added, e.Pause)), Rule: e.Rule, Why: e.Why, Override: e.Override}
+	if e.Was != nil && e.Step != e.From {
+		m.Gates = encodeGates(e.Was.Gates)
+	}
 	for i := range e.Evidence {
 		x := &e.Evidence[i]
 		by := r.Metric(&fsm.Run{Kind: x.Kind, Step: x.Step}, &x.MetricState)

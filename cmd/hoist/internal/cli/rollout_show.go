@@ -39,6 +39,10 @@ func ladder(r *hoistv1.Rollout, now time.Time) []string {
 	for _, x := range r.GetReceivers() {
 		lines = append(lines, "  notifies "+receiverLine(x))
 	}
+	width := 24
+	for _, s := range r.GetSteps() {
+		width = max(width, len(s.GetText()))
+	}
 	for i, s := range r.GetSteps() {
 		mark := " "
 		switch {
@@ -47,7 +51,7 @@ func ladder(r *hoistv1.Rollout, now time.Time) []string {
 		case int32(i) == r.GetStep() && r.GetEndedAt() == nil:
 			mark = "▶"
 		}
-		line := fmt.Sprintf("  %s %2d  %-24s %6s", mark, i, s.GetText(), output.Percent(s.GetWeight()))
+		line := fmt.Sprintf("  %s %2d  %-*s %6s", mark, i, width, s.GetText(), output.Percent(s.GetWeight()))
 		if mark == "▶" && r.GetHoldEnd() != nil && r.GetPhase() == "holding" {
 			if left := r.GetHoldEnd().AsTime().Sub(now).Round(time.Second); left > 0 {
 				line += fmt.Sprintf("  %s left", left)
@@ -56,6 +60,9 @@ func ladder(r *hoistv1.Rollout, now time.Time) []string {
 			}
 		}
 		lines = append(lines, line)
+		if mark == "▶" {
+			lines = append(lines, gateLines("          ", r.GetGates())...)
+		}
 	}
 	for _, run := range r.GetRuns() {
 		lines = append(lines, fmt.Sprintf("  %s run %d: %s", run.GetKind(), run.GetId(), run.GetPhase()))
@@ -69,6 +76,18 @@ func ladder(r *hoistv1.Rollout, now time.Time) []string {
 	return lines
 }
 
+// gateLines lists gates in columns: state, name and why.
+func gateLines(indent string, gates []*hoistv1.RolloutGate) (lines []string) {
+	width := 0
+	for _, g := range gates {
+		width = max(width, len(g.GetName()))
+	}
+	for _, g := range gates {
+		lines = append(lines, fmt.Sprintf("%s%-7s  %-*s  %s", indent, g.GetState(), width, g.GetName(), g.GetWhy()))
+	}
+	return lines
+}
+
 // waitLine says one thing that a rollout waits for.
 func waitLine(w *hoistv1.RolloutWait) string {
 	line := w.GetReason()
@@ -77,7 +96,7 @@ func waitLine(w *hoistv1.RolloutWait) string {
 		line = "paused " + by(w.GetBy())
 	case fsm.ReasonUnseen:
 		line = "nobody can see the new variant"
-	case fsm.ReasonHold, fsm.ReasonApproval, fsm.ReasonNoData:
+	case fsm.ReasonHold, fsm.ReasonApproval, fsm.ReasonGate, fsm.ReasonNoData:
 		line = "waits"
 	}
 	line += " since " + w.GetSince().AsTime().Local().Format(time.DateTime)
@@ -196,6 +215,9 @@ func explainRollout(a *command.App, r *hoistv1.Rollout) error {
 			fmt.Fprint(a.Stdout, ", a manual override")
 		}
 		fmt.Fprintln(a.Stdout)
+		for _, line := range gateLines("  gate ", e.GetGates()) {
+			a.Print("%s\n", line)
+		}
 		for _, x := range e.GetEvidence() {
 			doubts += explainEvidence(a, plan, e, x)
 		}

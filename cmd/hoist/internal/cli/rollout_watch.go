@@ -101,9 +101,16 @@ type record struct {
 	Reason    string           `json:"reason,omitempty"`
 	Cause     string           `json:"cause,omitempty"`
 	Metrics   []recordedMetric `json:"metrics,omitempty"`
+	Gates     []recordedGate   `json:"gates,omitempty"`
 	Overrides []string         `json:"overrides,omitempty"`
 	PlanHash  string           `json:"planHash"`
 	Revision  uint64           `json:"revision"`
+}
+
+type recordedGate struct {
+	Name  string `json:"name"`
+	State string `json:"state"`
+	Why   string `json:"why"`
 }
 
 type recordedMetric struct {
@@ -120,6 +127,9 @@ type recordedMetric struct {
 func recordOf(r *hoistv1.Rollout) record {
 	out := record{Verdict: r.GetPhase(), Rollout: r.GetId(), Flag: r.GetFlag(), Candidate: r.GetCandidate(), Attempt: r.GetAttempt(),
 		Step: r.GetStep(), Weight: r.GetWeight(), Reason: r.GetReason(), Cause: r.GetCause(), PlanHash: r.GetPlanHash(), Revision: r.GetRevision()}
+	for _, g := range r.GetGates() {
+		out.Gates = append(out.Gates, recordedGate{g.GetName(), g.GetState(), g.GetWhy()})
+	}
 	for _, run := range r.GetRuns() {
 		for _, m := range run.GetMetrics() {
 			one := recordedMetric{Name: m.GetName(), Phase: m.GetPhase(), Count: m.GetCount(), Successful: m.GetSuccessful(), Failed: m.GetFailed(), Query: m.GetQuery()}
@@ -172,6 +182,9 @@ func verdictOf(r *hoistv1.Rollout, through bool) error {
 		next := "hoist rollout resume " + id
 		if r.GetReason() == "hold" || r.GetReason() == "approval" {
 			next = "hoist rollout promote " + id
+		}
+		if r.GetReason() == "approval" && len(r.GetGates()) > 0 { // promote would override the other gates too
+			next = "hoist rollout approve " + id
 		}
 		return &failure.Error{Code: failure.ExitPaused, Message: "the rollout is paused and needs a person: " + r.GetReason(), Try: next + ", or hoist rollout abort " + id}
 	}

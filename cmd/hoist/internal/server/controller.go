@@ -40,12 +40,20 @@ func (p plans) Parse(document []byte) (*fsm.Plan, []string, error) {
 				"this server knows no webhook %q; its webhooks_file names the ones there are", name)}}
 		}
 	}
-	for _, m := range plan.Gates() {
+	for _, m := range plan.Metrics() {
 		if m.Outcomes != nil {
 			continue // the servers count them
 		}
 		if err := p.now.Load().providers.Covers(addressOf(m)); err != nil {
 			return nil, nil, fsm.Problems{{Field: "/metrics/" + m.Name, Code: "plan.address", Message: err.Error()}}
+		}
+	}
+	for at, g := range plan.StepGates() {
+		if !g.Asks() {
+			continue
+		}
+		if err := p.now.Load().providers.Covers(addressOf(g.Metric())); err != nil {
+			return nil, nil, fsm.Problems{{Field: at, Code: "plan.address", Message: err.Error()}}
 		}
 	}
 	return plan, rollout.Warnings(plan), nil

@@ -36,7 +36,7 @@ type Rollout struct {
 	Stable    string `protobuf:"bytes,7,opt,name=stable,proto3" json:"stable,omitempty"`
 	// progressing, holding, paused, completed, aborted, rolled_back, superseded.
 	Phase string `protobuf:"bytes,8,opt,name=phase,proto3" json:"phase,omitempty"`
-	// Why it is paused: hold, approval, manual, unseen (nobody can see the candidate), no-data, deadline, no-data-timeout, inconclusive,
+	// Why it is paused: hold, approval, gate, manual, unseen (nobody can see the candidate), no-data, deadline, no-data-timeout, inconclusive,
 	// stable-unhealthy, failed. Of several reasons the most serious; waits has them all.
 	Reason string `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`
 	// What ended it.
@@ -78,7 +78,9 @@ type Rollout struct {
 	// Everything that a paused rollout waits for. Each wait ends by itself or by the person it needs, whatever becomes of the others.
 	Waits []*RolloutWait `protobuf:"bytes,35,rep,name=waits,proto3" json:"waits,omitempty"`
 	// Proxies that do not send people where the flag says, and why. The rollout does not go on before they do.
-	Proxies       string `protobuf:"bytes,36,opt,name=proxies,proto3" json:"proxies,omitempty"`
+	Proxies string `protobuf:"bytes,36,opt,name=proxies,proto3" json:"proxies,omitempty"`
+	// Every gate of the current step, open or not; empty at another kind of step.
+	Gates         []*RolloutGate `protobuf:"bytes,37,rep,name=gates,proto3" json:"gates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -365,6 +367,94 @@ func (x *Rollout) GetProxies() string {
 	return ""
 }
 
+func (x *Rollout) GetGates() []*RolloutGate {
+	if x != nil {
+		return x.Gates
+	}
+	return nil
+}
+
+// RolloutGate is how one gate stands.
+type RolloutGate struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// window, approval, policy, rollout, web or prometheus.
+	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	// open, closed, or pending: not judged yet.
+	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// In words, such as "opens Mon 5 Jan 09:00 CET".
+	Why string `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`
+	// It stays closed until somebody approves.
+	NeedsApproval bool `protobuf:"varint,5,opt,name=needs_approval,json=needsApproval,proto3" json:"needs_approval,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RolloutGate) Reset() {
+	*x = RolloutGate{}
+	mi := &file_hoist_v1_rollout_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RolloutGate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RolloutGate) ProtoMessage() {}
+
+func (x *RolloutGate) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_rollout_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RolloutGate.ProtoReflect.Descriptor instead.
+func (*RolloutGate) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RolloutGate) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RolloutGate) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RolloutGate) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *RolloutGate) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *RolloutGate) GetNeedsApproval() bool {
+	if x != nil {
+		return x.NeedsApproval
+	}
+	return false
+}
+
 // RolloutWait is one reason for which a rollout does not go on.
 type RolloutWait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -380,7 +470,7 @@ type RolloutWait struct {
 
 func (x *RolloutWait) Reset() {
 	*x = RolloutWait{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[1]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -392,7 +482,7 @@ func (x *RolloutWait) String() string {
 func (*RolloutWait) ProtoMessage() {}
 
 func (x *RolloutWait) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[1]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -405,7 +495,7 @@ func (x *RolloutWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutWait.ProtoReflect.Descriptor instead.
 func (*RolloutWait) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *RolloutWait) GetReason() string {
@@ -455,7 +545,7 @@ type NoticeReceiver struct {
 
 func (x *NoticeReceiver) Reset() {
 	*x = NoticeReceiver{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[2]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -467,7 +557,7 @@ func (x *NoticeReceiver) String() string {
 func (*NoticeReceiver) ProtoMessage() {}
 
 func (x *NoticeReceiver) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[2]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -480,7 +570,7 @@ func (x *NoticeReceiver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoticeReceiver.ProtoReflect.Descriptor instead.
 func (*NoticeReceiver) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *NoticeReceiver) GetName() string {
@@ -552,7 +642,7 @@ type RolloutStep struct {
 
 func (x *RolloutStep) Reset() {
 	*x = RolloutStep{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[3]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -564,7 +654,7 @@ func (x *RolloutStep) String() string {
 func (*RolloutStep) ProtoMessage() {}
 
 func (x *RolloutStep) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[3]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -577,7 +667,7 @@ func (x *RolloutStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutStep.ProtoReflect.Descriptor instead.
 func (*RolloutStep) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RolloutStep) GetText() string {
@@ -613,7 +703,7 @@ type RolloutRun struct {
 
 func (x *RolloutRun) Reset() {
 	*x = RolloutRun{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[4]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -625,7 +715,7 @@ func (x *RolloutRun) String() string {
 func (*RolloutRun) ProtoMessage() {}
 
 func (x *RolloutRun) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[4]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -638,7 +728,7 @@ func (x *RolloutRun) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutRun.ProtoReflect.Descriptor instead.
 func (*RolloutRun) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *RolloutRun) GetId() int32 {
@@ -722,7 +812,7 @@ type RolloutMetric struct {
 
 func (x *RolloutMetric) Reset() {
 	*x = RolloutMetric{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[5]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -734,7 +824,7 @@ func (x *RolloutMetric) String() string {
 func (*RolloutMetric) ProtoMessage() {}
 
 func (x *RolloutMetric) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[5]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -747,7 +837,7 @@ func (x *RolloutMetric) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutMetric.ProtoReflect.Descriptor instead.
 func (*RolloutMetric) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RolloutMetric) GetName() string {
@@ -873,7 +963,7 @@ type RolloutMeasurement struct {
 
 func (x *RolloutMeasurement) Reset() {
 	*x = RolloutMeasurement{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[6]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -885,7 +975,7 @@ func (x *RolloutMeasurement) String() string {
 func (*RolloutMeasurement) ProtoMessage() {}
 
 func (x *RolloutMeasurement) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[6]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -898,7 +988,7 @@ func (x *RolloutMeasurement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutMeasurement.ProtoReflect.Descriptor instead.
 func (*RolloutMeasurement) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RolloutMeasurement) GetAt() *timestamppb.Timestamp {
@@ -959,17 +1049,19 @@ type RolloutEvent struct {
 	Phase    string                 `protobuf:"bytes,11,opt,name=phase,proto3" json:"phase,omitempty"`
 	Reason   string                 `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`
 	// Of the controller's decision: D1 to D11.
-	Rule          string             `protobuf:"bytes,13,opt,name=rule,proto3" json:"rule,omitempty"`
-	Why           string             `protobuf:"bytes,14,opt,name=why,proto3" json:"why,omitempty"`
-	Override      bool               `protobuf:"varint,15,opt,name=override,proto3" json:"override,omitempty"`
-	Evidence      []*RolloutEvidence `protobuf:"bytes,16,rep,name=evidence,proto3" json:"evidence,omitempty"`
+	Rule     string             `protobuf:"bytes,13,opt,name=rule,proto3" json:"rule,omitempty"`
+	Why      string             `protobuf:"bytes,14,opt,name=why,proto3" json:"why,omitempty"`
+	Override bool               `protobuf:"varint,15,opt,name=override,proto3" json:"override,omitempty"`
+	Evidence []*RolloutEvidence `protobuf:"bytes,16,rep,name=evidence,proto3" json:"evidence,omitempty"`
+	// How the gates stood when the move left their step.
+	Gates         []*RolloutGate `protobuf:"bytes,17,rep,name=gates,proto3" json:"gates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RolloutEvent) Reset() {
 	*x = RolloutEvent{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -981,7 +1073,7 @@ func (x *RolloutEvent) String() string {
 func (*RolloutEvent) ProtoMessage() {}
 
 func (x *RolloutEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[7]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -994,7 +1086,7 @@ func (x *RolloutEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutEvent.ProtoReflect.Descriptor instead.
 func (*RolloutEvent) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RolloutEvent) GetSeq() uint64 {
@@ -1109,6 +1201,13 @@ func (x *RolloutEvent) GetEvidence() []*RolloutEvidence {
 	return nil
 }
 
+func (x *RolloutEvent) GetGates() []*RolloutGate {
+	if x != nil {
+		return x.Gates
+	}
+	return nil
+}
+
 // RolloutEvidence is what one metric had to say at a move.
 type RolloutEvidence struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1122,7 +1221,7 @@ type RolloutEvidence struct {
 
 func (x *RolloutEvidence) Reset() {
 	*x = RolloutEvidence{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1233,7 @@ func (x *RolloutEvidence) String() string {
 func (*RolloutEvidence) ProtoMessage() {}
 
 func (x *RolloutEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[8]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1246,7 @@ func (x *RolloutEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutEvidence.ProtoReflect.Descriptor instead.
 func (*RolloutEvidence) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RolloutEvidence) GetRun() int32 {
@@ -1197,7 +1296,7 @@ type Freeze struct {
 
 func (x *Freeze) Reset() {
 	*x = Freeze{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1209,7 +1308,7 @@ func (x *Freeze) String() string {
 func (*Freeze) ProtoMessage() {}
 
 func (x *Freeze) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[9]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1222,7 +1321,7 @@ func (x *Freeze) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Freeze.ProtoReflect.Descriptor instead.
 func (*Freeze) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Freeze) GetReason() string {
@@ -1297,7 +1396,7 @@ type Budget struct {
 
 func (x *Budget) Reset() {
 	*x = Budget{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1408,7 @@ func (x *Budget) String() string {
 func (*Budget) ProtoMessage() {}
 
 func (x *Budget) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[10]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1421,7 @@ func (x *Budget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Budget.ProtoReflect.Descriptor instead.
 func (*Budget) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Budget) GetObjective() float64 {
@@ -1407,7 +1506,7 @@ type SetBudgetRequest struct {
 
 func (x *SetBudgetRequest) Reset() {
 	*x = SetBudgetRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1419,7 +1518,7 @@ func (x *SetBudgetRequest) String() string {
 func (*SetBudgetRequest) ProtoMessage() {}
 
 func (x *SetBudgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[11]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1432,7 +1531,7 @@ func (x *SetBudgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBudgetRequest.ProtoReflect.Descriptor instead.
 func (*SetBudgetRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SetBudgetRequest) GetEnvironment() string {
@@ -1466,7 +1565,7 @@ type SetBudgetResponse struct {
 
 func (x *SetBudgetResponse) Reset() {
 	*x = SetBudgetResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1478,7 +1577,7 @@ func (x *SetBudgetResponse) String() string {
 func (*SetBudgetResponse) ProtoMessage() {}
 
 func (x *SetBudgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[12]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1491,7 +1590,7 @@ func (x *SetBudgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetBudgetResponse.ProtoReflect.Descriptor instead.
 func (*SetBudgetResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SetBudgetResponse) GetBudget() *Budget {
@@ -1518,7 +1617,7 @@ type GetBudgetRequest struct {
 
 func (x *GetBudgetRequest) Reset() {
 	*x = GetBudgetRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1530,7 +1629,7 @@ func (x *GetBudgetRequest) String() string {
 func (*GetBudgetRequest) ProtoMessage() {}
 
 func (x *GetBudgetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[13]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1543,7 +1642,7 @@ func (x *GetBudgetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBudgetRequest.ProtoReflect.Descriptor instead.
 func (*GetBudgetRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetBudgetRequest) GetEnvironment() string {
@@ -1572,7 +1671,7 @@ type GetBudgetResponse struct {
 
 func (x *GetBudgetResponse) Reset() {
 	*x = GetBudgetResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1584,7 +1683,7 @@ func (x *GetBudgetResponse) String() string {
 func (*GetBudgetResponse) ProtoMessage() {}
 
 func (x *GetBudgetResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[14]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1597,7 +1696,7 @@ func (x *GetBudgetResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetBudgetResponse.ProtoReflect.Descriptor instead.
 func (*GetBudgetResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GetBudgetResponse) GetBudget() *Budget {
@@ -1635,7 +1734,7 @@ type StartRolloutRequest struct {
 
 func (x *StartRolloutRequest) Reset() {
 	*x = StartRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1647,7 +1746,7 @@ func (x *StartRolloutRequest) String() string {
 func (*StartRolloutRequest) ProtoMessage() {}
 
 func (x *StartRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[15]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1660,7 +1759,7 @@ func (x *StartRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRolloutRequest.ProtoReflect.Descriptor instead.
 func (*StartRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StartRolloutRequest) GetEnvironment() string {
@@ -1704,7 +1803,7 @@ type StartRolloutResponse struct {
 
 func (x *StartRolloutResponse) Reset() {
 	*x = StartRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1716,7 +1815,7 @@ func (x *StartRolloutResponse) String() string {
 func (*StartRolloutResponse) ProtoMessage() {}
 
 func (x *StartRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[16]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1729,7 +1828,7 @@ func (x *StartRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartRolloutResponse.ProtoReflect.Descriptor instead.
 func (*StartRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *StartRolloutResponse) GetRollout() *Rollout {
@@ -1766,7 +1865,7 @@ type GetRolloutRequest struct {
 
 func (x *GetRolloutRequest) Reset() {
 	*x = GetRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1778,7 +1877,7 @@ func (x *GetRolloutRequest) String() string {
 func (*GetRolloutRequest) ProtoMessage() {}
 
 func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[17]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1791,7 +1890,7 @@ func (x *GetRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutRequest.ProtoReflect.Descriptor instead.
 func (*GetRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *GetRolloutRequest) GetEnvironment() string {
@@ -1832,7 +1931,7 @@ type GetRolloutResponse struct {
 
 func (x *GetRolloutResponse) Reset() {
 	*x = GetRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +1943,7 @@ func (x *GetRolloutResponse) String() string {
 func (*GetRolloutResponse) ProtoMessage() {}
 
 func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[18]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +1956,7 @@ func (x *GetRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRolloutResponse.ProtoReflect.Descriptor instead.
 func (*GetRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetRolloutResponse) GetRollout() *Rollout {
@@ -1889,7 +1988,7 @@ type RolloutHistoryRequest struct {
 
 func (x *RolloutHistoryRequest) Reset() {
 	*x = RolloutHistoryRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1901,7 +2000,7 @@ func (x *RolloutHistoryRequest) String() string {
 func (*RolloutHistoryRequest) ProtoMessage() {}
 
 func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[19]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1914,7 +2013,7 @@ func (x *RolloutHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRequest.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RolloutHistoryRequest) GetEnvironment() string {
@@ -1964,7 +2063,7 @@ type RolloutHistoryResponse struct {
 
 func (x *RolloutHistoryResponse) Reset() {
 	*x = RolloutHistoryResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1976,7 +2075,7 @@ func (x *RolloutHistoryResponse) String() string {
 func (*RolloutHistoryResponse) ProtoMessage() {}
 
 func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[20]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1989,7 +2088,7 @@ func (x *RolloutHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryResponse.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RolloutHistoryResponse) GetRows() []*RolloutHistoryRow {
@@ -2027,7 +2126,7 @@ type RolloutHistoryRow struct {
 
 func (x *RolloutHistoryRow) Reset() {
 	*x = RolloutHistoryRow{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2138,7 @@ func (x *RolloutHistoryRow) String() string {
 func (*RolloutHistoryRow) ProtoMessage() {}
 
 func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[21]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2151,7 @@ func (x *RolloutHistoryRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RolloutHistoryRow.ProtoReflect.Descriptor instead.
 func (*RolloutHistoryRow) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RolloutHistoryRow) GetRow() *AuditRow {
@@ -2083,7 +2182,7 @@ type ListRolloutsRequest struct {
 
 func (x *ListRolloutsRequest) Reset() {
 	*x = ListRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2095,7 +2194,7 @@ func (x *ListRolloutsRequest) String() string {
 func (*ListRolloutsRequest) ProtoMessage() {}
 
 func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[22]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2108,7 +2207,7 @@ func (x *ListRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*ListRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListRolloutsRequest) GetEnvironment() string {
@@ -2150,7 +2249,7 @@ type ListRolloutsResponse struct {
 
 func (x *ListRolloutsResponse) Reset() {
 	*x = ListRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2162,7 +2261,7 @@ func (x *ListRolloutsResponse) String() string {
 func (*ListRolloutsResponse) ProtoMessage() {}
 
 func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[23]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2175,7 +2274,7 @@ func (x *ListRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*ListRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListRolloutsResponse) GetRollouts() []*Rollout {
@@ -2207,7 +2306,7 @@ type MoveRolloutRequest struct {
 
 func (x *MoveRolloutRequest) Reset() {
 	*x = MoveRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2318,7 @@ func (x *MoveRolloutRequest) String() string {
 func (*MoveRolloutRequest) ProtoMessage() {}
 
 func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[24]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2331,7 @@ func (x *MoveRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutRequest.ProtoReflect.Descriptor instead.
 func (*MoveRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *MoveRolloutRequest) GetEnvironment() string {
@@ -2280,7 +2379,7 @@ type MoveRolloutResponse struct {
 
 func (x *MoveRolloutResponse) Reset() {
 	*x = MoveRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2292,7 +2391,7 @@ func (x *MoveRolloutResponse) String() string {
 func (*MoveRolloutResponse) ProtoMessage() {}
 
 func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[25]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2305,7 +2404,7 @@ func (x *MoveRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveRolloutResponse.ProtoReflect.Descriptor instead.
 func (*MoveRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *MoveRolloutResponse) GetRollout() *Rollout {
@@ -2332,7 +2431,7 @@ type WatchRolloutRequest struct {
 
 func (x *WatchRolloutRequest) Reset() {
 	*x = WatchRolloutRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2344,7 +2443,7 @@ func (x *WatchRolloutRequest) String() string {
 func (*WatchRolloutRequest) ProtoMessage() {}
 
 func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[26]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2357,7 +2456,7 @@ func (x *WatchRolloutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutRequest.ProtoReflect.Descriptor instead.
 func (*WatchRolloutRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WatchRolloutRequest) GetEnvironment() string {
@@ -2384,7 +2483,7 @@ type WatchRolloutResponse struct {
 
 func (x *WatchRolloutResponse) Reset() {
 	*x = WatchRolloutResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2396,7 +2495,7 @@ func (x *WatchRolloutResponse) String() string {
 func (*WatchRolloutResponse) ProtoMessage() {}
 
 func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[27]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2409,7 +2508,7 @@ func (x *WatchRolloutResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRolloutResponse.ProtoReflect.Descriptor instead.
 func (*WatchRolloutResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WatchRolloutResponse) GetRollout() *Rollout {
@@ -2437,7 +2536,7 @@ type KillRolloutsRequest struct {
 
 func (x *KillRolloutsRequest) Reset() {
 	*x = KillRolloutsRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2449,7 +2548,7 @@ func (x *KillRolloutsRequest) String() string {
 func (*KillRolloutsRequest) ProtoMessage() {}
 
 func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[28]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2462,7 +2561,7 @@ func (x *KillRolloutsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsRequest.ProtoReflect.Descriptor instead.
 func (*KillRolloutsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *KillRolloutsRequest) GetEnvironment() string {
@@ -2497,7 +2596,7 @@ type KillRolloutsResponse struct {
 
 func (x *KillRolloutsResponse) Reset() {
 	*x = KillRolloutsResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2509,7 +2608,7 @@ func (x *KillRolloutsResponse) String() string {
 func (*KillRolloutsResponse) ProtoMessage() {}
 
 func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[29]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2522,7 +2621,7 @@ func (x *KillRolloutsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRolloutsResponse.ProtoReflect.Descriptor instead.
 func (*KillRolloutsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{29}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KillRolloutsResponse) GetEnded() []string {
@@ -2557,7 +2656,7 @@ type FreezeRequest struct {
 
 func (x *FreezeRequest) Reset() {
 	*x = FreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2569,7 +2668,7 @@ func (x *FreezeRequest) String() string {
 func (*FreezeRequest) ProtoMessage() {}
 
 func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[30]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2582,7 +2681,7 @@ func (x *FreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeRequest.ProtoReflect.Descriptor instead.
 func (*FreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{30}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FreezeRequest) GetEnvironment() string {
@@ -2646,7 +2745,7 @@ type UnfreezeRequest struct {
 
 func (x *UnfreezeRequest) Reset() {
 	*x = UnfreezeRequest{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2658,7 +2757,7 @@ func (x *UnfreezeRequest) String() string {
 func (*UnfreezeRequest) ProtoMessage() {}
 
 func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[31]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2671,7 +2770,7 @@ func (x *UnfreezeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnfreezeRequest.ProtoReflect.Descriptor instead.
 func (*UnfreezeRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{31}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *UnfreezeRequest) GetEnvironment() string {
@@ -2713,7 +2812,7 @@ type FreezeResponse struct {
 
 func (x *FreezeResponse) Reset() {
 	*x = FreezeResponse{}
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2725,7 +2824,7 @@ func (x *FreezeResponse) String() string {
 func (*FreezeResponse) ProtoMessage() {}
 
 func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_rollout_proto_msgTypes[32]
+	mi := &file_hoist_v1_rollout_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2738,7 +2837,7 @@ func (x *FreezeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FreezeResponse.ProtoReflect.Descriptor instead.
 func (*FreezeResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{32}
+	return file_hoist_v1_rollout_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FreezeResponse) GetFreeze() *Freeze {
@@ -2759,7 +2858,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xc1\t\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xee\t\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -2800,7 +2899,14 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\vrecord_head\x18\" \x01(\tR\n" +
 	"recordHead\x12+\n" +
 	"\x05waits\x18# \x03(\v2\x15.hoist.v1.RolloutWaitR\x05waits\x12\x18\n" +
-	"\aproxies\x18$ \x01(\tR\aproxies\"\x8a\x01\n" +
+	"\aproxies\x18$ \x01(\tR\aproxies\x12+\n" +
+	"\x05gates\x18% \x03(\v2\x15.hoist.v1.RolloutGateR\x05gates\"\x84\x01\n" +
+	"\vRolloutGate\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\x12%\n" +
+	"\x0eneeds_approval\x18\x05 \x01(\bR\rneedsApproval\"\x8a\x01\n" +
 	"\vRolloutWait\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1f\n" +
 	"\x02by\x18\x02 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x120\n" +
@@ -2855,7 +2961,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x05value\x18\x03 \x01(\tR\x05value\x12\x16\n" +
 	"\x06stable\x18\x04 \x01(\tR\x06stable\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x16\n" +
-	"\x06digest\x18\x06 \x01(\tR\x06digest\"\xb8\x03\n" +
+	"\x06digest\x18\x06 \x01(\tR\x06digest\"\xe5\x03\n" +
 	"\fRolloutEvent\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12*\n" +
@@ -2873,7 +2979,8 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x04rule\x18\r \x01(\tR\x04rule\x12\x10\n" +
 	"\x03why\x18\x0e \x01(\tR\x03why\x12\x1a\n" +
 	"\boverride\x18\x0f \x01(\bR\boverride\x125\n" +
-	"\bevidence\x18\x10 \x03(\v2\x19.hoist.v1.RolloutEvidenceR\bevidence\"|\n" +
+	"\bevidence\x18\x10 \x03(\v2\x19.hoist.v1.RolloutEvidenceR\bevidence\x12+\n" +
+	"\x05gates\x18\x11 \x03(\v2\x15.hoist.v1.RolloutGateR\x05gates\"|\n" +
 	"\x0fRolloutEvidence\x12\x10\n" +
 	"\x03run\x18\x01 \x01(\x05R\x03run\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -3014,140 +3121,143 @@ func file_hoist_v1_rollout_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_rollout_proto_rawDescData
 }
 
-var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 33)
+var file_hoist_v1_rollout_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_hoist_v1_rollout_proto_goTypes = []any{
 	(*Rollout)(nil),                // 0: hoist.v1.Rollout
-	(*RolloutWait)(nil),            // 1: hoist.v1.RolloutWait
-	(*NoticeReceiver)(nil),         // 2: hoist.v1.NoticeReceiver
-	(*RolloutStep)(nil),            // 3: hoist.v1.RolloutStep
-	(*RolloutRun)(nil),             // 4: hoist.v1.RolloutRun
-	(*RolloutMetric)(nil),          // 5: hoist.v1.RolloutMetric
-	(*RolloutMeasurement)(nil),     // 6: hoist.v1.RolloutMeasurement
-	(*RolloutEvent)(nil),           // 7: hoist.v1.RolloutEvent
-	(*RolloutEvidence)(nil),        // 8: hoist.v1.RolloutEvidence
-	(*Freeze)(nil),                 // 9: hoist.v1.Freeze
-	(*Budget)(nil),                 // 10: hoist.v1.Budget
-	(*SetBudgetRequest)(nil),       // 11: hoist.v1.SetBudgetRequest
-	(*SetBudgetResponse)(nil),      // 12: hoist.v1.SetBudgetResponse
-	(*GetBudgetRequest)(nil),       // 13: hoist.v1.GetBudgetRequest
-	(*GetBudgetResponse)(nil),      // 14: hoist.v1.GetBudgetResponse
-	(*StartRolloutRequest)(nil),    // 15: hoist.v1.StartRolloutRequest
-	(*StartRolloutResponse)(nil),   // 16: hoist.v1.StartRolloutResponse
-	(*GetRolloutRequest)(nil),      // 17: hoist.v1.GetRolloutRequest
-	(*GetRolloutResponse)(nil),     // 18: hoist.v1.GetRolloutResponse
-	(*RolloutHistoryRequest)(nil),  // 19: hoist.v1.RolloutHistoryRequest
-	(*RolloutHistoryResponse)(nil), // 20: hoist.v1.RolloutHistoryResponse
-	(*RolloutHistoryRow)(nil),      // 21: hoist.v1.RolloutHistoryRow
-	(*ListRolloutsRequest)(nil),    // 22: hoist.v1.ListRolloutsRequest
-	(*ListRolloutsResponse)(nil),   // 23: hoist.v1.ListRolloutsResponse
-	(*MoveRolloutRequest)(nil),     // 24: hoist.v1.MoveRolloutRequest
-	(*MoveRolloutResponse)(nil),    // 25: hoist.v1.MoveRolloutResponse
-	(*WatchRolloutRequest)(nil),    // 26: hoist.v1.WatchRolloutRequest
-	(*WatchRolloutResponse)(nil),   // 27: hoist.v1.WatchRolloutResponse
-	(*KillRolloutsRequest)(nil),    // 28: hoist.v1.KillRolloutsRequest
-	(*KillRolloutsResponse)(nil),   // 29: hoist.v1.KillRolloutsResponse
-	(*FreezeRequest)(nil),          // 30: hoist.v1.FreezeRequest
-	(*UnfreezeRequest)(nil),        // 31: hoist.v1.UnfreezeRequest
-	(*FreezeResponse)(nil),         // 32: hoist.v1.FreezeResponse
-	(*timestamppb.Timestamp)(nil),  // 33: google.protobuf.Timestamp
-	(*Actor)(nil),                  // 34: hoist.v1.Actor
-	(*structpb.Struct)(nil),        // 35: google.protobuf.Struct
-	(*WriteOptions)(nil),           // 36: hoist.v1.WriteOptions
-	(*Receipt)(nil),                // 37: hoist.v1.Receipt
-	(*ReadOptions)(nil),            // 38: hoist.v1.ReadOptions
-	(*Position)(nil),               // 39: hoist.v1.Position
-	(*AuditRow)(nil),               // 40: hoist.v1.AuditRow
+	(*RolloutGate)(nil),            // 1: hoist.v1.RolloutGate
+	(*RolloutWait)(nil),            // 2: hoist.v1.RolloutWait
+	(*NoticeReceiver)(nil),         // 3: hoist.v1.NoticeReceiver
+	(*RolloutStep)(nil),            // 4: hoist.v1.RolloutStep
+	(*RolloutRun)(nil),             // 5: hoist.v1.RolloutRun
+	(*RolloutMetric)(nil),          // 6: hoist.v1.RolloutMetric
+	(*RolloutMeasurement)(nil),     // 7: hoist.v1.RolloutMeasurement
+	(*RolloutEvent)(nil),           // 8: hoist.v1.RolloutEvent
+	(*RolloutEvidence)(nil),        // 9: hoist.v1.RolloutEvidence
+	(*Freeze)(nil),                 // 10: hoist.v1.Freeze
+	(*Budget)(nil),                 // 11: hoist.v1.Budget
+	(*SetBudgetRequest)(nil),       // 12: hoist.v1.SetBudgetRequest
+	(*SetBudgetResponse)(nil),      // 13: hoist.v1.SetBudgetResponse
+	(*GetBudgetRequest)(nil),       // 14: hoist.v1.GetBudgetRequest
+	(*GetBudgetResponse)(nil),      // 15: hoist.v1.GetBudgetResponse
+	(*StartRolloutRequest)(nil),    // 16: hoist.v1.StartRolloutRequest
+	(*StartRolloutResponse)(nil),   // 17: hoist.v1.StartRolloutResponse
+	(*GetRolloutRequest)(nil),      // 18: hoist.v1.GetRolloutRequest
+	(*GetRolloutResponse)(nil),     // 19: hoist.v1.GetRolloutResponse
+	(*RolloutHistoryRequest)(nil),  // 20: hoist.v1.RolloutHistoryRequest
+	(*RolloutHistoryResponse)(nil), // 21: hoist.v1.RolloutHistoryResponse
+	(*RolloutHistoryRow)(nil),      // 22: hoist.v1.RolloutHistoryRow
+	(*ListRolloutsRequest)(nil),    // 23: hoist.v1.ListRolloutsRequest
+	(*ListRolloutsResponse)(nil),   // 24: hoist.v1.ListRolloutsResponse
+	(*MoveRolloutRequest)(nil),     // 25: hoist.v1.MoveRolloutRequest
+	(*MoveRolloutResponse)(nil),    // 26: hoist.v1.MoveRolloutResponse
+	(*WatchRolloutRequest)(nil),    // 27: hoist.v1.WatchRolloutRequest
+	(*WatchRolloutResponse)(nil),   // 28: hoist.v1.WatchRolloutResponse
+	(*KillRolloutsRequest)(nil),    // 29: hoist.v1.KillRolloutsRequest
+	(*KillRolloutsResponse)(nil),   // 30: hoist.v1.KillRolloutsResponse
+	(*FreezeRequest)(nil),          // 31: hoist.v1.FreezeRequest
+	(*UnfreezeRequest)(nil),        // 32: hoist.v1.UnfreezeRequest
+	(*FreezeResponse)(nil),         // 33: hoist.v1.FreezeResponse
+	(*timestamppb.Timestamp)(nil),  // 34: google.protobuf.Timestamp
+	(*Actor)(nil),                  // 35: hoist.v1.Actor
+	(*structpb.Struct)(nil),        // 36: google.protobuf.Struct
+	(*WriteOptions)(nil),           // 37: hoist.v1.WriteOptions
+	(*Receipt)(nil),                // 38: hoist.v1.Receipt
+	(*ReadOptions)(nil),            // 39: hoist.v1.ReadOptions
+	(*Position)(nil),               // 40: hoist.v1.Position
+	(*AuditRow)(nil),               // 41: hoist.v1.AuditRow
 }
 var file_hoist_v1_rollout_proto_depIdxs = []int32{
-	3,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
-	33, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
-	33, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
-	33, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
-	33, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
-	34, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
-	34, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
-	4,  // 7: hoist.v1.Rollout.runs:type_name -> hoist.v1.RolloutRun
-	35, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
-	7,  // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
-	9,  // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
-	2,  // 11: hoist.v1.Rollout.receivers:type_name -> hoist.v1.NoticeReceiver
-	1,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
-	34, // 13: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	33, // 14: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	33, // 15: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	33, // 16: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	33, // 17: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	33, // 18: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	34, // 19: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
-	5,  // 20: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
-	6,  // 21: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	33, // 22: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
-	33, // 23: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	34, // 24: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
-	8,  // 25: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
-	5,  // 26: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	34, // 27: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	33, // 28: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	33, // 29: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	33, // 30: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	36, // 31: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	10, // 32: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	37, // 33: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	38, // 34: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	10, // 35: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	9,  // 36: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	39, // 37: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	36, // 38: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 39: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	37, // 40: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	38, // 41: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 42: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	39, // 43: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	38, // 44: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	21, // 45: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	39, // 46: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	40, // 47: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	38, // 48: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 49: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	39, // 50: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	36, // 51: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 52: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	37, // 53: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 54: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	39, // 55: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	36, // 56: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 57: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	36, // 58: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	36, // 59: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 60: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	37, // 61: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	15, // 62: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	17, // 63: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	22, // 64: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	24, // 65: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	26, // 66: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	19, // 67: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	28, // 68: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	30, // 69: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	31, // 70: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	11, // 71: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	13, // 72: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	16, // 73: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	18, // 74: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	23, // 75: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	25, // 76: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	27, // 77: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	20, // 78: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	29, // 79: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	32, // 80: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	32, // 81: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	12, // 82: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	14, // 83: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	73, // [73:84] is the sub-list for method output_type
-	62, // [62:73] is the sub-list for method input_type
-	62, // [62:62] is the sub-list for extension type_name
-	62, // [62:62] is the sub-list for extension extendee
-	0,  // [0:62] is the sub-list for field type_name
+	4,  // 0: hoist.v1.Rollout.steps:type_name -> hoist.v1.RolloutStep
+	34, // 1: hoist.v1.Rollout.created_at:type_name -> google.protobuf.Timestamp
+	34, // 2: hoist.v1.Rollout.since:type_name -> google.protobuf.Timestamp
+	34, // 3: hoist.v1.Rollout.hold_end:type_name -> google.protobuf.Timestamp
+	34, // 4: hoist.v1.Rollout.ended_at:type_name -> google.protobuf.Timestamp
+	35, // 5: hoist.v1.Rollout.by:type_name -> hoist.v1.Actor
+	35, // 6: hoist.v1.Rollout.approvals:type_name -> hoist.v1.Actor
+	5,  // 7: hoist.v1.Rollout.runs:type_name -> hoist.v1.RolloutRun
+	36, // 8: hoist.v1.Rollout.plan:type_name -> google.protobuf.Struct
+	8,  // 9: hoist.v1.Rollout.events:type_name -> hoist.v1.RolloutEvent
+	10, // 10: hoist.v1.Rollout.freeze:type_name -> hoist.v1.Freeze
+	3,  // 11: hoist.v1.Rollout.receivers:type_name -> hoist.v1.NoticeReceiver
+	2,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
+	1,  // 13: hoist.v1.Rollout.gates:type_name -> hoist.v1.RolloutGate
+	35, // 14: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	34, // 15: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	34, // 16: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	34, // 17: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	34, // 18: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	34, // 19: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	35, // 20: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	6,  // 21: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
+	7,  // 22: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
+	34, // 23: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	34, // 24: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	35, // 25: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	9,  // 26: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
+	1,  // 27: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
+	6,  // 28: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
+	35, // 29: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	34, // 30: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	34, // 31: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	34, // 32: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	37, // 33: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	11, // 34: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	38, // 35: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	39, // 36: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 37: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	10, // 38: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	40, // 39: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	37, // 40: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 41: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	38, // 42: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	39, // 43: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 44: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	40, // 45: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	39, // 46: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	22, // 47: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	40, // 48: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	41, // 49: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	39, // 50: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 51: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	40, // 52: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	37, // 53: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 54: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	38, // 55: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 56: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	40, // 57: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	37, // 58: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 59: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	37, // 60: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 61: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	10, // 62: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	38, // 63: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 64: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	18, // 65: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	23, // 66: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	25, // 67: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	27, // 68: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	20, // 69: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	29, // 70: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	31, // 71: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	32, // 72: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	12, // 73: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	14, // 74: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	17, // 75: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	19, // 76: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	24, // 77: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	26, // 78: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	28, // 79: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	21, // 80: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	30, // 81: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	33, // 82: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	33, // 83: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	13, // 84: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	15, // 85: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	75, // [75:86] is the sub-list for method output_type
+	64, // [64:75] is the sub-list for method input_type
+	64, // [64:64] is the sub-list for extension type_name
+	64, // [64:64] is the sub-list for extension extendee
+	0,  // [0:64] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }
@@ -3163,7 +3273,7 @@ func file_hoist_v1_rollout_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_rollout_proto_rawDesc), len(file_hoist_v1_rollout_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   33,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

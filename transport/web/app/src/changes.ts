@@ -143,6 +143,7 @@ const verbs: Record<string, string> = {
   "session.close": "Signed out",
   "rollout.start": "Rollout started",
   "rollout.advance": "Rollout went on",
+  "rollout.gates": "Gates of a rollout opened or closed",
   "rollout.pause": "Rollout paused",
   "rollout.resume": "Rollout goes on",
   "rollout.promote": "Rollout went on",

@@ -63,8 +63,8 @@ type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry";
 const moves: Record<Move, { action: string; text: (r: RolloutJson) => string; danger?: boolean; reason?: boolean }> = {
   pause: { action: "Pause", text: (r) => `The ${percent(Number(r.weight ?? 0))} who have it keep it, and nobody else gets it.`, reason: true },
   resume: { action: "Go on", text: () => "It goes on with its next step when its time has come." },
-  promote: { action: "Next step", text: () => "It goes on now, without waiting for time or numbers." },
-  approve: { action: "Approve", text: () => "It goes on when enough people have agreed." },
+  promote: { action: "Next step", text: (r) => (r.gates?.length ? "It goes on now, whatever its gates say. That is recorded as an override." : "It goes on now, without waiting for time or numbers.") },
+  approve: { action: "Approve", text: (r) => `It goes on when enough people have agreed${r.gates?.length ? " and every gate is open" : ""}.` },
   retry: { action: "Try again", text: () => "It starts at its first step, with the same people first." },
   abort: { action: "Take back", text: (r) => `Everybody gets ${r.stable || "what they had"} again at once.`, danger: true, reason: true },
 };
@@ -90,7 +90,8 @@ function Actions({ rollout: r, then }: { rollout: RolloutJson; then: (r: Rollout
   if (ended.has(r.phase ?? "") && !takenBack) {
     return null;
   }
-  const paused = r.phase === "paused";
+  const atGates = r.reason === "gate" || (r.reason === "approval" && Boolean(r.gates?.length)); // nobody can resume that
+  const paused = r.phase === "paused" && !atGates;
   const names: Move[] = takenBack ? ["retry"] : [...(r.reason === "approval" ? (["approve"] as Move[]) : []), paused ? "resume" : "pause", "promote", "abort"];
   return (
     <div class="btns thumb">
@@ -126,6 +127,30 @@ function Ladder({ rollout: r }: { rollout: RolloutJson }) {
         );
       })}
     </ol>
+  );
+}
+
+const gateSigns: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };
+
+/** Gates lists every gate of the step at which the rollout stands, the open ones too. */
+function Gates({ rollout: r }: { rollout: RolloutJson }) {
+  if (!r.gates?.length) {
+    return null;
+  }
+  return (
+    <section class="stack" aria-labelledby="gates">
+      <div class="head">
+        <h2 id="gates">Gates</h2>
+        <span class="muted small">It goes on when all are open at the same time</span>
+      </div>
+      <ul class="facts">
+        {r.gates.map((g) => (
+          <Fact key={g.name} icon={gateSigns[g.state ?? ""] ?? "clock"}>
+            {g.state === "open" ? `${g.name} is open` : <b>{`${g.name} is ${g.state}`}</b>}: {g.why}
+          </Fact>
+        ))}
+      </ul>
+    </section>
   );
 }
 
@@ -174,6 +199,7 @@ export function Rollout() {
           </div>
           <Ladder rollout={r} />
         </section>
+        <Gates rollout={r} />
         {metrics.length > 0 && (
           <section class="stack" aria-labelledby="numbers">
             <h2 id="numbers">Is it good for people?</h2>

@@ -1,0 +1,132 @@
+package fsm_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// gated is a plan for the flag f that begins with these gates.
+func gated(t testing.TB, gates string) *fsm.Plan {
+	return steps(t, `[{"gates":[`+gates+`]},{"setWeight":50},{"hold":"1h"}]`)
+}
+
+// judgeGates is what the controller does when something has changed. It returns the verdicts.
+func (n *node) judgeGates(id string, observed ...model.GateObservation) model.GateVerdicts {
+	p := n.byController(id, fsm.MoveAdvance, "")
+	p.Command = n.encode(fsm.JudgeGates{Scope: dev, ID: id, Observed: observed})
+	require.NoError(n.t, n.apply(p).Err)
+	return n.rollout(id).Gates
+}
+
+func (n *node) approveAs(who fsm.Actor, id string) error {
+	return n.apply(n.by(who, fsm.MoveRollout{Scope: dev, ID: id, Move: fsm.MoveApprove})).Err
+}
+
+func TestAGateTakesTwoOfThree_S0_19(t *testing.T) {
+	n := newNode(t)
+	n.put(dark("f"))
+	approver := fsm.Grant{Role: fsm.RoleApprover}
+	bob, cy, di, eve := n.grantToken("bob", approver), n.grantToken("cy", approver), n.grantToken("di", approver), n.grantToken("eve", approver)
+	id := n.start(gated(t, `{"name":"sign-off","approval":{"count":2,"of":["Bob","cy","di"]}}`))
+	require.True(t, n.rollout(id).NeedsHuman())
+	require.ErrorContains(t, n.approveAs(eve, id), "no gate of this step takes your approval; gate sign-off: 0 of 2 approvals; ask Bob, cy, di")
+	require.NoError(t, n.approveAs(bob, id))
+	require.ErrorContains(t, n.approveAs(bob, id), "you have approved it already")
+	require.Equal(t, "1 of 2 approvals; ask cy, di", n.judgeGates(id, model.GateObservation{Name: "sign-off", Open: true})[0].Why, "no observation opens it")
+	require.NoError(t, n.approveAs(cy, id))
+	require.Equal(t, "approved by bob, cy", n.rollout(id).Gates[0].Why)
+
+	n.do(fsm.RevokeToken{Tenant: dev.Tenant, ID: cy.Token})
+	require.ErrorContains(t, n.apply(n.byController(id, fsm.MoveAdvance, "")).Err, "gates not open: sign-off", "the move was on its way")
+	n.judgeGates(id)
+	require.NoError(t, n.approveAs(di, id))
+	n.drive(id, fsm.MoveAdvance)
+	require.EqualValues(t, 50_000, n.rollout(id).Weight)
+	require.Empty(t, n.rollout(id).Gates)
+}
+
+func TestAGateFollowsThePolicyAsItIsNow_S0_19(t *testing.T) {
+	n := newNode(t)
+	n.put(dark("f"))
+	id := n.start(gated(t, `{"name":"rules","policy":{}}`))
+	require.True(t, n.rollout(id).Gates.Open())
+	n.do(fsm.SetPolicy{Scope: dev, Policy: fsm.Policy{RequiredApprovals: new(1), Approvers: &[]string{"sre"}, MaxStep: new(20_000)}})
+	n.do(fsm.Freeze{Scope: dev, Reason: "incident"})
+	require.Equal(t, "frozen: incident; the raise from 0% to 50% is larger than the 20% that are allowed; 0 of 1 approvals; ask group sre", n.judgeGates(id)[0].Why)
+	n.do(fsm.Unfreeze{Scope: dev})
+	require.ErrorContains(t, n.approveAs(n.grantToken("eve", fsm.Grant{Role: fsm.RoleApprover}), id), "takes your approval")
+	require.NoError(t, n.approveAs(n.grantToken("bob", fsm.Grant{Role: fsm.RoleApprover, Groups: []string{"sre"}}), id))
+	require.Equal(t, fsm.ReasonGate, n.rollout(id).Reason)
+	n.do(fsm.SetPolicy{Scope: dev, Policy: fsm.Policy{MaxStep: new(50_000)}})
+	require.True(t, n.judgeGates(id).Open())
+}
+
+func TestAGateFollowsAnotherRollout_S0_19(t *testing.T) {
+	n := newNode(t)
+	n.put(dark("f"), dark("api"))
+	id := n.start(gated(t, `{"name":"half","rollout":{"flag":"api","weight":50}},{"name":"all","rollout":{"flag":"api","variant":"on"}}`))
+	p, other := watched(t, 0, `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":{}}]`), ""
+	p.Flag = "api"
+	moves := func(list ...fsm.Move) func() {
+		return func() {
+			for _, m := range list {
+				n.move(other, m)
+			}
+		}
+	}
+	const both = "gates not open: half, all"
+	for _, c := range []struct {
+		happens     func()
+		closed, why string
+	}{
+		{moves(), both, `flag "api" in dev has no rollout yet`},
+		{func() { other = n.start(p) }, both, "is at 10%; it takes 50%"},
+		{moves(fsm.MovePromote, fsm.MovePromote, fsm.MovePromote), "gates not open: all", "is at 50%"},
+		{moves(fsm.MovePause), both, "is paused: manual"},
+		{moves(fsm.MoveResume), "gates not open: all", "is at 50%"},
+		{func() { n.measure(other, fsm.VerdictFailed) }, both, "does not succeed"},
+		{moves(fsm.MoveAbort), both, "is aborted"},
+		{moves(fsm.MoveRetry, fsm.MovePromoteFull), "every gate is open", "is completed"},
+		{func() { n.put(dark("api")) }, both, `no longer serves "on"`},
+		{func() { n.do(fsm.Kill{Scope: dev, Key: "api", Reason: "broken"}) }, both, "is killed"},
+	} {
+		c.happens()
+		gates := n.judgeGates(id)
+		require.Contains(t, gates[0].Why, c.why)
+		require.Equal(t, c.closed, gates.String(), c.why)
+	}
+	n.move(id, fsm.MovePromote)
+	history := n.rollout(id).History()
+	require.True(t, history[len(history)-1].Override)
+}
+
+func TestAGateThatCouldNeverOpenIsRefused(t *testing.T) {
+	n := newNode(t)
+	n.put(dark("f"), dark("api"))
+	bob := n.grantToken("bob", fsm.Grant{Role: fsm.RoleEditor, Environments: []string{"dev"}})
+	start := func(gate string) fsm.Command {
+		return fsm.StartRollout{Scope: dev, Plan: gated(t, `{"name":"g",`+gate+`}`)}
+	}
+	for gate, want := range map[string]string{
+		`"rollout":{"flag":"apy"}`:                  `there is no flag "apy" in "dev"`,
+		`"rollout":{"flag":"f"}`:                    "would wait for itself",
+		`"rollout":{"flag":"api","variant":"blue"}`: `has no variant "blue"`,
+		`"approval":{"count":2,"of":["bob","cy"]}`:  "too few people for 2 approvals",
+	} {
+		require.Contains(t, n.refuseProposal(fsm.KindInvalid, n.by(bob, start(gate))).Problems[0].Message, want)
+	}
+	n.refuseProposal(fsm.KindDenied, n.by(bob, start(`"rollout":{"flag":"f","environment":"staging"}`)))
+	require.ErrorContains(t, oldNode(t).store.State().Knows(start(`"policy":{}`)), "it needs cluster version 3")
+}
+
+// sampleGates has a rollout that waits at gates.
+func sampleGates(n *node) {
+	n.put(dark("gated"))
+	p := gated(n.t, `{"name":"hours","window":{"days":["mon"]}},{"name":"rules","policy":{}},{"name":"other","rollout":{"flag":"compared","weight":10}}`)
+	p.Flag, p.Name = "gated", "gated"
+	n.judgeGates(n.start(p), model.GateObservation{Name: "hours", Why: "opens on Monday"})
+}

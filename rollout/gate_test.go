@@ -1,0 +1,160 @@
+package rollout_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/rollout"
+)
+
+const gatedHead = "name: p\nflag: f\ntarget: {variant: \"on\"}\n"
+
+func gated(gates string) string {
+	return gatedHead + "analysis: none\nsteps: [{gates: [" + gates + "]}, {setWeight: 50}, {hold: {}}]"
+}
+
+const upGate = `{name: up, prometheus: {address: "http://p", query: up}, successCondition: "result[0] == 1"}`
+
+func (w *world) gates(id string) (out []string) {
+	for _, v := range w.get(id).Gates {
+		out = append(out, v.Name+" "+string(v.State)+": "+v.Why)
+	}
+	return out
+}
+
+// The time of these tests begins on Saturday, 1 January 2000, at midnight UTC.
+func TestAllGatesAreListedAndMustBeOpenTogether_S0_19(t *testing.T) {
+	within(t, func(w *world) {
+		w.flag("f")
+		id := w.start(gated(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + upGate))
+		w.after(time.Second)
+		require.Equal(t, []string{"hours closed: opens Sat 1 Jan 09:00 UTC", "rules open: the environment asks for no approval",
+			"up closed: the result is [0]; it takes result[0] == 1"}, w.gates(id))
+		require.False(t, w.get(id).NeedsHuman())
+		before := w.entries()
+		w.after(8 * time.Hour)
+		require.Equal(t, before, w.entries(), "the same answers write nothing")
+		w.after(time.Hour)
+		require.Equal(t, "gates not open: up", w.get(id).Waiting()[0].Why)
+		w.after(time.Hour)
+		w.provide(values(1))
+		w.after(23*time.Hour - 2*time.Second)
+		require.Equal(t, "gates not open: hours", w.get(id).Waiting()[0].Why, "each was open once")
+		w.after(2 * time.Second)
+		require.EqualValues(t, 50_000, w.get(id).Weight)
+		require.Equal(t, []string{"step", "paused", "resumed", "step", "paused"}, events(w.get(id)))
+		undoubted(t, w.get(id))
+	})
+}
+
+func TestOnlyAWholeGoodAnswerOpensAGate(t *testing.T) {
+	within(t, func(w *world) {
+		w.flag("f")
+		id := w.start(gated(upGate))
+		for why, answer := range map[string]func(rollout.Query) (rollout.Answer, error){
+			"holds no value": values(),
+			"refused?":       func(rollout.Query) (rollout.Answer, error) { return rollout.Answer{}, errors.New("refused\x1b") },
+			"is partial": func(rollout.Query) (rollout.Answer, error) {
+				return rollout.Answer{Value: []float64{1}, Partial: "a store is away"}, nil
+			},
+		} {
+			w.provide(answer)
+			w.after(time.Hour)
+			require.Equal(t, fsm.ReasonGate, w.get(id).Reason)
+			require.Contains(t, w.gates(id)[0], why)
+		}
+	})
+}
+
+func TestANewLeaderAsksAgainBeforeItPassesAGate(t *testing.T) {
+	within(t, func(w *world) {
+		w.flag("f")
+		id := w.start(gated(upGate))
+		w.move(id, fsm.MovePause)
+		w.provide(values(1))
+		w.after(time.Minute)
+		require.True(t, w.get(id).Gates.Open())
+		require.Equal(t, fsm.ReasonManual, w.get(id).Reason, "open gates do not end a person's pause")
+		w.mu.Lock()
+		w.elect()
+		w.mu.Unlock()
+		w.provide(values(0))
+		w.move(id, fsm.MoveResume)
+		w.after(time.Minute)
+		require.Zero(t, w.get(id).Weight)
+	})
+}
+
+func TestGeneratedGatesStandBeforeEveryRaiseWhileMetricsGoOn(t *testing.T) {
+	within(t, func(w *world) {
+		w.flag("f")
+		w.provide(values()) // nobody has the candidate
+		id := w.start(gatedHead + `generate: {list: [10, 50], hold: 2h, gates: [{name: hours, window: {from: "09:00", until: "10:00"}}]}
+analysis: {background: {metrics: [{name: e, interval: 10m, failureCondition: "result[0] > 0", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}`)
+		w.after(9*time.Hour + time.Minute)
+		require.EqualValues(t, 10_000, w.get(id).Weight)
+		w.provide(values(0))
+		w.after(30 * time.Hour)
+		require.EqualValues(t, 50_000, w.get(id).Weight)
+		require.Equal(t, fsm.ReasonGate, w.get(id).Reason, "the completion is a raise too")
+		w.provide(values(1))
+		w.after(time.Hour)
+		require.Equal(t, fsm.PhaseRolledBack, w.get(id).Phase)
+		require.Empty(t, w.get(id).Gates)
+		undoubted(t, w.get(id))
+	})
+}
+
+func TestWindowsOfTime(t *testing.T) {
+	for _, c := range []struct{ window, now, want string }{
+		{`days: [mon], from: "9:00", zone: Europe/Berlin`, "2026-01-02T12:00:00Z", "closed: opens Mon 5 Jan 09:00 CET"},
+		{`days: [fri], from: "22:00", until: "02:00"`, "2026-01-03T01:00:00Z", "open: closes Sat 3 Jan 02:00 UTC"},
+		{`days: [fri], from: "22:00", until: "02:00"`, "2026-01-03T02:00:00Z", "closed: opens Fri 9 Jan 22:00 UTC"},
+		{`days: [mon, tue, thu]`, "2026-01-05T00:00:00Z", "open: closes Wed 7 Jan 00:00 UTC"},
+		{`days: [mon], zone: Pacific/Auckland`, "2026-01-04T12:00:00Z", "open: closes Tue 6 Jan 00:00 NZDT"},
+		{`from: "02:30", until: "04:00", zone: Europe/Berlin`, "2026-03-29T00:00:00Z", "closed: opens Sun 29 Mar 03:00 CEST"},
+		{`days: [sun], from: "02:10", until: "02:50", zone: Europe/Berlin`, "2026-03-22T12:00:00Z", "closed: opens Sun 5 Apr 02:10 CEST"},
+	} {
+		within(t, func(w *world) {
+			w.mu.Lock()
+			w.wall = time.Until(utc(t, c.now))
+			w.turn()
+			w.mu.Unlock()
+			w.flag("f")
+			id := w.start(gated(`{name: w, window: {` + c.window + `}}, {name: stay, approval: {}}`))
+			w.after(time.Second)
+			require.Equal(t, "w "+c.want, w.gates(id)[0], c.window)
+		})
+	}
+}
+
+func TestWrongGatesAreNamed(t *testing.T) {
+	for gates, want := range map[string]string{
+		``:                                  "1 to 20 gates",
+		`{name: g}`:                         "exactly one of window",
+		`{name: g, policy: {}, window: {}}`: "exactly one of window",
+		`{policy: {}}`:                      "/steps/0/gates/0/name",
+		`{name: g, policy: {}}, {name: g, policy: {}}`:                                          "two gates of one step",
+		`{name: g, policy: {}, interval: 1m}`:                                                   "only web and prometheus",
+		`{name: g, window: {}}`:                                                                 "always open",
+		`{name: g, window: {days: [mon-fri]}}`:                                                  `"mon-fri" is no day`,
+		`{name: g, window: {from: 9am}}`:                                                        `"9am" is no time of day`,
+		`{name: g, window: {until: "25:00"}}`:                                                   "/steps/0/gates/0/window/until",
+		`{name: g, window: {days: [mon], zone: Berlin}}`:                                        `"Berlin" is no time zone`,
+		`{name: g, approval: {of: [bob, Bob]}}`:                                                 "named twice",
+		`{name: g, web: {url: payments}}`:                                                       "no http or https address",
+		`{name: g, web: {url: "http://p/{{args.x}}"}}`:                                          `nobody gives the argument "x"`,
+		`{name: g, web: {url: "http://p"}, interval: 1h}`:                                       "from 1s to 10m",
+		`{name: g, web: {url: "http://p", jsonPath: $.ok}}`:                                     "which result opens the gate",
+		`{name: g, prometheus: {address: "http://p", query: up}, successCondition: result > 0}`: "write result[0]",
+	} {
+		_, err := rollout.ParsePlan([]byte(gated(gates)))
+		require.ErrorContains(t, err, want, gates)
+	}
+	_, err := rollout.ParsePlan([]byte(gatedHead + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + upGate + "]}, {setWeight: 50}, {hold: 1h}]"))
+	require.ErrorContains(t, err, "raises again without a hold", "gates may be open at once")
+}

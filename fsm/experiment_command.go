@@ -166,8 +166,18 @@ type RecordOutcomes struct {
 	Experiment string         `json:"experiment,omitempty"`
 	Rollout    string         `json:"rollout,omitempty"` // or
 	Attempt    int            `json:"attempt,omitzero"`  // of the rollout: each counts anew
-	Round      int            `json:"round"`             // of the experiment, in which the people of its deciding metric first saw a variant, from 1
+	Round      int            `json:"round"`             // of the experiment, in which the people of its first metric of people first saw a variant, from 1
 	Blocks     []OutcomeBlock `json:"blocks"`
+
+	// History says that an experiment keeps a point for each block. Entries without it must give the hashes that they always gave.
+	History  bool            `json:"history,omitzero"`
+	Problems []MetricProblem `json:"problems,omitempty"` // those that began, changed or ended
+}
+
+// MetricProblem says what is wrong with a metric of an experiment that comes from Prometheus.
+type MetricProblem struct {
+	Metric  string `json:"metric"`            // its key
+	Problem string `json:"problem,omitempty"` // empty: nothing any more
 }
 
 var recordOutcomesRow = row{number: 51, decode: decode[RecordOutcomes], rights: rights{verbRecordOutcomes: {Reach: ReachSystem}}}
@@ -194,6 +204,9 @@ func (c RecordOutcomes) apply(d *draft) error {
 
 func (c RecordOutcomes) check() evaluator.Problems {
 	problems := checkKey("/experiment", cmp.Or(c.Experiment, c.Rollout))
+	for i, p := range c.Problems {
+		problems = append(problems, checkText(fmt.Sprintf("/problems/%d", i), p.Problem, maxReason)...)
+	}
 	for i := range c.Blocks {
 		problems = append(problems, c.Blocks[i].Check(fmt.Sprintf("/blocks/%d", i))...)
 	}

@@ -339,11 +339,21 @@ func (d experiments) record(c RecordOutcomes) error {
 		if next.Metrics[at], ok = next.Metrics[at].With(b, d.state.now); !ok {
 			return c.tooLarge(&b, old.Revision)
 		}
-		// The metric that decides counts the people of a round; the others count the same people.
-		if at == 0 {
+		if c.History {
+			next.Metrics[at].Remember()
+		}
+		// One metric counts the people of a round; the others count the same people, or requests, which say nothing about the split.
+		if at == slices.IndexFunc(next.Metrics, func(m MetricOutcomes) bool { return m.Metric.PerPerson() }) {
 			next.Rounds[c.Round-1] = next.Rounds[c.Round-1].With(b.Arms)
 		}
 		changed = true
+	}
+	for _, p := range c.Problems {
+		for i := range next.Metrics {
+			if m := &next.Metrics[i]; m.Metric.Key == p.Metric && m.Problem != p.Problem {
+				m.Problem, changed = p.Problem, true
+			}
+		}
 	}
 	if changed {
 		d.state.putExperiment(d.env, &next)

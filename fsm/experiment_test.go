@@ -344,3 +344,17 @@ func sampleExperiments(n *node) {
 	n.do(moveTo(fsm.ExperimentStart))
 	require.NoError(n.t, n.record(fsm.OutcomeBlock{Metric: "sales", Seq: 1, Until: n.now, Arms: counted(100, 10), Evidence: make([]fsm.OutcomeEvidence, 2)}).Err)
 }
+
+// sampleCounters has an experiment with a metric from Prometheus and a history.
+func sampleCounters(n *node) {
+	m := &fsm.OutcomeMetric{Key: "scraped", Kind: fsm.OutcomeRate, Good: fsm.GoodDown}
+	m.Prometheus.Address, m.Prometheus.Events, m.Prometheus.Total = "http://p:9090", "sum by (v) (bad)", "sum by (v) (all)"
+	n.put(dark("scraped"))
+	n.do(fsm.PutMetric{Scope: dev, Metric: m})
+	n.do(fsm.PutExperiment{Scope: dev, Plan: &fsm.ExperimentPlan{Key: "scraped", Flag: "scraped", Metric: "scraped",
+		Arms: []fsm.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
+	n.do(fsm.MoveExperiment{Scope: dev, Key: "scraped", Move: fsm.ExperimentStart})
+	c := fsm.RecordOutcomes{Scope: dev, Experiment: "scraped", Round: 1, History: true, Problems: []fsm.MetricProblem{{Metric: "scraped", Problem: "no series"}},
+		Blocks: []fsm.OutcomeBlock{{Metric: "scraped", Seq: 1, Until: n.now, Arms: []fsm.OutcomeCount{{People: 5, Events: 5}, {}}, Excess: 1}}}
+	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: fsm.Actor{Kind: fsm.ActorSystem}, Command: n.encode(c)}).Err)
+}

@@ -22,6 +22,8 @@ func (d rollouts) compares(c StartRollout) (metrics []OutcomeMetric, err error) 
 		switch {
 		case !ok:
 			refuse(at, "there is no metric %q; make it first", key)
+		case !m.PerPerson():
+			refuse(at, "metric %q comes from Prometheus, and outcomes compares people: name one that counts an event, or use prometheus in the plan", key)
 		case !m.Kind.IsRate():
 			refuse(at, "metric %q is a %s, and only people with and without an event can be compared while the weight changes: name one of kind rate or quantile", key, m.Kind)
 		case c.Plan.EarlyPromote && m.Margin == 0 && !c.Plan.DryRun(by.Name):

@@ -149,6 +149,7 @@ func sampleLog(t *testing.T) *node {
 	sampleExperiments(n)
 	sampleCompared(n)
 	sampleGates(n)
+	sampleCounters(n)
 	sampleRoutes(n)
 	n.sampleSessions()
 	n.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "members", Include: []string{"ann"}}})

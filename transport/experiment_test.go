@@ -19,7 +19,9 @@ func judged(c *transport.Config) { c.Judge = undecided{} }
 
 type undecided struct{}
 
-func (undecided) Results(x *fsm.Experiment, _ int64) *hoistv1.ExperimentResults {
+func (undecided) Reaches(string) error { return nil }
+
+func (undecided) Results(x *fsm.Experiment, _ int64, _ bool) *hoistv1.ExperimentResults {
 	return &hoistv1.ExperimentResults{Verdict: "undecided", Words: x.Key + " is not decided yet"}
 }
 

@@ -66,7 +66,7 @@ var architecture = []rule{
 	{folder: "cluster/clustertest", imports: []string{"cluster", "fsm", "evaluator"}, modules: []string{
 		"github.com/hashicorp/raft", "github.com/hashicorp/memberlist"}}, // whose transports it replaces
 	{folder: "rollout", imports: []string{"fsm", "evaluator", "rollout/experiment"}, modules: []string{"github.com/expr-lang/expr", "github.com/adhocore/gronx", yaml, strictJSON, telemetry, telemetry + "/trace"}},
-	{folder: "rollout/prometheus", imports: []string{"rollout"}, modules: []string{prometheus, "github.com/prometheus/common"}},
+	{folder: "rollout/prometheus", imports: []string{"rollout", "fsm/model"}, modules: []string{prometheus, "github.com/prometheus/common"}},
 	{folder: "rollout/web", imports: []string{"rollout"}},
 	{folder: "rollout/statistics"},
 	{folder: "rollout/outcomes", pure: true},

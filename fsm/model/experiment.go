@@ -189,7 +189,7 @@ type Experiment struct {
 type ExperimentRound struct {
 	At     int64     `json:"at"`
 	Shares []Percent `json:"shares"` // of each arm
-	People []int64   `json:"people"` // of each arm, as the deciding metric counted them
+	People []int64   `json:"people"` // of each arm, as the first metric of people counted them
 }
 
 // Owner is the owner of the experiment's override.

@@ -13,11 +13,13 @@ type OutcomeMetric struct {
 	Key       string      `json:"key"`
 	Name      string      `json:"name,omitempty"`
 	Kind      OutcomeKind `json:"kind"`
-	Event     string      `json:"event"`              // name of the outcomes that count
+	Event     string      `json:"event,omitempty"`    // name of the outcomes that count
 	Good      Direction   `json:"good"`               // which way is better
-	Window    Duration    `json:"window"`             // outcomes count so long after a person first saw a variant
+	Window    Duration    `json:"window,omitzero"`    // outcomes count so long after a person first saw a variant
 	Threshold float64     `json:"threshold,omitzero"` // of a quantile: a person counts who had a value above it
 	Margin    Percent     `json:"margin,omitzero"`    // a difference up to it does not matter in practice; 0: every one does
+
+	Prometheus Counters `json:"prometheus,omitzero"` // instead of Event and Window
 }
 
 // OutcomeKind is how the outcomes of one person become one number.
@@ -49,7 +51,9 @@ const maxWindow = Duration(30 * 24 * 3600 * 1000)
 // Check judges a metric by itself.
 func (m *OutcomeMetric) Check() evaluator.Problems {
 	problems := slices.Concat(CheckKey("/key", m.Key), CheckText("/name", m.Name, MaxName), CheckText("/event", m.Event, MaxName))
-	if m.Event == "" {
+	if !m.PerPerson() {
+		problems = append(problems, m.checkCounters()...)
+	} else if m.Event == "" {
 		problems = append(problems, ProblemAt("/event", "command.required", "name the outcome event that is counted, such as purchase")...)
 	}
 	if !slices.Contains([]OutcomeKind{OutcomeRate, OutcomeMean, OutcomeTally, OutcomeQuantile}, m.Kind) {
@@ -58,7 +62,7 @@ func (m *OutcomeMetric) Check() evaluator.Problems {
 	if m.Good != GoodUp && m.Good != GoodDown {
 		problems = append(problems, ProblemAt("/good", "metric.good", fmt.Sprintf("%q is no direction: up or down", m.Good))...)
 	}
-	if m.Window <= 0 || m.Window > maxWindow {
+	if m.PerPerson() && (m.Window <= 0 || m.Window > maxWindow) {
 		problems = append(problems, ProblemAt("/window", "metric.window", fmt.Sprintf("a span above 0 and up to %s", maxWindow))...)
 	}
 	if (m.Threshold > 0) != (m.Kind == OutcomeQuantile) {
@@ -78,6 +82,10 @@ type MetricOutcomes struct {
 	At       int64           `json:"at,omitzero"`    // leader time when it came
 	Arms     []OutcomeCount  `json:"arms"`
 	Evidence []OutcomeProofs `json:"evidence"` // of each treatment: the arms after the first
+
+	History []OutcomePoint `json:"history,omitempty"` // of an experiment, the oldest first
+	Problem string         `json:"problem,omitempty"` // what is wrong with its counters in Prometheus now
+	Excess  int64          `json:"excess,omitzero"`   // of all blocks
 }
 
 // OutcomeCount sums up the people of one arm whose window has passed.
@@ -114,6 +122,7 @@ type OutcomeBlock struct {
 	Until    int64             `json:"until,omitzero"` // unix ms: everybody who first saw a variant before it is counted
 	Arms     []OutcomeCount    `json:"arms"`
 	Evidence []OutcomeEvidence `json:"evidence,omitempty"` // of each treatment, by this block; none for a metric that is no rate
+	Excess   int64             `json:"excess,omitzero"`    // of counters: events beyond the number of requests, which are left out
 }
 
 // OutcomeEvidence is what one block adds to the evidence about a treatment; see OutcomeProofs.
@@ -150,6 +159,7 @@ func (b *OutcomeBlock) Check(at string) evaluator.Problems {
 // With is what is known once a block has come. False: a sum does not fit any more.
 func (m MetricOutcomes) With(b OutcomeBlock, now int64) (MetricOutcomes, bool) {
 	m.Seq, m.Until, m.At, m.Arms, m.Evidence = b.Seq, b.Until, now, slices.Clone(m.Arms), slices.Clone(m.Evidence)
+	m.Excess += b.Excess
 	for i, more := range b.Arms {
 		sum, ok := m.Arms[i].Add(more)
 		if !ok {

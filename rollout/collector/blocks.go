@@ -25,17 +25,22 @@ func (c *Collector) Record(ctx context.Context) {
 	c.look()
 	_, leads := c.cfg.Cluster.Leading()
 	now, oldest := c.cfg.Now(), c.cfg.Now()
-	for _, s := range c.running.Load().byID {
+	running := c.running.Load()
+	var read map[*subject][]*reading
+	if leads {
+		read = c.readCounters(ctx, running, now)
+	}
+	for _, s := range running.byID {
 		if needed := s.needed(now); needed.Before(oldest) {
 			oldest = needed
 		}
 		if leads {
-			if command := c.blocks(s, now); len(command.Blocks) > 0 {
+			if command := c.blocks(s, now, read[s]); len(command.Blocks)+len(command.Problems) > 0 {
 				c.propose(ctx, command)
 			}
 		}
 		c.mu.Lock()
-		s.account.Forget(s.countedUntil(), now)
+		s.account.Forget(s.countedUntil(now), now)
 		c.mu.Unlock()
 	}
 	c.mu.Lock()
@@ -53,6 +58,9 @@ const remembered = 7 * 24 * time.Hour
 // not count again. An experiment may need all its records. A rollout that waits for a person may be forgotten and must not fill the disks,
 // so it may count people again who come back after a week.
 func (s *subject) needed(now time.Time) time.Time {
+	if !countsPeople(s.metrics) {
+		return now
+	}
 	if s.rollout == nil {
 		return s.began()
 	}
@@ -66,25 +74,30 @@ func (s *subject) needed(now time.Time) time.Time {
 	return s.began()
 }
 
-// countedUntil is the time before which all metrics of a subject are counted.
-func (s *subject) countedUntil() time.Time {
-	until := s.metrics[0].Until
+// countedUntil is the time before which the people of a subject are counted for all metrics.
+func (s *subject) countedUntil(now time.Time) time.Time {
+	until := now.UnixMilli()
 	for _, m := range s.metrics {
-		until = min(until, m.Until)
+		if m.Metric.PerPerson() {
+			until = min(until, m.Until)
+		}
 	}
 	return time.UnixMilli(until)
 }
 
-// blocks counts all metrics of a subject. The round of an entry is that of the metric that decides, whose people the round counts.
+// blocks counts all metrics of a subject. The round of an entry is that of the first metric of people, whose people the round counts.
 // After a pause the others may still be in an earlier one, because their windows are longer.
-func (c *Collector) blocks(s *subject, now time.Time) fsm.RecordOutcomes {
+func (c *Collector) blocks(s *subject, now time.Time, read []*reading) fsm.RecordOutcomes {
 	command := fsm.RecordOutcomes{Scope: s.scope}
 	if s.experiment != nil {
-		command.Experiment = s.experiment.Key
+		command.Experiment, command.History = s.experiment.Key, true
 	} else {
 		command.Rollout, command.Attempt = s.rollout.ID, s.rollout.Attempt
 	}
 	for i, known := range s.metrics {
+		if !known.Metric.PerPerson() {
+			continue
+		}
 		seq := known.Seq
 		round, blocks := c.nextBlocks(s, i, now)
 		if len(blocks) == 0 {
@@ -105,6 +118,10 @@ func (c *Collector) blocks(s *subject, now time.Time) fsm.RecordOutcomes {
 			command.Blocks = append(command.Blocks, block)
 		}
 	}
+	for _, r := range read {
+		r.addTo(&command)
+	}
+	command.Round = cmp.Or(command.Round, len(s.rounds))
 	return command
 }
 

@@ -40,12 +40,13 @@ type Meters interface {
 
 // Config is what a collector works with.
 type Config struct {
-	Store   *fsm.Store
-	Cluster Cluster
-	Meters  Meters           // may be nil
-	Logger  *slog.Logger     // may be nil
-	Room    int              // see outcomes.Config; for tests
-	Now     func() time.Time // the clock; nil: time.Now
+	Store    *fsm.Store
+	Cluster  Cluster
+	Counters Counters         // may be nil: metrics from Prometheus say that they cannot be read
+	Meters   Meters           // may be nil
+	Logger   *slog.Logger     // may be nil
+	Room     int              // see outcomes.Config; for tests
+	Now      func() time.Time // the clock; nil: time.Now
 }
 
 // Collector is safe for concurrent use.

@@ -116,8 +116,13 @@ func subjectsOf(state *fsm.State) iter.Seq[*subject] {
 
 func ofExperiment(scope fsm.Scope, x *fsm.Experiment) *subject {
 	return &subject{id: idOf(scope, x.Owner(), x.Created), scope: scope, name: "experiment " + strconv.Quote(x.Key), label: x.Owner(), flag: x.Flag, by: x.SplitBy,
-		arms: x.Variants(), metrics: x.Metrics, rounds: x.Rounds, since: time.UnixMilli(x.Rounds[len(x.Rounds)-1].At), exposes: x.State == fsm.ExperimentRunning,
-		experiment: x}
+		arms: x.Variants(), metrics: x.Metrics, rounds: x.Rounds, since: time.UnixMilli(x.Rounds[len(x.Rounds)-1].At),
+		exposes: x.State == fsm.ExperimentRunning && countsPeople(x.Metrics), experiment: x}
+}
+
+// countsPeople tells whether any metric needs to know who was shown what.
+func countsPeople(metrics []fsm.MetricOutcomes) bool {
+	return slices.ContainsFunc(metrics, func(m fsm.MetricOutcomes) bool { return m.Metric.PerPerson() })
 }
 
 // ofRollout: each attempt counts anew.

@@ -233,7 +233,7 @@ func (t *taking) outcome(o *Outcome) {
 	found := false
 	for _, s := range t.running.byScope[t.scope] {
 		for i := range s.metrics {
-			if m := &s.metrics[i].Metric; m.Event == o.Event {
+			if m := &s.metrics[i].Metric; m.Event == o.Event && m.PerPerson() {
 				found = true
 				t.happened(s, i, m, o, at)
 			}
@@ -266,7 +266,7 @@ func (t *taking) happened(s *subject, index int, m *fsm.OutcomeMetric, o *Outcom
 // unused says why no experiment counts an outcome.
 func (t *taking) unused(o *Outcome) {
 	if env, ok := t.c.cfg.Store.State().Environment(t.scope.Tenant, t.scope.Environment); ok {
-		if !slices.ContainsFunc(env.Metrics(), func(m *fsm.OutcomeMetric) bool { return m.Event == o.Event }) {
+		if !slices.ContainsFunc(env.Metrics(), func(m *fsm.OutcomeMetric) bool { return m.Event == o.Event && m.PerPerson() }) {
 			t.find(UnknownEvent, 1, "no metric counts the event %q", o.Event)
 			return
 		}

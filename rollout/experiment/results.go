@@ -30,6 +30,7 @@ type Results struct {
 	Left    time.Duration // until a decision at the present rate; 0 where nobody can tell
 	Split   Split
 	Metrics []Metric // the one that decides first
+	Notes   []string // what a reader must know beside the numbers
 }
 
 // Split compares the shares of people with those that were meant.
@@ -80,7 +81,7 @@ func Of(x *fsm.Experiment, now int64) Results {
 	if len(x.Metrics) > 0 && slices.ContainsFunc(x.Metrics[0].Arms, func(a fsm.OutcomeCount) bool { return a.People > 0 }) {
 		out.decide(x, now)
 	}
-	out.Words = out.words(x)
+	out.Words, out.Notes = out.words(x), notes(x)
 	return out
 }
 

@@ -20,6 +20,9 @@ func (r *Results) words(x *fsm.Experiment) string {
 		case fsm.ExperimentDraft:
 			return "not started"
 		case fsm.ExperimentRunning:
+			if m := &x.Metrics[0]; !m.Metric.PerPerson() {
+				return "nobody was counted yet: " + cmp.Or(m.Problem, "requests enter the results after about "+Span(outcomes.Late+time.Minute))
+			}
 			wait := r.Metrics[0].Window.Of() + outcomes.Late
 			return fmt.Sprintf("nobody was counted yet: people enter the results %s after they first get a variant", Span(wait))
 		}
@@ -49,7 +52,27 @@ func (r *Results) about(metric int, variant string) string {
 	if higher := (d.Verdict == Better) == (m.Good == fsm.GoodUp); d.Estimate != 0 && higher != (d.Estimate > 0) {
 		text += "; it was proven earlier and has turned since, so look at how it went"
 	}
+	if !m.PerPerson() {
+		text += "; requests were counted, not people, so it may be less sure than it looks"
+	}
 	return text
+}
+
+// notes says what the numbers of metrics from Prometheus cannot.
+func notes(x *fsm.Experiment) (out []string) {
+	for _, m := range x.Metrics {
+		name := cmp.Or(m.Metric.Name, m.Metric.Key)
+		if !m.Metric.PerPerson() {
+			out = append(out, name+" counts requests in Prometheus, not people: where one person makes many, its interval is too narrow and false alarms are more likely")
+		}
+		if m.Problem != "" {
+			out = append(out, name+": "+m.Problem)
+		}
+		if m.Excess > 0 {
+			out = append(out, fmt.Sprintf("%s had more events than requests, and %d were left out: its events must be a part of its total", name, m.Excess))
+		}
+	}
+	return out
 }
 
 // text gives a relative difference in percent, that of two rates in points, and any other in the unit of the metric.

@@ -48,17 +48,9 @@ func (d direct) RoundTrip(r *http.Request) (*http.Response, error) {
 // Query asks for the newest value: []float64 for a vector, float64 for a scalar. It names no time, so that the server takes
 // its own, which is also that of its data.
 func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Answer, error) {
-	client, err := api.NewClient(api.Config{Address: q.Address, RoundTripper: s.next})
+	value, warnings, infos, err := s.ask(ctx, q.Address, q.Text, time.Time{})
 	if err != nil {
-		return rollout.Answer{}, fmt.Errorf("prometheus %s: %w", q.Address, err)
-	}
-	said := &listener{Client: client}
-	value, warnings, infos, err := apiv1.NewAPI(said).Query(ctx, q.Text, time.Time{})
-	if err != nil {
-		return rollout.Answer{}, fmt.Errorf("prometheus %s: %w", q.Address, err)
-	}
-	if said.partial {
-		warnings = append(warnings, "isPartial: some of the storage did not answer")
+		return rollout.Answer{}, err
 	}
 	raw, err := keep(value, warnings)
 	if err != nil {
@@ -69,6 +61,23 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Answer, er
 		err = fmt.Errorf("prometheus %s: %w", q.Address, err)
 	}
 	return out, err
+}
+
+// ask makes one instant query. Warnings say what is missing in the answer.
+func (s *Source) ask(ctx context.Context, address, query string, at time.Time) (value model.Value, warnings, infos []string, err error) {
+	client, err := api.NewClient(api.Config{Address: address, RoundTripper: s.next})
+	if err != nil {
+		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", address, err)
+	}
+	said := &listener{Client: client}
+	value, warnings, infos, err = apiv1.NewAPI(said).Query(ctx, query, at)
+	if err != nil {
+		return nil, nil, nil, fmt.Errorf("prometheus %s: %w", address, err)
+	}
+	if said.partial {
+		warnings = append(warnings, "isPartial: some of the storage did not answer")
+	}
+	return value, warnings, infos, nil
 }
 
 // listener reads the member isPartial as well, by which VictoriaMetrics says that some of its storage did not answer. The client

@@ -15,9 +15,12 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-// Judge says what the counts of an experiment prove at a time, in unix ms. This package does not know statistics.
+// Judge knows what this package does not: statistics, and where numbers may come from.
 type Judge interface {
-	Results(x *fsm.Experiment, now int64) *hoistv1.ExperimentResults
+	// Results says what the counts of an experiment prove at a time, in unix ms, and with history what they said before.
+	Results(x *fsm.Experiment, now int64, history bool) *hoistv1.ExperimentResults
+	// Reaches refuses the address of a Prometheus that this server may not ask.
+	Reaches(address string) error
 }
 
 // experimentService answers hoist.v1.ExperimentService.
@@ -28,10 +31,10 @@ type experimentService struct {
 }
 
 // message is an experiment with its results.
-func (s experimentService) message(state *fsm.State, env *fsm.Environment, x *fsm.Experiment) *hoistv1.Experiment {
+func (s experimentService) message(state *fsm.State, env *fsm.Environment, x *fsm.Experiment, history bool) *hoistv1.Experiment {
 	m := wire.EncodeExperiment(env, x)
 	if s.judge != nil {
-		m.Results = s.judge.Results(x, state.Now())
+		m.Results = s.judge.Results(x, state.Now(), history)
 	}
 	return m
 }
@@ -83,7 +86,7 @@ func (s experimentService) change(ctx context.Context, ask request, scope fsm.Sc
 		return out, nil
 	}
 	if x, ok := env.Experiment(key); ok && x.Revision == receipt.GetObjectRevision() {
-		out.Experiment = s.message(state, env, x)
+		out.Experiment = s.message(state, env, x, true)
 	}
 	return out, nil
 }
@@ -98,7 +101,7 @@ func (s experimentService) Get(ctx context.Context, r *hoistv1.GetExperimentRequ
 	if err != nil {
 		return nil, err
 	}
-	return &hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x), Position: s.position(state)}, nil
+	return &hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x, true), Position: s.position(state)}, nil
 }
 
 func findExperiment(env *fsm.Environment, key string) (*fsm.Experiment, error) {
@@ -121,7 +124,7 @@ func (s experimentService) List(ctx context.Context, r *hoistv1.ListExperimentsR
 	}
 	out := &hoistv1.ListExperimentsResponse{Position: s.position(state)}
 	for _, x := range experimentsOf(env, r.GetFlag(), r.GetState()) {
-		out.Experiments = append(out.Experiments, s.message(state, env, x))
+		out.Experiments = append(out.Experiments, s.message(state, env, x, false))
 	}
 	return out, nil
 }
@@ -166,7 +169,7 @@ func (s experimentService) Watch(ctx context.Context, r *hoistv1.WatchExperiment
 		}
 		// A stored experiment is immutable, so another pointer is another form of it. An idle beat repeats it, as a sign of life.
 		if x != sent || idle {
-			if err := out.Send(&hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x), Position: s.position(state)}); err != nil {
+			if err := out.Send(&hoistv1.GetExperimentResponse{Experiment: s.message(state, env, x, true), Position: s.position(state)}); err != nil {
 				return apierror.SlowConsumer(ctx, err)
 			}
 			sent = x
@@ -198,11 +201,23 @@ func (s experimentService) PutMetric(ctx context.Context, r *hoistv1.PutMetricRe
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.write(ctx, ask, fixed(fsm.PutMetric{Scope: ask.who.Scope(r.GetEnvironment()), Metric: m}))
+	receipt, err := s.write(ctx, ask, s.readable(fsm.PutMetric{Scope: ask.who.Scope(r.GetEnvironment()), Metric: m}))
 	if err != nil {
 		return nil, err
 	}
 	return &hoistv1.MetricReceipt{Metric: wire.EncodeMetric(*m), Receipt: receipt}, nil
+}
+
+// readable refuses a metric that no experiment could read. What is wrong with the metric itself is left to fsm, which says more.
+func (s experimentService) readable(c fsm.PutMetric) func(*fsm.State) (fsm.Command, error) {
+	return func(*fsm.State) (fsm.Command, error) {
+		if s.judge != nil && !c.Metric.PerPerson() && len(c.Metric.Check()) == 0 {
+			if err := s.judge.Reaches(c.Metric.Prometheus.Address); err != nil {
+				return nil, complaint("/prometheus/address", "metric.address", err.Error())
+			}
+		}
+		return c, nil
+	}
 }
 
 // DeleteMetric forgets a metric.

@@ -70,7 +70,7 @@ func (s experimentService) body(state *fsm.State, env *fsm.Environment, x *fsm.E
 		return out, nil
 	}
 	var err error
-	out.Results, err = protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(s.judge.Results(x, state.Now()))
+	out.Results, err = protojson.MarshalOptions{EmitDefaultValues: true}.Marshal(s.judge.Results(x, state.Now(), at != nil)) // a list has no histories
 	return out, err
 }
 
@@ -218,7 +218,7 @@ func (s experimentService) putMetric(ctx context.Context, r *rest.Call) (*rest.R
 	if m.Key != r.Key {
 		return nil, complaint("/key", "key.path", "is another key than that of the path; leave it out")
 	}
-	receipt, err := s.write(ctx, requestOfRoute(r), fixed(fsm.PutMetric{Scope: r.Scope, Metric: m}))
+	receipt, err := s.write(ctx, requestOfRoute(r), s.readable(fsm.PutMetric{Scope: r.Scope, Metric: m}))
 	if err != nil {
 		return nil, err
 	}

@@ -1,12 +1,14 @@
 package wire
 
 import (
+	"cmp"
 	"math"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -59,15 +61,24 @@ func decodePercent(field string, percent float64) (fsm.Percent, error) {
 
 // EncodeMetric turns a metric into a message.
 func EncodeMetric(x fsm.OutcomeMetric) *hoistv1.Metric {
-	return &hoistv1.Metric{Key: x.Key, Name: x.Name, Kind: string(x.Kind), Event: x.Event, Good: string(x.Good), Window: x.Window.String(),
+	m := &hoistv1.Metric{Key: x.Key, Name: x.Name, Kind: string(x.Kind), Event: x.Event, Good: string(x.Good), Window: x.Window.String(),
 		Threshold: x.Threshold, Margin: float64(x.Margin) / 1000}
+	if p := x.Prometheus; !x.PerPerson() {
+		m.Window, m.Prometheus = "", &hoistv1.MetricCounters{Address: p.Address, Events: string(p.Events), Total: string(p.Total)}
+	}
+	return m
 }
 
 // DecodeMetric reads a metric.
 func DecodeMetric(m *hoistv1.Metric) (*fsm.OutcomeMetric, error) {
 	x := &fsm.OutcomeMetric{Key: m.GetKey(), Name: m.GetName(), Kind: fsm.OutcomeKind(m.GetKind()), Event: m.GetEvent(), Good: fsm.Direction(m.GetGood()),
 		Threshold: m.GetThreshold()}
-	if err := x.Window.UnmarshalText([]byte(m.GetWindow())); err != nil {
+	window := m.GetWindow()
+	if p := m.GetPrometheus(); p != nil {
+		x.Prometheus = model.Counters{Address: p.GetAddress(), Events: model.Counter(p.GetEvents()), Total: model.Counter(p.GetTotal())}
+		window = cmp.Or(window, "0s")
+	}
+	if err := x.Window.UnmarshalText([]byte(window)); err != nil {
 		return nil, evaluator.Problems{{Field: "/window", Code: "decode.duration", Message: err.Error()}}
 	}
 	margin, err := decodePercent("/margin", m.GetMargin())

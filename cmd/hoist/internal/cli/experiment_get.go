@@ -3,10 +3,12 @@ package cli
 import (
 	"context"
 	"encoding/csv"
-	"errors"
+	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
@@ -19,34 +21,54 @@ import (
 )
 
 func experimentGetCommand(a *command.App) *cobra.Command {
-	var watch bool
+	var watch, history bool
 	c := &cobra.Command{
 		Use: "get KEY", Aliases: []string{"show"}, Short: "Show what an experiment has found out", Args: command.Takes("KEY"),
 		Long: `Show what an experiment has found out: the decision in words, then each metric and variant. You may look as often as you like and stop when
 you like; the numbers stay valid. An interval holds the true difference at every look. A verdict needs evidence enough for all
-treatments and both directions together. With -o csv there is a line for each metric and variant.`,
+treatments and both directions together. With -o csv there is a line for each metric and variant.
+
+--history plots the difference and its interval over time, for every metric. With -o csv it gives the lines of each point in time.`,
 		Example: "  hoist experiment get button-colour\n  hoist experiment get button-colour --watch\n  hoist experiment get button-colour -o csv > results.csv",
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+			show := func(x *hoistv1.Experiment) error {
+				switch {
+				case a.Output == "csv":
+					return writeResults(a.Stdout, x, history)
+				case a.Output != "table":
+					return a.ShowMessage(x)
+				case watch && newScreen(a).live:
+					fmt.Fprint(a.Stdout, clearScreen)
+				}
+				showExperiment(a, x)
+				for _, m := range x.GetResults().GetMetrics() {
+					if history || watch && !m.GetGuardrail() {
+						plotMetric(a, m)
+					}
+				}
+				return nil
+			}
 			if !watch {
 				got, err := n.Experiments.Get(ctx, &hoistv1.GetExperimentRequest{Environment: n.Environment, Key: args[0]})
 				if err != nil {
 					return err
 				}
-				return showExperiment(a, got.GetExperiment())
+				return show(got.GetExperiment())
 			}
 			said := ""
 			return command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.GetExperimentResponse], error) {
 				return n.Experiments.Watch(ctx, &hoistv1.WatchExperimentRequest{Environment: n.Environment, Key: args[0]})
 			}, func(m *hoistv1.GetExperimentResponse) (more bool, err error) {
 				x := m.GetExperiment()
-				if now := x.GetState() + peopleText(x); now != said { // a heartbeat brings nothing new
-					said, err = now, showExperiment(a, x)
+				if now := x.GetState() + peopleText(x) + strings.Join(x.GetResults().GetNotes(), ""); now != said { // a heartbeat brings nothing new
+					said, err = now, show(x)
 				}
 				return x.GetState() != string(fsm.ExperimentCompleted) && x.GetState() != string(fsm.ExperimentArchived), err
 			})
 		}),
 	}
-	c.Flags().BoolVar(&watch, "watch", false, "show it again whenever people were counted, until it is completed")
+	c.Flags().BoolVar(&watch, "watch", false, "show it with a plot whenever people were counted, until it is completed")
+	c.Flags().BoolVar(&history, "history", false, "with the results over time: plots, or with -o csv their numbers")
 	return a.Printing(a.Scoped(c), "table", "json", "yaml", "csv")
 }
 
@@ -61,14 +83,7 @@ func peopleText(x *hoistv1.Experiment) (text string) {
 	return text
 }
 
-func showExperiment(a *command.App, x *hoistv1.Experiment) error {
-	switch a.Output {
-	case "table":
-	case "csv":
-		return writeResults(a.Stdout, x)
-	default:
-		return a.ShowMessage(x)
-	}
+func showExperiment(a *command.App, x *hoistv1.Experiment) {
 	a.Print("%s\n\n%s  %s since %s  flag %s: %s\n", x.GetResults().GetWords(), x.GetKey(), x.GetState(), output.Time(x.GetSince()), x.GetFlag(), armsText(x))
 	if x.GetGroup() != "" {
 		a.Print("group %s: %s of its people take part\n", x.GetGroup(), output.Percent(x.GetGroupShare()))
@@ -80,7 +95,7 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) error {
 		a.Print("expected: %s\n", x.GetHypothesis())
 	}
 	if len(x.GetResults().GetMetrics()) == 0 {
-		return nil
+		return
 	}
 	a.Print("\n")
 	var rows [][]string
@@ -92,6 +107,9 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) error {
 			}
 			d := arm.GetDifference()
 			row := []string{name, arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), valueText(m.GetMetric(), arm.GetValue()), "", "", "", ""}
+			if m.GetMetric().GetPrometheus() != nil {
+				row[2] += " requests"
+			}
 			if d != nil {
 				row = append(row[:4], d.GetText(), number(d.GetEValue(), 3), number(d.GetPValue(), 2), d.GetVerdict())
 				if d.GetSafe() {
@@ -107,8 +125,38 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) error {
 	if split.GetWrong() {
 		said = "wrong: some people are lost or counted twice, so do not trust the numbers"
 	}
-	a.Print("\nsplit: %s (p %s)\n", said, number(split.GetPValue(), 2))
-	return nil
+	said += " (p " + number(split.GetPValue(), 2) + ")"
+	if !slices.ContainsFunc(split.GetPeople(), func(n uint32) bool { return n > 0 }) {
+		said = "not checked, because no people were counted"
+	}
+	a.Print("\nsplit: %s\n", said)
+	for _, note := range x.GetResults().GetNotes() {
+		a.Print("note: %s\n", note)
+	}
+}
+
+// plotMetric draws for each treatment how its difference from the control went.
+func plotMetric(a *command.App, m *hoistv1.ExperimentMetric) {
+	for i, arm := range m.GetArms() {
+		relative, scale, unit := arm.GetDifference().GetRelative(), 1.0, ""
+		if relative {
+			scale, unit = 100, " %"
+		}
+		var points []output.Interval
+		for _, p := range m.GetHistory() {
+			// While the control was 0 the difference had another unit.
+			if d := p.GetArms()[i].GetDifference(); d != nil && d.GetRelative() == relative {
+				points = append(points, output.Interval{At: p.GetAt().AsTime().Local(), Low: scale * d.GetLow(), Estimate: scale * d.GetEstimate(), High: scale * d.GetHigh()})
+			}
+		}
+		lines := output.Plot(points, unit)
+		if len(lines) > 0 {
+			a.Print("\n%s: %s against %s (• difference, ░ its interval)\n", m.GetMetric().GetKey(), arm.GetVariant(), m.GetArms()[0].GetVariant())
+		}
+		for _, line := range lines {
+			a.Print("%s\n", line)
+		}
+	}
 }
 
 func valueText(m *hoistv1.Metric, value float64) string {
@@ -120,21 +168,39 @@ func valueText(m *hoistv1.Metric, value float64) string {
 
 func number(v float64, digits int) string { return strconv.FormatFloat(v, 'g', digits, 64) }
 
-// writeResults writes a line for each metric and variant, with all digits.
-func writeResults(to io.Writer, x *hoistv1.Experiment) error {
-	w := csv.NewWriter(to)
-	lines := [][]string{{"experiment", "metric", "variant", "people", "value", "difference", "low", "high", "relative", "e_value", "p_value", "verdict"}}
-	exact := func(v float64) string { return strconv.FormatFloat(v, 'g', -1, 64) }
+// writeResults writes a line for each metric and variant, or with history for each point in time too.
+func writeResults(to io.Writer, x *hoistv1.Experiment, history bool) error {
+	lines := [][]string{{"experiment", "metric", "variant", "people", "value", "difference", "low", "high", "relative", "e_value", "p_value", "verdict", "unit"}}
+	if history {
+		lines[0] = append(lines[0], "at")
+	}
 	for _, m := range x.GetResults().GetMetrics() {
-		for _, arm := range m.GetArms() {
-			line := []string{x.GetKey(), m.GetMetric().GetKey(), arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), exact(arm.GetValue())}
-			if d := arm.GetDifference(); d != nil {
-				line = append(line, exact(d.GetEstimate()), exact(d.GetLow()), exact(d.GetHigh()), strconv.FormatBool(d.GetRelative()), exact(d.GetEValue()), exact(d.GetPValue()), d.GetVerdict())
-			} else {
-				line = append(line, strings.Split(strings.Repeat(",", 6), ",")...)
+		unit := "people"
+		if m.GetMetric().GetPrometheus() != nil {
+			unit = "requests"
+		}
+		add := func(arms []*hoistv1.ExperimentMeasured, more ...string) {
+			for _, arm := range arms {
+				lines = append(lines, slices.Concat([]string{x.GetKey(), m.GetMetric().GetKey()}, armCells(arm), more))
 			}
-			lines = append(lines, line)
+		}
+		if !history {
+			add(m.GetArms(), unit)
+			continue
+		}
+		for _, p := range m.GetHistory() {
+			add(p.GetArms(), unit, p.GetAt().AsTime().Format(time.RFC3339))
 		}
 	}
-	return errors.Join(w.WriteAll(lines), w.Error())
+	return csv.NewWriter(to).WriteAll(lines)
+}
+
+// armCells are the columns from variant to verdict, with all digits.
+func armCells(arm *hoistv1.ExperimentMeasured) []string {
+	exact := func(v float64) string { return number(v, -1) }
+	cells, d := []string{arm.GetVariant(), strconv.FormatUint(uint64(arm.GetPeople()), 10), exact(arm.GetValue())}, arm.GetDifference()
+	if d == nil {
+		return append(cells, make([]string, 7)...)
+	}
+	return append(cells, exact(d.GetEstimate()), exact(d.GetLow()), exact(d.GetHigh()), strconv.FormatBool(d.GetRelative()), exact(d.GetEValue()), exact(d.GetPValue()), d.GetVerdict())
 }

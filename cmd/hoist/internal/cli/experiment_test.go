@@ -80,3 +80,25 @@ func TestExperimentsOfAGroupFromTheCommandLine(t *testing.T) {
 	require.NotZero(t, count["layout"])
 	require.Contains(t, does(t, "eval", "price", "-c", "targetingKey=user-1", "--explain"), `in the draw "checkout"`)
 }
+
+func TestAMetricFromPrometheusIsChecked(t *testing.T) {
+	dev(t)
+	put := func(events string, more ...string) []string {
+		return append([]string{"metric", "put", "errors", "--prometheus", "http://prometheus:9090", "--total", "sum by (v) (all)", "--events", events}, more...)
+	}
+	const good = `sum by (v) (bad{flag="{{args.flag}}"})`
+	for _, query := range []string{"bad", "sum(bad)", "sum by (v) (rate(bad[1m]))", "sum by (v, pod) (bad)", "sum by (v) ()", `sum by (v) (a{b="c"} + d{e="f"})`} {
+		refuses(t, failure.ExitFailed, "write a counter by variant, without rate or increase", put(query)...)
+	}
+	refuses(t, failure.ExitFailed, "the only arguments are", put(`sum by (v) (bad{v="{{args.cohort}}"})`)...)
+	refuses(t, failure.ExitFailed, "counters give a rate only", put(good, "--kind", "mean")...)
+	refuses(t, failure.ExitFailed, "there is no window", put(good, "--window", "1h")...)
+	refuses(t, failure.ExitFailed, "take one of them away", put(good, "--event", "error")...)
+	refuses(t, failure.ExitUsage, "go together", "metric", "put", "errors", "--events", "error")
+	refuses(t, failure.ExitUsage, "--event is missing", "metric", "put", "errors")
+	does(t, put(good)...)
+	require.Contains(t, does(t, "metric", "list"), good)
+	does(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
+	refuses(t, failure.ExitFailed, `metric "errors" comes from Prometheus`, "rollout", "start", "-f", file(t, "plan.yaml",
+		"{name: p, flag: button, target: {variant: blue}, steps: [{setWeight: 10}, {analysis: {metrics: [{name: e, outcomes: {metric: errors}}]}}]}"))
+}

@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
@@ -19,7 +21,7 @@ func Metric(a *command.App) *cobra.Command {
 }
 
 func metricPutCommand(a *command.App) *cobra.Command {
-	m := &hoistv1.Metric{}
+	m, counters := &hoistv1.Metric{}, &hoistv1.MetricCounters{}
 	var w *command.Writing
 	c := &cobra.Command{
 		Use: "put KEY", Aliases: []string{"create", "set"}, Short: "Create a metric, or replace its definition", Args: command.Takes("KEY"),
@@ -28,10 +30,13 @@ func metricPutCommand(a *command.App) *cobra.Command {
   rate      the person had the event
   quantile  the person had the event with a value above --threshold, such as a slow answer
   mean      sum of the values of the person's events, such as what somebody spent
-  count     number of events of the person`,
+  count     number of events of the person
+
+A rate can also come from two counters in Prometheus. They count requests and not people, and the results say so.`,
 		Example: `  hoist metric put sales --event purchase
   hoist metric put revenue --event purchase --kind mean --window 168h
-  hoist metric put slow --event answer --kind quantile --threshold 0.3 --good down --margin 0.5`,
+  hoist metric put slow --event answer --kind quantile --threshold 0.3 --good down --margin 0.5
+  hoist metric put errors --good down --prometheus http://prometheus:9090 --events 'sum by (variant) (errors_total)' --total 'sum by (variant) (requests_total)'`,
 	}
 	f := c.Flags()
 	f.StringVar(&m.Event, "event", "", "name of the outcome events that count")
@@ -41,13 +46,29 @@ func metricPutCommand(a *command.App) *cobra.Command {
 	f.Float64Var(&m.Threshold, "threshold", 0, "of a quantile: above which value a person counts")
 	input.PercentFlag(f, &m.Margin, "margin", "a difference that does not matter: percentage points of a rate, or percent of a mean")
 	f.StringVar(&m.Name, "name", "", "name for people")
-	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+	f.StringVar(&counters.Address, "prometheus", "", "address of a Prometheus that has the numbers, instead of --event")
+	f.StringVar(&counters.Events, "events", "", "with --prometheus: the counter of requests with the event, as sum by (variant) (...)")
+	f.StringVar(&counters.Total, "total", "", "with --prometheus: the counter of all requests, in the same form")
+	put := a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 		m.Key = args[0]
 		return command.Write(ctx, a, n, w, "metric "+args[0]+" saved", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
 			return n.Experiments.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: n.Environment, Metric: m, Write: o})
 		})
 	})
-	c, w = a.Changing(command.Required(c, "event"))
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		switch counted := f.Changed("prometheus"); {
+		case f.Changed("events") != counted || f.Changed("total") != counted:
+			return failure.Usage(cmd, "--prometheus, --events and --total go together; an event that your application reports is named by --event")
+		case counted:
+			if m.Prometheus = counters; !f.Changed("window") {
+				m.Window = ""
+			}
+		case !f.Changed("event"):
+			return failure.Usage(cmd, "--event is missing")
+		}
+		return put(cmd, args)
+	}
+	c, w = a.Changing(c)
 	return c
 }
 
@@ -62,7 +83,7 @@ func metricListCommand(a *command.App) *cobra.Command {
 			v := output.View{Message: got, Header: []string{"KEY", "KIND", "EVENT", "BETTER", "WINDOW", "MARGIN", "NAME"}}
 			for _, m := range got.GetMetrics() {
 				v.Names = append(v.Names, m.GetKey())
-				v.Rows = append(v.Rows, []string{m.GetKey(), m.GetKind(), m.GetEvent(), m.GetGood(), m.GetWindow(), output.Percent(m.GetMargin()), m.GetName()})
+				v.Rows = append(v.Rows, []string{m.GetKey(), m.GetKind(), cmp.Or(m.GetEvent(), m.GetPrometheus().GetEvents()), m.GetGood(), m.GetWindow(), output.Percent(m.GetMargin()), m.GetName()})
 			}
 			return a.Show(v)
 		}),

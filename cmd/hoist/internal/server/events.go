@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/journal"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/rollout/collector"
+	promsource "github.com/hoistflags/hoist/rollout/prometheus"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -33,7 +34,8 @@ func startEvents(c *Config, node *cluster.Node, store *fsm.Store) (*events, erro
 	if err != nil {
 		return nil, err
 	}
-	e := &events{node: node, Collector: collector.New(collector.Config{Store: store, Cluster: node, Meters: meter, Logger: c.Cluster.Logger, Now: c.now})}
+	e := &events{node: node, Collector: collector.New(collector.Config{Store: store, Cluster: node, Meters: meter, Logger: c.Cluster.Logger, Now: c.now,
+		Counters: promsource.New(c.Integrations)})}
 	if dir := c.Cluster.DataDir; dir != "" {
 		if e.journal, err = node.OpenEvents(filepath.Join(dir, "events"), e.Received); err != nil {
 			return nil, err

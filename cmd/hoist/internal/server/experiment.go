@@ -1,6 +1,8 @@
 package server
 
 import (
+	"google.golang.org/protobuf/types/known/timestamppb"
+
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/rollout/experiment"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -8,23 +10,36 @@ import (
 )
 
 // judge gives the API what the counts of an experiment prove.
-type judge struct{}
+type judge struct{ *integrations }
 
-func (judge) Results(x *fsm.Experiment, now int64) *hoistv1.ExperimentResults {
+// Reaches implements transport's service.Judge.
+func (j judge) Reaches(address string) error { return j.now.Load().providers.Covers(address) }
+
+// Results implements transport's service.Judge.
+func (judge) Results(x *fsm.Experiment, now int64, history bool) *hoistv1.ExperimentResults {
 	r := experiment.Of(x, now)
-	out := &hoistv1.ExperimentResults{Verdict: string(r.Verdict), Variant: r.Variant, Words: r.Words, HoursLeft: r.Left.Hours(),
+	out := &hoistv1.ExperimentResults{Verdict: string(r.Verdict), Variant: r.Variant, Words: r.Words, HoursLeft: r.Left.Hours(), Notes: r.Notes,
 		Split: &hoistv1.ExperimentSplit{People: people(r.Split.People...), Expected: r.Split.Expected, PValue: r.Split.P, Wrong: r.Split.Wrong}}
-	for _, m := range r.Metrics {
-		one := &hoistv1.ExperimentMetric{Metric: wire.EncodeMetric(m.OutcomeMetric), Guardrail: m.Guardrail}
-		for _, arm := range m.Arms {
-			measured := &hoistv1.ExperimentMeasured{Variant: arm.Variant, People: people(arm.People)[0], Value: arm.Value}
-			if d := arm.Difference; d != nil {
-				measured.Difference = &hoistv1.ExperimentDifference{Estimate: d.Estimate, Low: d.Low, High: d.High, Relative: d.Relative,
-					EValue: d.E, PValue: d.P, Verdict: string(d.Verdict), Safe: d.Safe, Text: m.Text(d)}
+	for i, m := range r.Metrics {
+		one := &hoistv1.ExperimentMetric{Metric: wire.EncodeMetric(m.OutcomeMetric), Guardrail: m.Guardrail, Arms: measuredArms(m, m.Arms)}
+		if history {
+			for _, p := range experiment.History(x, i) {
+				one.History = append(one.History, &hoistv1.ExperimentPoint{At: timestamppb.New(p.At), Arms: measuredArms(m, p.Arms)})
 			}
-			one.Arms = append(one.Arms, measured)
 		}
 		out.Metrics = append(out.Metrics, one)
+	}
+	return out
+}
+
+func measuredArms(m experiment.Metric, arms []experiment.Arm) (out []*hoistv1.ExperimentMeasured) {
+	for _, arm := range arms {
+		measured := &hoistv1.ExperimentMeasured{Variant: arm.Variant, People: people(arm.People)[0], Value: arm.Value}
+		if d := arm.Difference; d != nil {
+			measured.Difference = &hoistv1.ExperimentDifference{Estimate: d.Estimate, Low: d.Low, High: d.High, Relative: d.Relative,
+				EValue: d.E, PValue: d.P, Verdict: string(d.Verdict), Safe: d.Safe, Text: m.Text(d)}
+		}
+		out = append(out, measured)
 	}
 	return out
 }

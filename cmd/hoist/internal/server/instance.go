@@ -114,7 +114,7 @@ func startBehind(ctx context.Context, early *transport.Listener, c Config) (*Ins
 	traced, endTraces := startTraces(ctx, cfg.Logger)
 	api, err := transport.NewCore(transport.Config{
 		Store: cfg.Store, Node: node, Ledger: ledgerOf(node.Ledger()), Rollouts: ledgerOf(node.Rollouts()), Calendars: calendars{},
-		Admin: membership{node, c.InClear, c.Certificate}, Plans: plans{c.Integrations}, Judge: judge{}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
+		Admin: membership{node, c.InClear, c.Certificate}, Plans: plans{c.Integrations}, Judge: judge{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath, NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
 		Traced: traced, TraceEvery: c.TraceEvery,
 	})

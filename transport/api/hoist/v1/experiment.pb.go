@@ -317,7 +317,9 @@ type ExperimentResults struct {
 	HoursLeft float64          `protobuf:"fixed64,4,opt,name=hours_left,json=hoursLeft,proto3" json:"hours_left,omitempty"`
 	Split     *ExperimentSplit `protobuf:"bytes,5,opt,name=split,proto3" json:"split,omitempty"`
 	// The one that decides first.
-	Metrics       []*ExperimentMetric `protobuf:"bytes,6,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	Metrics []*ExperimentMetric `protobuf:"bytes,6,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	// What a reader must know beside the numbers, such as that Prometheus does not answer.
+	Notes         []string `protobuf:"bytes,7,rep,name=notes,proto3" json:"notes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -394,6 +396,13 @@ func (x *ExperimentResults) GetMetrics() []*ExperimentMetric {
 	return nil
 }
 
+func (x *ExperimentResults) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
 // ExperimentSplit compares the people of each arm with the shares that were meant.
 type ExperimentSplit struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -466,10 +475,12 @@ func (x *ExperimentSplit) GetWrong() bool {
 
 // ExperimentMetric is what one metric says about each arm.
 type ExperimentMetric struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Metric        *Metric                `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
-	Guardrail     bool                   `protobuf:"varint,2,opt,name=guardrail,proto3" json:"guardrail,omitempty"`
-	Arms          []*ExperimentMeasured  `protobuf:"bytes,3,rep,name=arms,proto3" json:"arms,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Metric    *Metric                `protobuf:"bytes,1,opt,name=metric,proto3" json:"metric,omitempty"`
+	Guardrail bool                   `protobuf:"varint,2,opt,name=guardrail,proto3" json:"guardrail,omitempty"`
+	Arms      []*ExperimentMeasured  `protobuf:"bytes,3,rep,name=arms,proto3" json:"arms,omitempty"`
+	// At most 60 points from the first count to the newest. Lists of experiments leave them out.
+	History       []*ExperimentPoint `protobuf:"bytes,4,rep,name=history,proto3" json:"history,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -525,11 +536,73 @@ func (x *ExperimentMetric) GetArms() []*ExperimentMeasured {
 	return nil
 }
 
+func (x *ExperimentMetric) GetHistory() []*ExperimentPoint {
+	if x != nil {
+		return x.History
+	}
+	return nil
+}
+
+// ExperimentPoint is what a metric said at one time.
+type ExperimentPoint struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Everybody who first saw a variant before it is counted.
+	At            *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
+	Arms          []*ExperimentMeasured  `protobuf:"bytes,2,rep,name=arms,proto3" json:"arms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExperimentPoint) Reset() {
+	*x = ExperimentPoint{}
+	mi := &file_hoist_v1_experiment_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExperimentPoint) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExperimentPoint) ProtoMessage() {}
+
+func (x *ExperimentPoint) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_experiment_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExperimentPoint.ProtoReflect.Descriptor instead.
+func (*ExperimentPoint) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ExperimentPoint) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *ExperimentPoint) GetArms() []*ExperimentMeasured {
+	if x != nil {
+		return x.Arms
+	}
+	return nil
+}
+
 // ExperimentMeasured is what was measured of the people who got a variant.
 type ExperimentMeasured struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Variant string                 `protobuf:"bytes,1,opt,name=variant,proto3" json:"variant,omitempty"`
-	People  uint32                 `protobuf:"varint,2,opt,name=people,proto3" json:"people,omitempty"`
+	// Of a metric from Prometheus: requests.
+	People uint32 `protobuf:"varint,2,opt,name=people,proto3" json:"people,omitempty"`
 	// A share of people from 0 to 1, or a mean.
 	Value float64 `protobuf:"fixed64,3,opt,name=value,proto3" json:"value,omitempty"`
 	// Unset for the control.
@@ -540,7 +613,7 @@ type ExperimentMeasured struct {
 
 func (x *ExperimentMeasured) Reset() {
 	*x = ExperimentMeasured{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[5]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -552,7 +625,7 @@ func (x *ExperimentMeasured) String() string {
 func (*ExperimentMeasured) ProtoMessage() {}
 
 func (x *ExperimentMeasured) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[5]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -565,7 +638,7 @@ func (x *ExperimentMeasured) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExperimentMeasured.ProtoReflect.Descriptor instead.
 func (*ExperimentMeasured) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ExperimentMeasured) GetVariant() string {
@@ -620,7 +693,7 @@ type ExperimentDifference struct {
 
 func (x *ExperimentDifference) Reset() {
 	*x = ExperimentDifference{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[6]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -632,7 +705,7 @@ func (x *ExperimentDifference) String() string {
 func (*ExperimentDifference) ProtoMessage() {}
 
 func (x *ExperimentDifference) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[6]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -645,7 +718,7 @@ func (x *ExperimentDifference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExperimentDifference.ProtoReflect.Descriptor instead.
 func (*ExperimentDifference) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ExperimentDifference) GetEstimate() float64 {
@@ -726,14 +799,16 @@ type Metric struct {
 	Window    string  `protobuf:"bytes,6,opt,name=window,proto3" json:"window,omitempty"`
 	Threshold float64 `protobuf:"fixed64,7,opt,name=threshold,proto3" json:"threshold,omitempty"`
 	// A difference that does not matter in practice, in percentage points of a rate, or in percent of the control's mean.
-	Margin        float64 `protobuf:"fixed64,8,opt,name=margin,proto3" json:"margin,omitempty"`
+	Margin float64 `protobuf:"fixed64,8,opt,name=margin,proto3" json:"margin,omitempty"`
+	// Of a rate, instead of event and window.
+	Prometheus    *MetricCounters `protobuf:"bytes,9,opt,name=prometheus,proto3" json:"prometheus,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Metric) Reset() {
 	*x = Metric{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[7]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -745,7 +820,7 @@ func (x *Metric) String() string {
 func (*Metric) ProtoMessage() {}
 
 func (x *Metric) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[7]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -758,7 +833,7 @@ func (x *Metric) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Metric.ProtoReflect.Descriptor instead.
 func (*Metric) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Metric) GetKey() string {
@@ -817,6 +892,76 @@ func (x *Metric) GetMargin() float64 {
 	return 0
 }
 
+func (x *Metric) GetPrometheus() *MetricCounters {
+	if x != nil {
+		return x.Prometheus
+	}
+	return nil
+}
+
+// MetricCounters are two counters in Prometheus, each of the form sum by (variant) (requests_total{job="shop"}).
+type MetricCounters struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Address string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	// Requests that had the event.
+	Events string `protobuf:"bytes,2,opt,name=events,proto3" json:"events,omitempty"`
+	// All requests.
+	Total         string `protobuf:"bytes,3,opt,name=total,proto3" json:"total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MetricCounters) Reset() {
+	*x = MetricCounters{}
+	mi := &file_hoist_v1_experiment_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MetricCounters) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MetricCounters) ProtoMessage() {}
+
+func (x *MetricCounters) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_experiment_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MetricCounters.ProtoReflect.Descriptor instead.
+func (*MetricCounters) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *MetricCounters) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *MetricCounters) GetEvents() string {
+	if x != nil {
+		return x.Events
+	}
+	return ""
+}
+
+func (x *MetricCounters) GetTotal() string {
+	if x != nil {
+		return x.Total
+	}
+	return ""
+}
+
 type PutExperimentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -828,7 +973,7 @@ type PutExperimentRequest struct {
 
 func (x *PutExperimentRequest) Reset() {
 	*x = PutExperimentRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[8]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +985,7 @@ func (x *PutExperimentRequest) String() string {
 func (*PutExperimentRequest) ProtoMessage() {}
 
 func (x *PutExperimentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[8]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +998,7 @@ func (x *PutExperimentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutExperimentRequest.ProtoReflect.Descriptor instead.
 func (*PutExperimentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PutExperimentRequest) GetEnvironment() string {
@@ -888,7 +1033,7 @@ type ExperimentReceipt struct {
 
 func (x *ExperimentReceipt) Reset() {
 	*x = ExperimentReceipt{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[9]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -900,7 +1045,7 @@ func (x *ExperimentReceipt) String() string {
 func (*ExperimentReceipt) ProtoMessage() {}
 
 func (x *ExperimentReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[9]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -913,7 +1058,7 @@ func (x *ExperimentReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExperimentReceipt.ProtoReflect.Descriptor instead.
 func (*ExperimentReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ExperimentReceipt) GetExperiment() *Experiment {
@@ -941,7 +1086,7 @@ type GetExperimentRequest struct {
 
 func (x *GetExperimentRequest) Reset() {
 	*x = GetExperimentRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[10]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -953,7 +1098,7 @@ func (x *GetExperimentRequest) String() string {
 func (*GetExperimentRequest) ProtoMessage() {}
 
 func (x *GetExperimentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[10]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -966,7 +1111,7 @@ func (x *GetExperimentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExperimentRequest.ProtoReflect.Descriptor instead.
 func (*GetExperimentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetExperimentRequest) GetEnvironment() string {
@@ -1000,7 +1145,7 @@ type GetExperimentResponse struct {
 
 func (x *GetExperimentResponse) Reset() {
 	*x = GetExperimentResponse{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[11]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1012,7 +1157,7 @@ func (x *GetExperimentResponse) String() string {
 func (*GetExperimentResponse) ProtoMessage() {}
 
 func (x *GetExperimentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[11]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1025,7 +1170,7 @@ func (x *GetExperimentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetExperimentResponse.ProtoReflect.Descriptor instead.
 func (*GetExperimentResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *GetExperimentResponse) GetExperiment() *Experiment {
@@ -1056,7 +1201,7 @@ type ListExperimentsRequest struct {
 
 func (x *ListExperimentsRequest) Reset() {
 	*x = ListExperimentsRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[12]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1068,7 +1213,7 @@ func (x *ListExperimentsRequest) String() string {
 func (*ListExperimentsRequest) ProtoMessage() {}
 
 func (x *ListExperimentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[12]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1081,7 +1226,7 @@ func (x *ListExperimentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExperimentsRequest.ProtoReflect.Descriptor instead.
 func (*ListExperimentsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListExperimentsRequest) GetEnvironment() string {
@@ -1122,7 +1267,7 @@ type ListExperimentsResponse struct {
 
 func (x *ListExperimentsResponse) Reset() {
 	*x = ListExperimentsResponse{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[13]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1134,7 +1279,7 @@ func (x *ListExperimentsResponse) String() string {
 func (*ListExperimentsResponse) ProtoMessage() {}
 
 func (x *ListExperimentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[13]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1147,7 +1292,7 @@ func (x *ListExperimentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListExperimentsResponse.ProtoReflect.Descriptor instead.
 func (*ListExperimentsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListExperimentsResponse) GetExperiments() []*Experiment {
@@ -1180,7 +1325,7 @@ type MoveExperimentRequest struct {
 
 func (x *MoveExperimentRequest) Reset() {
 	*x = MoveExperimentRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[14]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1192,7 +1337,7 @@ func (x *MoveExperimentRequest) String() string {
 func (*MoveExperimentRequest) ProtoMessage() {}
 
 func (x *MoveExperimentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[14]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1205,7 +1350,7 @@ func (x *MoveExperimentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveExperimentRequest.ProtoReflect.Descriptor instead.
 func (*MoveExperimentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MoveExperimentRequest) GetEnvironment() string {
@@ -1261,7 +1406,7 @@ type DeleteExperimentRequest struct {
 
 func (x *DeleteExperimentRequest) Reset() {
 	*x = DeleteExperimentRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[15]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1273,7 +1418,7 @@ func (x *DeleteExperimentRequest) String() string {
 func (*DeleteExperimentRequest) ProtoMessage() {}
 
 func (x *DeleteExperimentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[15]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1286,7 +1431,7 @@ func (x *DeleteExperimentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteExperimentRequest.ProtoReflect.Descriptor instead.
 func (*DeleteExperimentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DeleteExperimentRequest) GetEnvironment() string {
@@ -1320,7 +1465,7 @@ type WatchExperimentRequest struct {
 
 func (x *WatchExperimentRequest) Reset() {
 	*x = WatchExperimentRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[16]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1477,7 @@ func (x *WatchExperimentRequest) String() string {
 func (*WatchExperimentRequest) ProtoMessage() {}
 
 func (x *WatchExperimentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[16]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1490,7 @@ func (x *WatchExperimentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchExperimentRequest.ProtoReflect.Descriptor instead.
 func (*WatchExperimentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *WatchExperimentRequest) GetEnvironment() string {
@@ -1373,7 +1518,7 @@ type PutMetricRequest struct {
 
 func (x *PutMetricRequest) Reset() {
 	*x = PutMetricRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[17]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1385,7 +1530,7 @@ func (x *PutMetricRequest) String() string {
 func (*PutMetricRequest) ProtoMessage() {}
 
 func (x *PutMetricRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[17]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1398,7 +1543,7 @@ func (x *PutMetricRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutMetricRequest.ProtoReflect.Descriptor instead.
 func (*PutMetricRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{17}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PutMetricRequest) GetEnvironment() string {
@@ -1432,7 +1577,7 @@ type MetricReceipt struct {
 
 func (x *MetricReceipt) Reset() {
 	*x = MetricReceipt{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[18]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1589,7 @@ func (x *MetricReceipt) String() string {
 func (*MetricReceipt) ProtoMessage() {}
 
 func (x *MetricReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[18]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1602,7 @@ func (x *MetricReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricReceipt.ProtoReflect.Descriptor instead.
 func (*MetricReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{18}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MetricReceipt) GetMetric() *Metric {
@@ -1484,7 +1629,7 @@ type ListMetricsRequest struct {
 
 func (x *ListMetricsRequest) Reset() {
 	*x = ListMetricsRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[19]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1641,7 @@ func (x *ListMetricsRequest) String() string {
 func (*ListMetricsRequest) ProtoMessage() {}
 
 func (x *ListMetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[19]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1654,7 @@ func (x *ListMetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricsRequest.ProtoReflect.Descriptor instead.
 func (*ListMetricsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListMetricsRequest) GetEnvironment() string {
@@ -1536,7 +1681,7 @@ type ListMetricsResponse struct {
 
 func (x *ListMetricsResponse) Reset() {
 	*x = ListMetricsResponse{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[20]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1548,7 +1693,7 @@ func (x *ListMetricsResponse) String() string {
 func (*ListMetricsResponse) ProtoMessage() {}
 
 func (x *ListMetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[20]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1561,7 +1706,7 @@ func (x *ListMetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricsResponse.ProtoReflect.Descriptor instead.
 func (*ListMetricsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListMetricsResponse) GetMetrics() []*Metric {
@@ -1589,7 +1734,7 @@ type DeleteMetricRequest struct {
 
 func (x *DeleteMetricRequest) Reset() {
 	*x = DeleteMetricRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[21]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1601,7 +1746,7 @@ func (x *DeleteMetricRequest) String() string {
 func (*DeleteMetricRequest) ProtoMessage() {}
 
 func (x *DeleteMetricRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[21]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1614,7 +1759,7 @@ func (x *DeleteMetricRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMetricRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMetricRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *DeleteMetricRequest) GetEnvironment() string {
@@ -1678,7 +1823,7 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"groupShare\"A\n" +
 	"\rExperimentArm\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x16\n" +
-	"\x06weight\x18\x02 \x01(\x01R\x06weight\"\xe3\x01\n" +
+	"\x06weight\x18\x02 \x01(\x01R\x06weight\"\xf9\x01\n" +
 	"\x11ExperimentResults\x12\x18\n" +
 	"\averdict\x18\x01 \x01(\tR\averdict\x12\x18\n" +
 	"\avariant\x18\x02 \x01(\tR\avariant\x12\x14\n" +
@@ -1686,16 +1831,21 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\n" +
 	"hours_left\x18\x04 \x01(\x01R\thoursLeft\x12/\n" +
 	"\x05split\x18\x05 \x01(\v2\x19.hoist.v1.ExperimentSplitR\x05split\x124\n" +
-	"\ametrics\x18\x06 \x03(\v2\x1a.hoist.v1.ExperimentMetricR\ametrics\"t\n" +
+	"\ametrics\x18\x06 \x03(\v2\x1a.hoist.v1.ExperimentMetricR\ametrics\x12\x14\n" +
+	"\x05notes\x18\a \x03(\tR\x05notes\"t\n" +
 	"\x0fExperimentSplit\x12\x16\n" +
 	"\x06people\x18\x01 \x03(\rR\x06people\x12\x1a\n" +
 	"\bexpected\x18\x02 \x03(\x01R\bexpected\x12\x17\n" +
 	"\ap_value\x18\x03 \x01(\x01R\x06pValue\x12\x14\n" +
-	"\x05wrong\x18\x04 \x01(\bR\x05wrong\"\x8c\x01\n" +
+	"\x05wrong\x18\x04 \x01(\bR\x05wrong\"\xc1\x01\n" +
 	"\x10ExperimentMetric\x12(\n" +
 	"\x06metric\x18\x01 \x01(\v2\x10.hoist.v1.MetricR\x06metric\x12\x1c\n" +
 	"\tguardrail\x18\x02 \x01(\bR\tguardrail\x120\n" +
-	"\x04arms\x18\x03 \x03(\v2\x1c.hoist.v1.ExperimentMeasuredR\x04arms\"\x9c\x01\n" +
+	"\x04arms\x18\x03 \x03(\v2\x1c.hoist.v1.ExperimentMeasuredR\x04arms\x123\n" +
+	"\ahistory\x18\x04 \x03(\v2\x19.hoist.v1.ExperimentPointR\ahistory\"o\n" +
+	"\x0fExperimentPoint\x12*\n" +
+	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x120\n" +
+	"\x04arms\x18\x02 \x03(\v2\x1c.hoist.v1.ExperimentMeasuredR\x04arms\"\x9c\x01\n" +
 	"\x12ExperimentMeasured\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x16\n" +
 	"\x06people\x18\x02 \x01(\rR\x06people\x12\x14\n" +
@@ -1712,7 +1862,7 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\ap_value\x18\x06 \x01(\x01R\x06pValue\x12\x18\n" +
 	"\averdict\x18\a \x01(\tR\averdict\x12\x12\n" +
 	"\x04safe\x18\b \x01(\bR\x04safe\x12\x12\n" +
-	"\x04text\x18\t \x01(\tR\x04text\"\xba\x01\n" +
+	"\x04text\x18\t \x01(\tR\x04text\"\xf4\x01\n" +
 	"\x06Metric\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1721,7 +1871,14 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x04good\x18\x05 \x01(\tR\x04good\x12\x16\n" +
 	"\x06window\x18\x06 \x01(\tR\x06window\x12\x1c\n" +
 	"\tthreshold\x18\a \x01(\x01R\tthreshold\x12\x16\n" +
-	"\x06margin\x18\b \x01(\x01R\x06margin\"\x9c\x01\n" +
+	"\x06margin\x18\b \x01(\x01R\x06margin\x128\n" +
+	"\n" +
+	"prometheus\x18\t \x01(\v2\x18.hoist.v1.MetricCountersR\n" +
+	"prometheus\"X\n" +
+	"\x0eMetricCounters\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x16\n" +
+	"\x06events\x18\x02 \x01(\tR\x06events\x12\x14\n" +
+	"\x05total\x18\x03 \x01(\tR\x05total\"\x9c\x01\n" +
 	"\x14PutExperimentRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x124\n" +
 	"\n" +
@@ -1804,92 +1961,98 @@ func file_hoist_v1_experiment_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_experiment_proto_rawDescData
 }
 
-var file_hoist_v1_experiment_proto_msgTypes = make([]protoimpl.MessageInfo, 22)
+var file_hoist_v1_experiment_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_hoist_v1_experiment_proto_goTypes = []any{
 	(*Experiment)(nil),              // 0: hoist.v1.Experiment
 	(*ExperimentArm)(nil),           // 1: hoist.v1.ExperimentArm
 	(*ExperimentResults)(nil),       // 2: hoist.v1.ExperimentResults
 	(*ExperimentSplit)(nil),         // 3: hoist.v1.ExperimentSplit
 	(*ExperimentMetric)(nil),        // 4: hoist.v1.ExperimentMetric
-	(*ExperimentMeasured)(nil),      // 5: hoist.v1.ExperimentMeasured
-	(*ExperimentDifference)(nil),    // 6: hoist.v1.ExperimentDifference
-	(*Metric)(nil),                  // 7: hoist.v1.Metric
-	(*PutExperimentRequest)(nil),    // 8: hoist.v1.PutExperimentRequest
-	(*ExperimentReceipt)(nil),       // 9: hoist.v1.ExperimentReceipt
-	(*GetExperimentRequest)(nil),    // 10: hoist.v1.GetExperimentRequest
-	(*GetExperimentResponse)(nil),   // 11: hoist.v1.GetExperimentResponse
-	(*ListExperimentsRequest)(nil),  // 12: hoist.v1.ListExperimentsRequest
-	(*ListExperimentsResponse)(nil), // 13: hoist.v1.ListExperimentsResponse
-	(*MoveExperimentRequest)(nil),   // 14: hoist.v1.MoveExperimentRequest
-	(*DeleteExperimentRequest)(nil), // 15: hoist.v1.DeleteExperimentRequest
-	(*WatchExperimentRequest)(nil),  // 16: hoist.v1.WatchExperimentRequest
-	(*PutMetricRequest)(nil),        // 17: hoist.v1.PutMetricRequest
-	(*MetricReceipt)(nil),           // 18: hoist.v1.MetricReceipt
-	(*ListMetricsRequest)(nil),      // 19: hoist.v1.ListMetricsRequest
-	(*ListMetricsResponse)(nil),     // 20: hoist.v1.ListMetricsResponse
-	(*DeleteMetricRequest)(nil),     // 21: hoist.v1.DeleteMetricRequest
-	(*Actor)(nil),                   // 22: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
-	(*WriteOptions)(nil),            // 24: hoist.v1.WriteOptions
-	(*Receipt)(nil),                 // 25: hoist.v1.Receipt
-	(*ReadOptions)(nil),             // 26: hoist.v1.ReadOptions
-	(*Position)(nil),                // 27: hoist.v1.Position
+	(*ExperimentPoint)(nil),         // 5: hoist.v1.ExperimentPoint
+	(*ExperimentMeasured)(nil),      // 6: hoist.v1.ExperimentMeasured
+	(*ExperimentDifference)(nil),    // 7: hoist.v1.ExperimentDifference
+	(*Metric)(nil),                  // 8: hoist.v1.Metric
+	(*MetricCounters)(nil),          // 9: hoist.v1.MetricCounters
+	(*PutExperimentRequest)(nil),    // 10: hoist.v1.PutExperimentRequest
+	(*ExperimentReceipt)(nil),       // 11: hoist.v1.ExperimentReceipt
+	(*GetExperimentRequest)(nil),    // 12: hoist.v1.GetExperimentRequest
+	(*GetExperimentResponse)(nil),   // 13: hoist.v1.GetExperimentResponse
+	(*ListExperimentsRequest)(nil),  // 14: hoist.v1.ListExperimentsRequest
+	(*ListExperimentsResponse)(nil), // 15: hoist.v1.ListExperimentsResponse
+	(*MoveExperimentRequest)(nil),   // 16: hoist.v1.MoveExperimentRequest
+	(*DeleteExperimentRequest)(nil), // 17: hoist.v1.DeleteExperimentRequest
+	(*WatchExperimentRequest)(nil),  // 18: hoist.v1.WatchExperimentRequest
+	(*PutMetricRequest)(nil),        // 19: hoist.v1.PutMetricRequest
+	(*MetricReceipt)(nil),           // 20: hoist.v1.MetricReceipt
+	(*ListMetricsRequest)(nil),      // 21: hoist.v1.ListMetricsRequest
+	(*ListMetricsResponse)(nil),     // 22: hoist.v1.ListMetricsResponse
+	(*DeleteMetricRequest)(nil),     // 23: hoist.v1.DeleteMetricRequest
+	(*Actor)(nil),                   // 24: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil),   // 25: google.protobuf.Timestamp
+	(*WriteOptions)(nil),            // 26: hoist.v1.WriteOptions
+	(*Receipt)(nil),                 // 27: hoist.v1.Receipt
+	(*ReadOptions)(nil),             // 28: hoist.v1.ReadOptions
+	(*Position)(nil),                // 29: hoist.v1.Position
 }
 var file_hoist_v1_experiment_proto_depIdxs = []int32{
 	1,  // 0: hoist.v1.Experiment.arms:type_name -> hoist.v1.ExperimentArm
-	22, // 1: hoist.v1.Experiment.created_by:type_name -> hoist.v1.Actor
-	23, // 2: hoist.v1.Experiment.created_at:type_name -> google.protobuf.Timestamp
-	23, // 3: hoist.v1.Experiment.started_at:type_name -> google.protobuf.Timestamp
-	23, // 4: hoist.v1.Experiment.since:type_name -> google.protobuf.Timestamp
+	24, // 1: hoist.v1.Experiment.created_by:type_name -> hoist.v1.Actor
+	25, // 2: hoist.v1.Experiment.created_at:type_name -> google.protobuf.Timestamp
+	25, // 3: hoist.v1.Experiment.started_at:type_name -> google.protobuf.Timestamp
+	25, // 4: hoist.v1.Experiment.since:type_name -> google.protobuf.Timestamp
 	2,  // 5: hoist.v1.Experiment.results:type_name -> hoist.v1.ExperimentResults
 	3,  // 6: hoist.v1.ExperimentResults.split:type_name -> hoist.v1.ExperimentSplit
 	4,  // 7: hoist.v1.ExperimentResults.metrics:type_name -> hoist.v1.ExperimentMetric
-	7,  // 8: hoist.v1.ExperimentMetric.metric:type_name -> hoist.v1.Metric
-	5,  // 9: hoist.v1.ExperimentMetric.arms:type_name -> hoist.v1.ExperimentMeasured
-	6,  // 10: hoist.v1.ExperimentMeasured.difference:type_name -> hoist.v1.ExperimentDifference
-	0,  // 11: hoist.v1.PutExperimentRequest.experiment:type_name -> hoist.v1.Experiment
-	24, // 12: hoist.v1.PutExperimentRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 13: hoist.v1.ExperimentReceipt.experiment:type_name -> hoist.v1.Experiment
-	25, // 14: hoist.v1.ExperimentReceipt.receipt:type_name -> hoist.v1.Receipt
-	26, // 15: hoist.v1.GetExperimentRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 16: hoist.v1.GetExperimentResponse.experiment:type_name -> hoist.v1.Experiment
-	27, // 17: hoist.v1.GetExperimentResponse.position:type_name -> hoist.v1.Position
-	26, // 18: hoist.v1.ListExperimentsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 19: hoist.v1.ListExperimentsResponse.experiments:type_name -> hoist.v1.Experiment
-	27, // 20: hoist.v1.ListExperimentsResponse.position:type_name -> hoist.v1.Position
-	24, // 21: hoist.v1.MoveExperimentRequest.write:type_name -> hoist.v1.WriteOptions
-	24, // 22: hoist.v1.DeleteExperimentRequest.write:type_name -> hoist.v1.WriteOptions
-	7,  // 23: hoist.v1.PutMetricRequest.metric:type_name -> hoist.v1.Metric
-	24, // 24: hoist.v1.PutMetricRequest.write:type_name -> hoist.v1.WriteOptions
-	7,  // 25: hoist.v1.MetricReceipt.metric:type_name -> hoist.v1.Metric
-	25, // 26: hoist.v1.MetricReceipt.receipt:type_name -> hoist.v1.Receipt
-	26, // 27: hoist.v1.ListMetricsRequest.read:type_name -> hoist.v1.ReadOptions
-	7,  // 28: hoist.v1.ListMetricsResponse.metrics:type_name -> hoist.v1.Metric
-	27, // 29: hoist.v1.ListMetricsResponse.position:type_name -> hoist.v1.Position
-	24, // 30: hoist.v1.DeleteMetricRequest.write:type_name -> hoist.v1.WriteOptions
-	8,  // 31: hoist.v1.ExperimentService.Put:input_type -> hoist.v1.PutExperimentRequest
-	10, // 32: hoist.v1.ExperimentService.Get:input_type -> hoist.v1.GetExperimentRequest
-	12, // 33: hoist.v1.ExperimentService.List:input_type -> hoist.v1.ListExperimentsRequest
-	14, // 34: hoist.v1.ExperimentService.Move:input_type -> hoist.v1.MoveExperimentRequest
-	15, // 35: hoist.v1.ExperimentService.Delete:input_type -> hoist.v1.DeleteExperimentRequest
-	16, // 36: hoist.v1.ExperimentService.Watch:input_type -> hoist.v1.WatchExperimentRequest
-	17, // 37: hoist.v1.ExperimentService.PutMetric:input_type -> hoist.v1.PutMetricRequest
-	19, // 38: hoist.v1.ExperimentService.ListMetrics:input_type -> hoist.v1.ListMetricsRequest
-	21, // 39: hoist.v1.ExperimentService.DeleteMetric:input_type -> hoist.v1.DeleteMetricRequest
-	9,  // 40: hoist.v1.ExperimentService.Put:output_type -> hoist.v1.ExperimentReceipt
-	11, // 41: hoist.v1.ExperimentService.Get:output_type -> hoist.v1.GetExperimentResponse
-	13, // 42: hoist.v1.ExperimentService.List:output_type -> hoist.v1.ListExperimentsResponse
-	9,  // 43: hoist.v1.ExperimentService.Move:output_type -> hoist.v1.ExperimentReceipt
-	9,  // 44: hoist.v1.ExperimentService.Delete:output_type -> hoist.v1.ExperimentReceipt
-	11, // 45: hoist.v1.ExperimentService.Watch:output_type -> hoist.v1.GetExperimentResponse
-	18, // 46: hoist.v1.ExperimentService.PutMetric:output_type -> hoist.v1.MetricReceipt
-	20, // 47: hoist.v1.ExperimentService.ListMetrics:output_type -> hoist.v1.ListMetricsResponse
-	18, // 48: hoist.v1.ExperimentService.DeleteMetric:output_type -> hoist.v1.MetricReceipt
-	40, // [40:49] is the sub-list for method output_type
-	31, // [31:40] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	8,  // 8: hoist.v1.ExperimentMetric.metric:type_name -> hoist.v1.Metric
+	6,  // 9: hoist.v1.ExperimentMetric.arms:type_name -> hoist.v1.ExperimentMeasured
+	5,  // 10: hoist.v1.ExperimentMetric.history:type_name -> hoist.v1.ExperimentPoint
+	25, // 11: hoist.v1.ExperimentPoint.at:type_name -> google.protobuf.Timestamp
+	6,  // 12: hoist.v1.ExperimentPoint.arms:type_name -> hoist.v1.ExperimentMeasured
+	7,  // 13: hoist.v1.ExperimentMeasured.difference:type_name -> hoist.v1.ExperimentDifference
+	9,  // 14: hoist.v1.Metric.prometheus:type_name -> hoist.v1.MetricCounters
+	0,  // 15: hoist.v1.PutExperimentRequest.experiment:type_name -> hoist.v1.Experiment
+	26, // 16: hoist.v1.PutExperimentRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 17: hoist.v1.ExperimentReceipt.experiment:type_name -> hoist.v1.Experiment
+	27, // 18: hoist.v1.ExperimentReceipt.receipt:type_name -> hoist.v1.Receipt
+	28, // 19: hoist.v1.GetExperimentRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 20: hoist.v1.GetExperimentResponse.experiment:type_name -> hoist.v1.Experiment
+	29, // 21: hoist.v1.GetExperimentResponse.position:type_name -> hoist.v1.Position
+	28, // 22: hoist.v1.ListExperimentsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 23: hoist.v1.ListExperimentsResponse.experiments:type_name -> hoist.v1.Experiment
+	29, // 24: hoist.v1.ListExperimentsResponse.position:type_name -> hoist.v1.Position
+	26, // 25: hoist.v1.MoveExperimentRequest.write:type_name -> hoist.v1.WriteOptions
+	26, // 26: hoist.v1.DeleteExperimentRequest.write:type_name -> hoist.v1.WriteOptions
+	8,  // 27: hoist.v1.PutMetricRequest.metric:type_name -> hoist.v1.Metric
+	26, // 28: hoist.v1.PutMetricRequest.write:type_name -> hoist.v1.WriteOptions
+	8,  // 29: hoist.v1.MetricReceipt.metric:type_name -> hoist.v1.Metric
+	27, // 30: hoist.v1.MetricReceipt.receipt:type_name -> hoist.v1.Receipt
+	28, // 31: hoist.v1.ListMetricsRequest.read:type_name -> hoist.v1.ReadOptions
+	8,  // 32: hoist.v1.ListMetricsResponse.metrics:type_name -> hoist.v1.Metric
+	29, // 33: hoist.v1.ListMetricsResponse.position:type_name -> hoist.v1.Position
+	26, // 34: hoist.v1.DeleteMetricRequest.write:type_name -> hoist.v1.WriteOptions
+	10, // 35: hoist.v1.ExperimentService.Put:input_type -> hoist.v1.PutExperimentRequest
+	12, // 36: hoist.v1.ExperimentService.Get:input_type -> hoist.v1.GetExperimentRequest
+	14, // 37: hoist.v1.ExperimentService.List:input_type -> hoist.v1.ListExperimentsRequest
+	16, // 38: hoist.v1.ExperimentService.Move:input_type -> hoist.v1.MoveExperimentRequest
+	17, // 39: hoist.v1.ExperimentService.Delete:input_type -> hoist.v1.DeleteExperimentRequest
+	18, // 40: hoist.v1.ExperimentService.Watch:input_type -> hoist.v1.WatchExperimentRequest
+	19, // 41: hoist.v1.ExperimentService.PutMetric:input_type -> hoist.v1.PutMetricRequest
+	21, // 42: hoist.v1.ExperimentService.ListMetrics:input_type -> hoist.v1.ListMetricsRequest
+	23, // 43: hoist.v1.ExperimentService.DeleteMetric:input_type -> hoist.v1.DeleteMetricRequest
+	11, // 44: hoist.v1.ExperimentService.Put:output_type -> hoist.v1.ExperimentReceipt
+	13, // 45: hoist.v1.ExperimentService.Get:output_type -> hoist.v1.GetExperimentResponse
+	15, // 46: hoist.v1.ExperimentService.List:output_type -> hoist.v1.ListExperimentsResponse
+	11, // 47: hoist.v1.ExperimentService.Move:output_type -> hoist.v1.ExperimentReceipt
+	11, // 48: hoist.v1.ExperimentService.Delete:output_type -> hoist.v1.ExperimentReceipt
+	13, // 49: hoist.v1.ExperimentService.Watch:output_type -> hoist.v1.GetExperimentResponse
+	20, // 50: hoist.v1.ExperimentService.PutMetric:output_type -> hoist.v1.MetricReceipt
+	22, // 51: hoist.v1.ExperimentService.ListMetrics:output_type -> hoist.v1.ListMetricsResponse
+	20, // 52: hoist.v1.ExperimentService.DeleteMetric:output_type -> hoist.v1.MetricReceipt
+	44, // [44:53] is the sub-list for method output_type
+	35, // [35:44] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_experiment_proto_init() }
@@ -1904,7 +2067,7 @@ func file_hoist_v1_experiment_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_experiment_proto_rawDesc), len(file_hoist_v1_experiment_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   22,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -87,6 +87,21 @@ test("read an experiment: 2 steps", async (t) => {
   assert.equal(await page.getByRole("dialog").count(), 0);
 });
 
+test("the interval is drawn over time, and notes stand above the numbers", async (t) => {
+  const now = { ...results("better", "blue is better: Orders", [501, 499]), notes: ["errors counts requests"] };
+  const [metric] = now.metrics;
+  const early = [metric.arms[0], { variant: "blue", difference: { estimate: 0.01, low: -0.05, high: 0.07, relative: true, text: "+1.0 % (-5.0 to 7.0)" } }];
+  metric.history = [{ at: "2026-01-05T12:00:00Z", arms: early }, { at: "2026-01-09T12:00:00Z", arms: metric.arms }];
+  const { page } = await open(t, "?env=dev");
+  await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { key: "sales", state: "RUNNING", arms: metric.arms, results: now } } }));
+  await page.goto(`${hoist.url}/ui/?env=dev&experiment=sales`);
+  await page.getByRole("list", { name: "Notes" }).getByText("errors counts requests").waitFor();
+  const plots = page.getByRole("region", { name: "Over time" });
+  await plots.getByText("+2.1 % (0.4 to 3.8)").waitFor();
+  await plots.getByRole("img", { name: "Orders: blue against red" }).locator(".u-over").hover({ position: { x: 20, y: 20 } });
+  await plots.getByText("+1.0 % (−5.0 to 7.0)").waitFor();
+});
+
 test("only a variant that is proven better is proposed to be shipped", async (t) => {
   const arms = colours.map(({ key }) => ({ variant: key, weight: 30 }));
   const written = { key: "sales", name: "Which sells more?", flag: "headline", environment: "dev", state: "RUNNING", moves: ["pause", "ship", "keep"], arms };
@@ -167,6 +182,26 @@ test("a metric takes only plain numbers", async (t) => {
   const { metrics } = await hoist.call("ExperimentService/ListMetrics", { environment: "dev" });
   const { threshold, margin } = metrics.find((m) => m.key === "large-orders");
   assert.deepEqual([threshold, margin], [10000, 0.5]);
+});
+
+test("a metric from Prometheus is made, and keeps its counters when it is edited", async (t) => {
+  const prometheus = { address: hoist.url, events: "sum by (v) (errors_total)", total: "sum by (v) (requests_total)" };
+  const { page } = await open(t, "?env=dev&at=experiments");
+  const save = async (name) => {
+    await page.getByLabel("Name, such as").fill(name);
+    await page.getByRole("button", { name: "Save", exact: true }).click();
+    await page.getByText(`Saved: ${name}`).waitFor();
+  };
+  await page.getByRole("button", { name: "New metric" }).click();
+  await page.getByLabel("What counts of each person").selectOption("prometheus");
+  await page.getByLabel("Address of Prometheus").fill(prometheus.address);
+  await page.getByLabel("requests with the event").fill(prometheus.events);
+  await page.getByLabel("Counter of all requests").fill(prometheus.total);
+  await save("Errors");
+  await page.getByRole("row", { name: "In Prometheus" }).getByRole("button", { name: "Edit" }).click();
+  await save("Failures");
+  const { metrics } = await hoist.call("ExperimentService/ListMetrics", { environment: "dev" });
+  assert.deepEqual(metrics.find((m) => m.name === "Failures").prometheus, prometheus);
 });
 
 test("who may only look sees the experiment, and which role its buttons need", async (t) => {

@@ -33,7 +33,23 @@ const counts: Record<string, (m: MetricJson) => string> = {
 };
 
 /** counted says what a metric counts of each person. */
-export const counted = (m: MetricJson) => `${counts[m.kind ?? ""]?.(m) ?? m.event} within ${m.window}; ${m.good === "down" ? "less" : "more"} is better`;
+export function counted(m: MetricJson): string {
+  const what = m.prometheus ? `In Prometheus, ${m.prometheus.events} of ${m.prometheus.total}` : `${counts[m.kind ?? ""]?.(m) ?? m.event} within ${m.window}`;
+  return `${what}; ${m.good === "down" ? "less" : "more"} is better`;
+}
+
+/** unit is what a metric has counted. */
+export const unit = (m: MetricJson | undefined) => (m?.prometheus ? "requests" : "people");
+
+/** course is how the difference of an arm went, in percent where it is relative. While the control was 0 it had another unit: that is left out. */
+export function course(m: ExperimentMetricJson, arm: number) {
+  const relative = Boolean(m.arms?.[arm]?.difference?.relative);
+  const scaled = (v: unknown) => (relative ? 100 : 1) * Number(v ?? 0);
+  return (m.history ?? []).flatMap((p) => {
+    const d = p.arms?.[arm]?.difference;
+    return d && Boolean(d.relative) === relative ? [{ at: Date.parse(p.at ?? "") / 1000, estimate: scaled(d.estimate), low: scaled(d.low), high: scaled(d.high), text: d.text ?? "" }] : [];
+  });
+}
 
 /** accepted is the relative difference from which on something is worse than people accept; undefined without a margin. */
 export function accepted({ metric: m, arms }: ExperimentMetricJson): number | undefined {
@@ -97,8 +113,9 @@ export function csv(x: ExperimentJson): string {
     (m.arms ?? []).map(({ variant, people = 0, value = 0, difference: d }) => [
       ...[x.key, m.metric?.key, variant, people, value],
       ...(d ? [d.estimate ?? 0, d.low ?? 0, d.high ?? 0, d.relative ?? false, d.eValue ?? 0, d.pValue ?? 0, d.verdict] : ["", "", "", "", "", "", ""]),
+      unit(m.metric),
     ]),
   );
-  const head = ["experiment", "metric", "variant", "people", "value", "difference", "low", "high", "relative", "e_value", "p_value", "verdict"];
+  const head = ["experiment", "metric", "variant", "people", "value", "difference", "low", "high", "relative", "e_value", "p_value", "verdict", "unit"];
   return [head, ...lines].map((line) => `${line.map(field).join(",")}\n`).join("");
 }

@@ -41,7 +41,7 @@ test("keys come from names, and none is taken twice", () => {
 
 test("a table program reads the results as they are", () => {
   const x = { key: "x", results: { metrics: [{ metric: { key: "m" }, arms: [{ variant: 'a"b', people: 2, value: 0.5 }, { variant: "c", people: 3, difference: { estimate: 0.1, relative: true, verdict: "better" } }] }] } };
-  assert.deepEqual(csv(x).split("\n").slice(1), ['x,m,"a""b",2,0.5,,,,,,,', "x,m,c,3,0,0.1,0,0,true,0,0,better", ""]);
+  assert.deepEqual(csv(x).split("\n").slice(1), ['x,m,"a""b",2,0.5,,,,,,,,people', "x,m,c,3,0,0.1,0,0,true,0,0,better,people", ""]);
 });
 
 test("a number is taken as it was meant, or refused with its field", () => {

@@ -21,9 +21,11 @@ interface Props {
 
 const height = 144;
 
-const text = (value: number) => (Math.abs(value) >= 1000 ? value.toLocaleString("en", { notation: "compact" }) : String(+value.toPrecision(3)));
+/** text is a number as an axis shows it. */
+export const text = (value: number) => (Math.abs(value) >= 1000 ? value.toLocaleString("en", { notation: "compact" }) : String(+value.toPrecision(3)));
 
-const clock = (at: number, seconds: boolean) =>
+/** clock is a time of day as an axis shows it. */
+export const clock = (at: number, seconds: boolean) =>
   new Date(at * 1000).toLocaleTimeString([], { hour: "2-digit", minute: "2-digit", ...(seconds ? { second: "2-digit" } : {}), hourCycle: "h23" });
 
 /** colours reads what the stylesheet says now: a canvas follows neither custom properties nor the dark. */
@@ -33,15 +35,20 @@ function colours(parent: HTMLElement) {
     probe.style.color = `var(--${name})`;
     return getComputedStyle(probe).color;
   };
-  const found = { new: read("accent"), old: read("ink-2"), text: read("ink-2"), line: read("line"), raise: read("line-strong"), limit: read("danger"), harm: read("danger-soft") };
+  const found = { new: read("accent"), old: read("ink-2"), text: read("ink-2"), line: read("line"), raise: read("line-strong"), limit: read("danger"), harm: read("danger-soft"), band: read("accent-soft"), edge: read("accent-2") };
   probe.remove();
   return found;
 }
 
-function draw(parent: HTMLElement, props: { current: Props }): uPlot {
+/** look is what all plots have in common. */
+export function look(parent: HTMLElement) {
   const colour = colours(parent);
   const font = `12px ${getComputedStyle(parent).fontFamily}`;
-  const axis = { stroke: colour.text, font, grid: { stroke: colour.line, width: 1 }, ticks: { show: false } };
+  return { colour, axis: { stroke: colour.text, font, grid: { stroke: colour.line, width: 1 }, ticks: { show: false } } };
+}
+
+function draw(parent: HTMLElement, props: { current: Props }): uPlot {
+  const { colour, axis } = look(parent);
   const vertical = (u: uPlot, at: number) => {
     const x = u.valToPos(at, "x", true);
     u.ctx.strokeStyle = colour.raise;
@@ -104,7 +111,8 @@ const columns = (points: Point[]): uPlot.AlignedData => {
   return [points.map((p) => p.at), known(points.map((p) => p.value)), known(points.map((p) => p.stable))];
 };
 
-export function Plot(props: Props) {
+/** usePlot keeps a plot in the element that it returns a reference for: as wide as that, in the present colours, with the newest points. */
+export function usePlot<P extends { points: unknown[] }>(props: P, make: (parent: HTMLElement, props: { current: P }) => uPlot, data: (points: P["points"]) => uPlot.AlignedData) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const current = useRef(props);
@@ -121,15 +129,20 @@ export function Plot(props: Props) {
     if (!parent) {
       return;
     }
-    const drawn = draw(parent, current);
+    const drawn = make(parent, current);
     plot.current = drawn;
-    const resized = new ResizeObserver(() => drawn.setSize({ width: parent.clientWidth, height }));
+    const resized = new ResizeObserver(() => drawn.setSize({ width: parent.clientWidth, height: drawn.height }));
     resized.observe(parent);
     return () => {
       resized.disconnect();
       drawn.destroy();
     };
   }, [dark]);
-  useEffect(() => plot.current?.setData(columns(props.points)), [props.points]);
+  useEffect(() => plot.current?.setData(data(props.points)), [props.points]);
+  return box;
+}
+
+export function Plot(props: Props) {
+  const box = usePlot(props, draw, columns);
   return <div class="canvas" ref={box} role="img" aria-label={props.label} />;
 }

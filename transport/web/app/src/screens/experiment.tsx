@@ -8,8 +8,9 @@ import { Act } from "../parts/act";
 import { Bar, Fact, Icon, person, When } from "../parts/basics";
 import { ask, toast } from "../parts/dialog";
 import { usePolled } from "../polled";
-import { accepted, answer, counted, csv, judged, named, span, treatments, value } from "../trial";
+import { accepted, answer, counted, csv, judged, named, span, treatments, unit, value } from "../trial";
 import { here } from "../store";
+import { OverTime } from "./over-time";
 import { proposed, write } from "./planned";
 
 type Move = "start" | "pause" | "resume" | "ship" | "keep" | "archive";
@@ -155,7 +156,7 @@ function Measured({ metric, arm }: { metric: ExperimentMetricJson; arm: Experime
   return (
     <td class="num who">
       {value(metric.metric, arm)}
-      <span class="muted people">{(arm?.people ?? 0).toLocaleString("en")} people</span>
+      <span class="muted people">{(arm?.people ?? 0).toLocaleString("en")} {unit(metric.metric)}</span>
     </td>
   );
 }
@@ -349,6 +350,7 @@ export function Experiment() {
   const { says, why } = answer(x);
   const untrusted = x.results?.verdict === "untrusted";
   const counts = x.results?.metrics?.some((m) => m.arms?.some((a) => a.people));
+  const notes = x.results?.notes ?? [];
   const guards = (x.results?.metrics ?? []).filter((m) => m.guardrail);
   const harmed = guards.filter((m) => m.arms?.some((a) => a.difference?.verdict === "worse"));
   return (
@@ -375,12 +377,22 @@ export function Experiment() {
             {counts && !untrusted && (
               <ul class="facts">
                 {guards.length > 0 && <Fact icon={harmed.length > 0 ? "warn" : "check"}>{harmed.length > 0 ? `Worse: ${harmed.map((m) => named(m.metric)).join(", ")}` : "Nothing else is known to be worse"}</Fact>}
-                <Fact icon="check">You can trust it: people are split as planned</Fact>
+                {x.results?.split?.people?.some(Boolean) ? <Fact icon="check">{notes.length > 0 ? "People" : "You can trust it: people"} are split as planned</Fact> : <Fact icon="minus">The split is not checked: no people were counted</Fact>}
               </ul>
             )}
           </div>
         </section>
+        {notes.length > 0 && (
+          <ul class="facts" aria-label="Notes">
+            {notes.map((note) => (
+              <Fact key={note} icon="warn">
+                {note}
+              </Fact>
+            ))}
+          </ul>
+        )}
         {counts && !untrusted && <Numbers x={x} />}
+        {counts && !untrusted && <OverTime x={x} />}
         <div class="halves">
           <Fair x={x} />
           <WhatNext x={x} />

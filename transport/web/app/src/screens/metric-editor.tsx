@@ -10,13 +10,20 @@ const kinds: [string, string][] = [
   ["quantile", "whether its value was above a limit"],
   ["mean", "the sum of its values"],
   ["count", "how often they did it"],
+  ["prometheus", "requests in Prometheus instead"],
 ];
 
+const counterFields = [
+  ["address", "Address of Prometheus", "http://prometheus:9090"],
+  ["events", "Counter of requests with the event", "sum by (variant) (errors_total)"],
+  ["total", "Counter of all requests", "sum by (variant) (requests_total)"],
+] as const;
+
 /** ignored names the field for differences that are too small to matter. */
-const ignored = (kind: string) => `${kind === "rate" || kind === "quantile" ? "Percentage points" : "Percent"} that do not matter`;
+const ignored = (kind: string) => `${kind === "mean" || kind === "count" ? "Percent" : "Percentage points"} that do not matter`;
 
 export function editMetric(env: string, known: MetricJson[], old: MetricJson | undefined, then: (key: string) => void): void {
-  const fields = signal({ event: old?.event ?? "", kind: old?.kind ?? "rate", threshold: String(old?.threshold ?? ""), good: old?.good ?? "up", window: old?.window ?? "24h", margin: String(old?.margin ?? "") });
+  const fields = signal({ address: "", events: "", total: "", ...old?.prometheus, event: old?.event ?? "", kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"), threshold: String(old?.threshold ?? ""), good: old?.good ?? "up", window: old?.window || "24h", margin: String(old?.margin ?? "") });
   const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) => (fields.value = { ...fields.value, [name]: e.currentTarget.value });
   ask({
     title: old ? `Edit ${named(old)}` : "New metric",
@@ -26,10 +33,19 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
       const { event, kind, threshold, good, window, margin } = fields.value;
       return (
         <>
-          <div class="field">
-            <label for="metric-event">Event that your application reports, such as purchase</label>
-            <input id="metric-event" required autocomplete="off" maxLength={256} value={event} onInput={put("event")} />
-          </div>
+          {kind === "prometheus" ? (
+            counterFields.map(([name, label, example]) => (
+              <div class="field" key={name}>
+                <label for={`metric-${name}`}>{label}</label>
+                <input id={`metric-${name}`} required autocomplete="off" placeholder={example} value={fields.value[name]} onInput={put(name)} />
+              </div>
+            ))
+          ) : (
+            <div class="field" key="event">
+              <label for="metric-event">Event that your application reports, such as purchase</label>
+              <input id="metric-event" required autocomplete="off" maxLength={256} value={event} onInput={put("event")} />
+            </div>
+          )}
           <div class="cols">
             <div class="field">
               <label for="metric-kind">What counts of each person</label>
@@ -54,10 +70,12 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
                 <input id="metric-threshold" required inputMode="decimal" value={threshold} onInput={put("threshold")} />
               </div>
             )}
-            <div class="field">
-              <label for="metric-window">Within, such as 24h or 30m</label>
-              <input id="metric-window" required autocomplete="off" value={window} onInput={put("window")} />
-            </div>
+            {kind !== "prometheus" && (
+              <div class="field">
+                <label for="metric-window">Within, such as 24h or 30m</label>
+                <input id="metric-window" required autocomplete="off" value={window} onInput={put("window")} />
+              </div>
+            )}
             <div class="field">
               <label for="metric-margin">{ignored(kind)}</label>
               <input id="metric-margin" inputMode="decimal" placeholder="0" value={margin} onInput={put("margin")} />
@@ -68,10 +86,11 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
     },
     action: "Save",
     act: async (name) => {
-      const { event, kind, threshold, good, window, margin } = fields.value;
+      const { event, kind, threshold, good, window, margin, address, events, total } = fields.value;
       const key = old?.key ?? freeKey(name, new Set(known.map((m) => m.key ?? "")), "metric");
       const limit = kind === "quantile" ? { threshold: numberIn("Limit", threshold) } : {};
-      await api.putMetric({ environment: env, metric: { key, ...(name === key ? {} : { name }), event: event.trim(), kind, good, window: window.replace(/\s/g, ""), margin: numberIn(ignored(kind), margin.trim() || "0"), ...limit } });
+      const source = kind === "prometheus" ? { kind: "rate", prometheus: { address: address.trim(), events, total } } : { kind, event: event.trim(), window: window.replace(/\s/g, "") };
+      await api.putMetric({ environment: env, metric: { key, ...(name === key ? {} : { name }), ...source, good, margin: numberIn(ignored(kind), margin.trim() || "0"), ...limit } });
       toast.value = { text: `Saved: ${name}` };
       then(key);
     },

@@ -1,0 +1,79 @@
+package server
+
+import (
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+// comingHour starts a real Prometheus that knows the hour to come: 1 % of the requests fail with red, and 3 % with blue.
+func comingHour(t *testing.T) (url string) {
+	for _, program := range []string{"prometheus", "promtool"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skipf("there is no %s on this machine; .ci/run installs Debian's", program)
+		}
+	}
+	var samples strings.Builder
+	began, data := time.Now().Add(-time.Minute), filepath.Join(t.TempDir(), "data")
+	for series, each := range map[string]int{`variant="red",code="200"`: 99, `variant="red",code="500"`: 1, `variant="blue",code="200"`: 97, `variant="blue",code="500"`: 3} {
+		for n := range 300 {
+			fmt.Fprintf(&samples, "requests_total{flag=\"button\",%s} %d %d\n", series, n*each, began.Unix()+int64(15*n))
+		}
+	}
+	told, err := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", file(t, "samples", samples.String()+"# EOF\n"), data).CombinedOutput()
+	require.NoError(t, err, "%s", told)
+	free, err := freeport.Addresses(1)
+	require.NoError(t, err)
+	process := exec.CommandContext(t.Context(), "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path="+data, "--web.listen-address="+free[0])
+	require.NoError(t, process.Start())
+	t.Cleanup(func() { _ = process.Wait() }) // killed with the context
+	return "http://" + free[0]
+}
+
+func TestARealPrometheusDecidesAnExperiment(t *testing.T) {
+	alone(t)
+	source := comingHour(t)
+	allowed, err := readIntegrations("", file(t, "metrics.yaml", `prometheus: {url: "`+source+`"}`))
+	require.NoError(t, err)
+	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, InClear: true, Integrations: allowed,
+		now:     func() time.Time { return time.Now().Add(32*time.Minute + 10*time.Second) }, // three blocks of ten minutes are due
+		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, i.Close()) }()
+	url := "http://" + i.Address()
+	t.Setenv("HOIST_ADDR", url)
+	does(t, "health", "--current", "--wait", "--timeout", "30s")
+	does(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
+	put := []string{"metric", "put", "errors", "--good", "down", "--events", `sum by (variant) (requests_total{flag="{{args.flag}}", code=~"5.."})`,
+		"--total", `sum by (variant) (requests_total{flag="{{args.flag}}"})`, "--prometheus"}
+	refuses(t, failure.ExitFailed, "metrics_file", append(put, url)...)
+	does(t, append(put, source)...)
+	does(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "errors")
+	does(t, "experiment", "start", "colour")
+	eventually(t, "half an hour is counted", func() bool {
+		i.events.Collector.Record(t.Context())
+		return strings.Contains(does(t, "experiment", "get", "colour", "--history", "-o", "csv"), "colour,errors,blue,12000,0.03,")
+	})
+	does(t, "experiment", "keep", "colour")
+
+	shown := does(t, "experiment", "get", "colour", "--watch")
+	for _, want := range []string{"blue is worse: errors +200.0 %", "note: errors counts requests in Prometheus, not people", "split: not checked", "errors: blue against red", "░"} {
+		require.Contains(t, shown, want)
+	}
+	require.Regexp(t, `,unit,at\n.*\ncolour,errors,blue,4000,0.03,.*,undecided,requests,20.*Z\n.*\ncolour,errors,blue,8000,.*,worse,`,
+		does(t, "experiment", "get", "colour", "--history", "-o", "csv"))
+	require.Contains(t, call(t, http.MethodGet, url+"/api/v1/experiments/colour", ""), `"at"`)
+	require.NotContains(t, call(t, http.MethodGet, url+"/api/v1/experiments", ""), `"at"`, "a list has no histories")
+}

@@ -1,0 +1,127 @@
+package collector_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/collector"
+	"github.com/hoistflags/hoist/rollout/experiment"
+)
+
+// scraped is a cluster with an experiment that counters decide. They grow by so much each second.
+type scraped struct {
+	*cluster
+	leader        *server
+	events, total map[string]int64
+	err           error
+}
+
+func newScraped(t *testing.T, guardrails ...string) *scraped {
+	c := &scraped{cluster: &cluster{t: t, store: fsm.NewStore(), now: start}, events: map[string]int64{"off": 1, "on": 2}, total: map[string]int64{"off": 10, "on": 5}}
+	commands := append(fsm.Founding("a", "c", "e"), fsm.PutMetric{Scope: dev, Metric: &fsm.OutcomeMetric{Key: "errors", Kind: fsm.OutcomeRate, Good: fsm.GoodDown,
+		Prometheus: model.Counters{Address: "http://p", Events: "sum by (v) (bad)", Total: `sum by (v) (all{flag="{{args.flag}}"})`}}})
+	for _, command := range append(commands, setup(t, time.Minute)...) {
+		if put, ok := command.(fsm.PutExperiment); ok {
+			put.Plan.Metric, put.Plan.Guardrails = "errors", guardrails
+		}
+		c.apply(command)
+	}
+	c.elect()
+	return c
+}
+
+// elect lets a server lead that knows nothing but the log.
+func (c *scraped) elect() {
+	c.leader = &server{cluster: c.cluster, leads: true}
+	c.leader.Collector = collector.New(collector.Config{Store: c.store, Cluster: c.leader, Counters: c, Now: func() time.Time { return c.now }})
+}
+
+func (c *scraped) Increase(_ context.Context, _ model.Counters, from, until time.Time) (events, total map[string]int64, err error) {
+	grown := func(each map[string]int64) map[string]int64 {
+		out := map[string]int64{}
+		for variant, n := range each {
+			out[variant] = n * int64(until.Sub(from)/time.Second)
+		}
+		return out
+	}
+	return grown(c.events), grown(c.total), c.err
+}
+
+// after lets time pass as Run does, and returns the results.
+func (c *scraped) after(d time.Duration) experiment.Results {
+	for range d / (10 * time.Second) {
+		before := c.index
+		c.now = c.now.Add(10 * time.Second)
+		c.leader.Record(c.t.Context())
+		require.LessOrEqual(c.t, c.index-before, uint64(1), "one entry per experiment and 10 s, whatever its metrics")
+	}
+	return experiment.Of(c.experiment(), c.now.UnixMilli())
+}
+
+func TestEachSecondOfACounterCountsOnceAndNoneOfAPause(t *testing.T) {
+	c := newScraped(t)
+	c.after(10 * time.Minute)
+	c.err = errors.New("connection\x1brefused")
+	before := c.index
+	require.Contains(t, c.after(40*time.Minute).Notes, "errors: connection refused")
+	require.Equal(t, before+1, c.index, "it is said once")
+	c.err = nil
+	c.elect()
+	c.after(10 * time.Minute)
+	c.move(fsm.ExperimentPause)
+	c.after(time.Hour)
+	c.move(fsm.ExperimentResume)
+	c.after(time.Hour)
+	c.move(fsm.ExperimentPause)
+	got := c.after(time.Hour)
+	const seconds = 2 * (3600 - 10) // a split takes a moment to reach every program
+	require.Equal(t, []fsm.OutcomeCount{{People: 10 * seconds, Events: seconds}, {People: 5 * seconds, Events: 2 * seconds}}, c.experiment().Metrics[0].Arms)
+	require.Regexp(t, `^on is worse: errors \+300.0 % .*requests were counted, not people`, got.Words)
+	require.Len(t, got.Notes, 1)
+}
+
+func TestTheSplitIsCheckedOnPeopleAndNotOnRequests(t *testing.T) {
+	c := newScraped(t, "purchases")
+	require.Equal(t, map[collector.Result]int{collector.Counted: 2, collector.UnknownEvent: 1},
+		c.leader.send(collector.Events{Exposures: []collector.Exposure{shown(1, "on"), shown(2, "off")}, Outcomes: []collector.Outcome{{Units: user(1)}}}))
+	require.Equal(t, []int64{1, 1}, c.after(time.Hour).Split.People)
+}
+
+func TestCountersThatDoNotFitAreNamed(t *testing.T) {
+	for want, spoil := range map[string]func(*scraped){
+		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`: func(c *scraped) { delete(c.total, "on") },
+		"more events than requests, and 600 were left out":                 func(c *scraped) { c.events["on"] = 6 },
+		"has series without the label of the variant":                      func(c *scraped) { c.events = map[string]int64{"": 3} },
+	} {
+		c := newScraped(t)
+		spoil(c)
+		require.Contains(t, c.after(15 * time.Minute).Notes[1], want)
+	}
+}
+
+func TestTheHistoryIsBoundedAndSaysWhatTheResultsSaid(t *testing.T) {
+	c := newScraped(t)
+	said := map[int64][]experiment.Arm{}
+	const minutes = 600
+	for range minutes {
+		arms := c.after(time.Minute).Metrics[0].Arms
+		said[c.experiment().Metrics[0].Until] = arms
+	}
+	older := c.experiment()
+	c.after(time.Hour) // a state that was published never changes
+	history := experiment.History(older, 0)
+	require.Len(t, history, model.MaxHistory)
+	last := start
+	for _, p := range history {
+		require.Equal(t, said[p.At.UnixMilli()], p.Arms)
+		require.LessOrEqual(t, p.At.Sub(last), 2*minutes*time.Minute/model.MaxHistory)
+		last = p.At
+	}
+	require.Equal(t, older.Metrics[0].Until, last.UnixMilli())
+}

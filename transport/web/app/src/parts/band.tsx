@@ -1,0 +1,68 @@
+// An estimate over time, in the band of its interval, beside the line of zero.
+import uPlot from "uplot";
+import { clock, look, text, usePlot } from "./plot";
+
+interface Interval {
+  /** Seconds since 1970. */
+  at: number;
+  estimate: number;
+  low: number;
+  high: number;
+}
+
+interface Props {
+  label: string;
+  points: Interval[];
+  /** Stands behind the numbers of the axis. */
+  unit: string;
+  /** Tells the index of the point that the mouse is over; undefined when it left. */
+  hover: (index: number | undefined) => void;
+}
+
+const columns = (points: Interval[]): uPlot.AlignedData => [points.map((p) => p.at), points.map((p) => p.high), points.map((p) => p.low), points.map((p) => p.estimate)];
+
+/** reach has room for zero, and none for the first intervals: they are so wide that they would flatten the rest. */
+function reach(points: Interval[]): [number, number] {
+  const bounds = points.slice(Math.floor(points.length / 4)).flatMap((p) => [p.low, p.high]);
+  const [low, high] = [Math.min(0, ...bounds), Math.max(0, ...bounds)];
+  const room = (high - low) / 5 || 1;
+  return [low - room, high + room];
+}
+
+/** moment names a midnight by its day. */
+function moment(at: number, step: number): string {
+  const date = new Date(at * 1000);
+  return step >= 86_400 || clock(at, true) === "00:00:00" ? date.toLocaleDateString("en", { month: "short", day: "numeric" }) : clock(at, step < 60);
+}
+
+function draw(parent: HTMLElement, props: { current: Props }): uPlot {
+  const { colour, axis } = look(parent);
+  const edge = { stroke: colour.edge, width: 1, points: { show: false } };
+  const zero = (u: uPlot) => {
+    u.ctx.fillStyle = colour.text;
+    u.ctx.fillRect(u.bbox.left, Math.round(u.valToPos(0, "y", true)), u.bbox.width, devicePixelRatio);
+  };
+  return new uPlot(
+    {
+      width: parent.clientWidth,
+      height: 192,
+      legend: { show: false },
+      cursor: { drag: { x: false, y: false }, y: false },
+      scales: { y: { range: () => reach(props.current.points) } },
+      axes: [
+        { ...axis, grid: { show: false }, size: 24, space: 80, values: (_, at) => at.map((t) => moment(t, (at[1] ?? Infinity) - (at[0] ?? 0))) },
+        { ...axis, size: 56, space: 28, values: (_, at) => at.map((v) => (v === 0 ? "0" : `${v > 0 ? "+" : "−"}${text(Math.abs(v))}${props.current.unit}`)) },
+      ],
+      series: [{}, edge, { ...edge }, { ...edge, stroke: colour.new, width: 2.25 }],
+      bands: [{ series: [1, 2], fill: colour.band }],
+      hooks: { draw: [zero], setCursor: [(u) => props.current.hover(u.cursor.idx ?? undefined)] },
+    },
+    columns(props.current.points),
+    parent,
+  );
+}
+
+export function Band(props: Props) {
+  const box = usePlot(props, draw, columns);
+  return <div class="canvas" ref={box} role="img" aria-label={props.label} />;
+}

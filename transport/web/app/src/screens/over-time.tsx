@@ -1,0 +1,50 @@
+// How the results of an experiment went: a plot for each metric and treatment.
+import { useMemo, useState } from "preact/hooks";
+import type { ExperimentJson, ExperimentMetricJson } from "../api/hoist/v1/experiment_pb";
+import { Band } from "../parts/band";
+import { When } from "../parts/basics";
+import { course, named } from "../trial";
+
+function Course({ metric, arm }: { metric: ExperimentMetricJson; arm: number }) {
+  const points = useMemo(() => course(metric, arm), [metric, arm]);
+  const [over, setOver] = useState<number | undefined>();
+  const shown = points.at(over ?? -1);
+  const title = `${named(metric.metric)}: ${metric.arms?.[arm]?.variant} against ${metric.arms?.[0]?.variant}`;
+  return (
+    <div class="metric">
+      <h3>{title}</h3>
+      {shown && (
+        <ul class="key">
+          <li>
+            <i class="line-new" />
+            <b>{shown.text.replace(/-(?=\d)/g, "−")}</b>
+          </li>
+          <li class="muted">
+            <When at={new Date(shown.at * 1000).toISOString()} />
+          </li>
+        </ul>
+      )}
+      <Band label={`${title}, from ${points[0]?.text} to ${points.at(-1)?.text}`} points={points} unit={metric.arms?.[arm]?.difference?.relative ? "\u00a0%" : ""} hover={setOver} />
+    </div>
+  );
+}
+
+export function OverTime({ x }: { x: ExperimentJson }) {
+  const plots = (x.results?.metrics ?? []).flatMap((metric) => (metric.arms ?? []).map((_, arm) => ({ metric, arm }))).filter(({ metric, arm }) => course(metric, arm).length > 1);
+  if (plots.length === 0) {
+    return null;
+  }
+  return (
+    <section class="stack" aria-labelledby="over-time">
+      <div class="head">
+        <h2 id="over-time">Over time</h2>
+        <span class="muted small">The band is where the true difference most likely is. It narrows as more are counted</span>
+      </div>
+      <div class="courses">
+        {plots.map(({ metric, arm }) => (
+          <Course key={`${metric.metric?.key} ${arm}`} metric={metric} arm={arm} />
+        ))}
+      </div>
+    </section>
+  );
+}

@@ -26,8 +26,8 @@ func TestARolloutWaitsAtItsGates(t *testing.T) {
 	does(t, "rollout", "start", "-f", file(t, "plan.yaml", `{name: p, flag: button, target: {variant: blue}, analysis: none,
   steps: [{gates: [{name: payments, web: {url: "`+payments.URL+`"}, interval: 1s}, {name: rules, policy: {}}]}]}`))
 	id := strings.TrimSpace(does(t, "rollout", "list", "-o", "name"))
-	require.Eventually(t, func() bool { return strings.Contains(does(t, "rollout", "get", id), "paused(gate)") }, time.Minute, 50*time.Millisecond)
-	require.Regexp(t, `closed +payments .* 503 Service Unavailable\n +open +rules`, does(t, "rollout", "get", id))
+	require.Eventually(t, func() bool { return strings.Contains(does(t, "rollout", "status", id), "paused(gate)") }, time.Minute, 50*time.Millisecond)
+	require.Regexp(t, `closed +payments .* 503 Service Unavailable\n +open +rules`, does(t, "rollout", "status", id))
 	healthy.Store(true)
 	require.Contains(t, does(t, "rollout", "status", id, "--wait"), `"completed"`)
 	require.Regexp(t, `gate open +payments`, does(t, "rollout", "explain", id))

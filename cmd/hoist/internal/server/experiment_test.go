@@ -20,9 +20,9 @@ import (
 
 // comingHour starts a real Prometheus that knows the hour to come: 1 % of the requests fail with red, and 3 % with blue.
 func comingHour(t *testing.T) (url string) {
-	for _, program := range []string{"prometheus", "promtool"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("there is no %s on this machine; .ci/run installs Debian's", program)
+	for _, name := range []string{"prometheus", "promtool"} {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skipf("there is no %s on this machine; .ci/run installs Debian's", name)
 		}
 	}
 	var samples strings.Builder

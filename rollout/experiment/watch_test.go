@@ -12,7 +12,8 @@ import (
 
 // watched is a rollout at a weight in percent, on which people of both variants were counted in blocks alike. events are theirs, in each.
 func watched(weight int, margin float64, people, events [2]int64, blocks int) *fsm.Rollout {
-	r := &fsm.Rollout{Weight: fsm.Percent(weight) * 1000, Rounds: []fsm.ExperimentRound{{At: 1, Shares: []fsm.Percent{fsm.All - fsm.Percent(weight)*1000, fsm.Percent(weight) * 1000}, People: make([]int64, 2)}}}
+	r := &fsm.Rollout{Weight: fsm.Percent(weight) * 1000}
+	r.Rounds = []fsm.ExperimentRound{{At: 1, Shares: []fsm.Percent{fsm.All - fsm.Percent(weight)*1000, fsm.Percent(weight) * 1000}, People: make([]int64, 2)}}
 	m := fsm.MetricOutcomes{Metric: fsm.OutcomeMetric{Key: "errors", Name: "checkout errors", Kind: fsm.OutcomeRate, Good: fsm.GoodDown, Window: 300_000, Margin: fsm.Percent(margin * 1000)},
 		Arms: make([]fsm.OutcomeCount, 2), Evidence: make([]fsm.OutcomeProofs, 1)}
 	for i := range blocks {

@@ -1,0 +1,108 @@
+package importer
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// How many flags, and how many segments, a server lets refer to each other in a row.
+const maxFlagChain, maxSegmentChain = 9, 4
+
+// node is a definition among those it refers to.
+type node struct {
+	*Item
+	needs           []string // as "flag checkout"
+	entered, judged bool
+	flags, segments int // the longest chains that begin here
+}
+
+// graph has the nodes by the names that node.needs uses.
+type graph map[string]*node
+
+// finish leaves out what a server would refuse, and whatever needs that.
+func (b *Builder) finish() *Result {
+	slices.SortStableFunc(b.flags, func(x, y *Flag) int { return cmp.Compare(x.Key, y.Key) })
+	slices.SortStableFunc(b.segments, func(x, y *Segment) int { return cmp.Compare(x.Key, y.Key) })
+	g := graph{}
+	for _, f := range b.flags {
+		f.settleType()
+		g.add(f.Item, f.Def.Check, f.Def.References)
+	}
+	for _, s := range b.segments {
+		g.add(s.Item, s.Def.Check, s.Def.References)
+	}
+	for _, name := range Sorted(g) {
+		g.judge(g[name])
+	}
+	r := &Result{}
+	for _, f := range b.flags {
+		if r.Items = append(r.Items, f.Item); f.Status != LeftOut {
+			r.Content.Flags = append(r.Content.Flags, &f.Def)
+		}
+	}
+	for _, s := range b.segments {
+		if r.Items = append(r.Items, s.Item); s.Status != LeftOut {
+			r.Content.Segments = append(r.Content.Segments, &s.Def)
+		}
+	}
+	return r
+}
+
+func (g graph) add(it *Item, check func() evaluator.Problems, references func() evaluator.References) {
+	name, n := string(it.Kind)+" "+it.Key, &node{Item: it}
+	if twin := g[name]; twin != nil {
+		const twice = "two have this key; rename one at the source"
+		twin.Refuse(twice)
+		it.Refuse(twice)
+	}
+	if g[name] = n; it.Status == LeftOut {
+		return
+	}
+	if problems := check(); len(problems) > 0 {
+		it.Refuse("%s (%s); change it at the source, or write it by hand", problems[0].Text(), problems[0].Field)
+		return
+	}
+	refs := references()
+	for _, r := range refs.Flags {
+		n.needs = append(n.needs, string(fsm.ObjectFlag)+" "+r.Flag)
+	}
+	for _, r := range refs.Segments {
+		n.needs = append(n.needs, string(fsm.ObjectSegment)+" "+r.Segment)
+	}
+}
+
+// judge hands on to n what was found about those it needs.
+func (g graph) judge(n *node) {
+	if n.entered {
+		return
+	}
+	n.entered = true
+	for _, name := range n.needs {
+		other := g[name]
+		if other == nil {
+			n.Refuse("it needs %s, which is not in this import; import what the SDKs are served", name)
+			continue
+		}
+		switch g.judge(other); {
+		case !other.judged:
+			n.Refuse("it is in a cycle with %s; break the cycle at the source", name)
+		case other.Status == LeftOut:
+			n.Refuse("it needs %s, which is left out; mend that first", name)
+		case other.Status == Different:
+			n.Differs("it needs %s, which has a difference", name)
+		}
+		n.flags, n.segments = max(n.flags, other.flags), max(n.segments, other.segments)
+	}
+	if n.Kind == fsm.ObjectFlag {
+		n.flags++
+	} else {
+		n.segments++
+	}
+	if n.flags > maxFlagChain || n.segments > maxSegmentChain {
+		n.Refuse("at most %d flags and %d segments need each other in a row; shorten the chain", maxFlagChain, maxSegmentChain)
+	}
+	n.judged = true
+}

@@ -1,0 +1,185 @@
+package importer
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+var notInKeys = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+
+// Key is a name as hoist can have it. One that has to change gets a checksum, so that it stays apart from its like at every import.
+func Key(name string) string {
+	if evaluator.ValidKey(name) {
+		return name
+	}
+	sum := sha256.Sum256([]byte(name))
+	return fmt.Sprintf("%.40s-%x", cmp.Or(strings.Trim(notInKeys.ReplaceAllString(name, "-"), "._-"), "x"), sum[:3])
+}
+
+// Flag is a flag while it is translated.
+type Flag struct {
+	*Item
+	Def evaluator.Flag // its type follows from the variants
+}
+
+// Flag adds an enabled flag without variants.
+func (b *Builder) Flag(name string) *Flag { return b.Companion(name, "") }
+
+// Companion adds a second flag for a feature that answers two questions, under its key with a suffix.
+func (b *Builder) Companion(name, suffix string) *Flag {
+	f := &Flag{Item: &Item{Kind: fsm.ObjectFlag, Key: Key(name) + suffix, Status: Exact}}
+	f.Def = evaluator.Flag{Key: f.Key, Enabled: true, Annotations: b.source(Key(name))}
+	if Key(name) != name {
+		f.Differs("%q cannot be a key; ask for the new one", name)
+	}
+	b.flags = append(b.flags, f)
+	return f
+}
+
+func (b *Builder) source(name string) map[string]string {
+	return map[string]string{AnnotationSource: b.system + "/" + name}
+}
+
+// Named adds a variant that has a name in the other system, and returns its key. Null means the default in the caller's code.
+func (f *Flag) Named(name string, value Value) string {
+	key := f.add(Key(name), value)
+	if key != name {
+		f.Differs("variant %q is called %s", name, key)
+	}
+	return key
+}
+
+// Variant returns the key of the variant with a value. It is named after the value, so it keeps its key when others come and go.
+func (f *Flag) Variant(value Value) string {
+	switch {
+	case value.Kind() == evaluator.KindNull:
+		return f.add("code-default", value)
+	case value.Kind() != evaluator.KindBool:
+		return f.add(Key(cmp.Or(Text(value), "empty")), value)
+	case value.AsBool():
+		return f.add("on", value)
+	}
+	return f.add("off", value)
+}
+
+// Serve serves the Variant with a value.
+func (f *Flag) Serve(value Value) evaluator.Serve { return evaluator.Serve{Variant: f.Variant(value)} }
+
+// add finds or makes a variant. Each truth value has only one.
+func (f *Flag) add(name string, value Value) string {
+	key := name
+	for n := 2; ; n++ {
+		taken := false
+		for _, v := range f.Def.Variants {
+			if ValueOf(v).Equal(value) && (v.Key == key || value.Kind() == evaluator.KindBool) {
+				return v.Key
+			}
+			taken = taken || v.Key == key
+		}
+		if !taken {
+			break
+		}
+		key = fmt.Sprintf("%s-%d", name, n)
+	}
+	variant := evaluator.Variant{Key: key}
+	if value.Kind() != evaluator.KindNull {
+		variant.Value = &value
+	}
+	f.Def.Variants = append(f.Def.Variants, variant)
+	return key
+}
+
+// ValueOf is the value of a variant, null for one without.
+func ValueOf(v evaluator.Variant) Value { return *cmp.Or(v.Value, &Value{}) }
+
+// Rule appends a rule, unless it holds for nobody or serves nothing.
+func (f *Flag) Rule(id string, when Condition, then evaluator.Serve) {
+	if IsFalse(when) || then == (evaluator.Serve{}) {
+		return
+	}
+	key := Key(id)
+	for n := 2; slices.ContainsFunc(f.Def.Rules, func(r evaluator.Rule) bool { return r.ID == key }); n++ {
+		key = fmt.Sprintf("%s-%d", Key(id), n)
+	}
+	f.Def.Rules = append(f.Def.Rules, evaluator.Rule{ID: key, If: members(evaluator.OpAll, when), Then: then})
+}
+
+// Default ends the rules.
+func (f *Flag) Default(serve evaluator.Serve) { f.Def.Default = &serve }
+
+// Metadata adds what is sent with every answer.
+func (f *Flag) Metadata(metadata map[string]Value) {
+	for _, name := range Sorted(metadata) {
+		if !IsScalar(metadata[name]) {
+			f.Differs("metadata %q is dropped: it is no text, number or boolean", name)
+			continue
+		}
+		if f.Def.Metadata == nil {
+			f.Def.Metadata = map[string]Value{}
+		}
+		f.Def.Metadata[name] = metadata[name]
+	}
+}
+
+// Wrapper is the member under which a flag serves lists, and values of mixed types: a flag has one type, and none is a list.
+const Wrapper = "value"
+
+// settleType gives the flag the type of its values.
+func (f *Flag) settleType() {
+	types := map[evaluator.ValueKind]evaluator.Type{evaluator.KindNull: evaluator.TypeString, evaluator.KindString: evaluator.TypeString,
+		evaluator.KindBool: evaluator.TypeBoolean, evaluator.KindNumber: evaluator.TypeNumber, evaluator.KindObject: evaluator.TypeObject}
+	kind, mixed := evaluator.KindNull, false
+	for _, v := range f.Def.Variants {
+		if v.Value != nil {
+			kind = cmp.Or(kind, v.Value.Kind())
+			mixed = mixed || kind != v.Value.Kind()
+		}
+	}
+	switch f.Def.Type = types[kind]; {
+	case mixed || f.Def.Type == "":
+		f.Differs(`its values are lists or of several types; each is served as the object {%q: …}`, Wrapper)
+		f.Def.Type = evaluator.TypeObject
+		for _, v := range f.Def.Variants {
+			if v.Value != nil {
+				*v.Value = evaluator.Object([]evaluator.Attribute{{Name: Wrapper, Value: *v.Value}})
+			}
+		}
+	case kind == evaluator.KindBool:
+		f.Variant(evaluator.Bool(true))
+		f.Variant(evaluator.Bool(false))
+	}
+}
+
+// Same reports whether hoist serves what the other system answered, be it wrapped. Null stands for the default in the caller's code.
+func Same(theirs, ours Value) bool {
+	inner, wrapped := ours.Member(Wrapper)
+	return theirs.Equal(ours) || wrapped && len(ours.Members()) == 1 && theirs.Equal(inner)
+}
+
+// Segment is a segment while it is translated.
+type Segment struct {
+	*Item
+	Def evaluator.Segment // without members at first
+}
+
+// Segment adds a segment.
+func (b *Builder) Segment(name string) *Segment {
+	s := &Segment{Item: &Item{Kind: fsm.ObjectSegment, Key: Key(name), Status: Exact}}
+	s.Def = evaluator.Segment{Key: s.Key, Annotations: b.source("segments/" + s.Key)}
+	b.segments = append(b.segments, s)
+	return s
+}
+
+// Rule admits those for whom the condition holds.
+func (s *Segment) Rule(when Condition) {
+	if !IsFalse(when) {
+		s.Def.Rules = append(s.Def.Rules, evaluator.SegmentRule{If: members(evaluator.OpAll, when)})
+	}
+}

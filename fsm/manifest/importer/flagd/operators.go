@@ -1,0 +1,208 @@
+package flagd
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/jsonlogic"
+)
+
+type cases = []jsonlogic.Case
+
+// unreadable is what flagd's own comparisons give for operands that they cannot read.
+func (t *translator) unreadable() cases {
+	if t.hash == evaluator.HashFlagdV1 {
+		return jsonlogic.Constant(evaluator.Bool(false))
+	}
+	return null()
+}
+
+func null() cases { return jsonlogic.Constant(importer.Value{}) }
+
+func (t *translator) operators() map[string]func([]importer.Value) cases {
+	takes := func(n int, do func([]jsonlogic.Term) cases) func([]importer.Value) cases {
+		return func(args []importer.Value) cases {
+			if len(args) != n {
+				return t.unreadable()
+			}
+			return t.Apply(args, do)
+		}
+	}
+	return map[string]func([]importer.Value) cases{
+		"starts_with": takes(2, func(x []jsonlogic.Term) cases { return t.affix(evaluator.OpStartsWith, x[0], x[1]) }),
+		"ends_with":   takes(2, func(x []jsonlogic.Term) cases { return t.affix(evaluator.OpEndsWith, x[0], x[1]) }),
+		"sem_ver":     takes(3, t.semver),
+		"fractional":  t.fractional,
+	}
+}
+
+// verdict is true where a test holds, and false where the operand is at least readable.
+func (t *translator) verdict(operand jsonlogic.Term, holds, readable func(attribute string) importer.Condition) cases {
+	return jsonlogic.If(t.Test(operand, holds), jsonlogic.Constant(evaluator.Bool(true)),
+		jsonlogic.If(t.Test(operand, readable), jsonlogic.Constant(evaluator.Bool(false)), t.unreadable()))
+}
+
+func isText(attribute string) importer.Condition { return importer.HasType(attribute, "string") }
+
+func isVersion(attribute string) importer.Condition {
+	return importer.IsVersion(attribute, evaluator.AsTaggedVersion)
+}
+
+func (t *translator) affix(operator string, text, part jsonlogic.Term) cases {
+	if !part.IsConstant() {
+		return t.Unsupported("a prefix or suffix that is an attribute")
+	}
+	if part.Value.Kind() != evaluator.KindString {
+		return t.unreadable()
+	}
+	return t.verdict(text, func(attribute string) importer.Condition {
+		return importer.AnyOf(importer.Condition{Attribute: attribute, Operator: operator, Scalar: true}, part.Value)
+	}, isText)
+}
+
+var versionOperators = map[string]string{"=": evaluator.OpSemverEqual, "!=": evaluator.OpSemverEqual,
+	"<": evaluator.OpSemverLess, "<=": evaluator.OpSemverLTE, ">": evaluator.OpSemverMore, ">=": evaluator.OpSemverGTE}
+
+// sharedNumbers says how many numbers two versions have in common for ^ and ~.
+var sharedNumbers = map[string]int{"^": 1, "~": 2}
+
+func (t *translator) semver(terms []jsonlogic.Term) cases {
+	version, name, bound := terms[0], terms[1].Value.AsString(), terms[2]
+	if !bound.IsConstant() {
+		version, name, bound = bound, jsonlogic.Mirrored(name), version
+	}
+	if !bound.IsConstant() || !terms[1].IsConstant() {
+		return t.Unsupported("a comparison of two attributes")
+	}
+	if versionOperators[name] == "" && sharedNumbers[name] == 0 || !importer.HoldsFor(isVersion(evaluator.Item), bound.Value) {
+		return t.unreadable()
+	}
+	return t.verdict(version, func(attribute string) importer.Condition {
+		if n := sharedNumbers[name]; n > 0 {
+			return importer.And(importer.Version(attribute, evaluator.OpSemverGTE, evaluator.AsTaggedVersion, lowest(bound.Value, n, 0)),
+				importer.Version(attribute, evaluator.OpSemverLess, evaluator.AsTaggedVersion, lowest(bound.Value, n, 1)))
+		}
+		c := importer.Version(attribute, versionOperators[name], evaluator.AsTaggedVersion, bound.Value)
+		c.Negate = name == "!="
+		return c
+	}, isVersion)
+}
+
+// lowest is the lowest version that has the first n numbers of v, the last of them raised by step.
+func lowest(v importer.Value, n int, step uint64) importer.Value {
+	numbers := []string{"0", "0", "0"}
+	copy(numbers[:n], strings.Split(strings.TrimLeft(importer.Text(v), "vV"), "."))
+	last, _ := strconv.ParseUint(numbers[n-1], 10, 64) // v is a version
+	numbers[n-1] = strconv.FormatUint(last+step, 10)
+	return evaluator.String(strings.Join(numbers, ".") + "-0")
+}
+
+// bucket is one entry of fractional.
+type bucket struct {
+	result cases
+	end    uint64
+}
+
+// fractional takes what is hashed, which may be left out, and pairs of a result and its weight. Each may be an expression.
+func (t *translator) fractional(args []importer.Value) cases {
+	var hashed, weights []importer.Value
+	if len(args) > 0 && args[0].Kind() != evaluator.KindList {
+		hashed, args = args[:1], args[1:]
+	}
+	var results []cases
+	for _, entry := range args {
+		pair := append(slices.Clip(entry.Elems()), evaluator.Number(1))
+		if len(pair) < 2 {
+			return null()
+		}
+		results, weights = append(results, t.Cases(pair[0])), append(weights, pair[1])
+	}
+	return t.Apply(append(weights, hashed...), func(terms []jsonlogic.Term) cases {
+		buckets := t.buckets(results, terms[:len(results)])
+		switch {
+		case buckets == nil:
+			return null()
+		case hashed != nil:
+			return t.hashed(terms[len(results)], buckets)
+		}
+		draw := importer.Draw{By: importer.TargetingKey, Hash: t.hash, Salt: t.source.Key}
+		if t.hash != evaluator.HashFlagdV3 {
+			draw.Salt += evaluator.KeyMark
+		}
+		return t.split(draw, buckets, null())
+	})
+}
+
+// buckets is nil for weights that flagd does not take.
+func (t *translator) buckets(results []cases, weights []jsonlogic.Term) (buckets []bucket) {
+	var sums []int
+	total := 0.0
+	for _, term := range weights {
+		if !term.IsConstant() {
+			t.Unsupported("a weight that depends on an attribute or on the time")
+		}
+		weight := term.Value.AsNumber()
+		if weight != math.Trunc(weight) && t.hash == evaluator.HashFlagdV1 {
+			t.Refuse("flagd's engines disagree about the weight %v; write whole numbers", weight)
+		}
+		if total += max(weight, 0); term.Value.Kind() != evaluator.KindNumber || weight != math.Trunc(weight) || total > math.MaxInt32 {
+			return nil
+		}
+		sums = append(sums, int(total))
+	}
+	for i, sum := range sums {
+		if sum > 0 {
+			buckets = append(buckets, bucket{results[i], importer.Fraction(sum, int(total))})
+		}
+	}
+	return buckets
+}
+
+// hashed is fractional with an expression to hash.
+func (t *translator) hashed(term jsonlogic.Term, buckets []bucket) cases {
+	draw := importer.Draw{By: term.Attribute, Hash: t.hash, Salt: term.Prefix + evaluator.KeyMark + term.Suffix}
+	place := uint64(evaluator.Place(draw.Hash, draw.Salt, term.Value.AsString()))
+	// What a constant gets; of an attribute, what the empty text gets.
+	fixed := buckets[slices.IndexFunc(buckets, func(b bucket) bool { return place < b.end })].result
+	switch {
+	case term.Value.Kind() == evaluator.KindString:
+		return fixed
+	case term.Joined && !strings.Contains(term.Suffix, evaluator.KeyMark):
+		return t.split(draw, buckets, fixed)
+	case !term.IsAttribute():
+		return t.Unsupported("fractional of anything but a text")
+	case term.Attribute != importer.TargetingKey && t.hash == evaluator.HashFlagdV3:
+		t.Differs("%s is hashed only where it is a text; others get the default variant", term.Attribute)
+	}
+	return jsonlogic.If(isText(term.Attribute), t.split(draw, buckets, fixed), null())
+}
+
+// split is a split where all results are constants, and else a share for each.
+func (t *translator) split(draw importer.Draw, buckets []bucket, missing cases) cases {
+	shares := func() cases {
+		all := missing
+		for _, b := range slices.Backward(buckets) {
+			if !importer.OnGrid(b.end) {
+				t.Differs("the shares of a nested fractional are rounded to 0.001 %%")
+			}
+			all = jsonlogic.If(draw.Share(0, b.end), b.result, all)
+		}
+		return all
+	}
+	open := func(b bucket) bool { return len(b.result) > 1 || !b.result[0].IsConstant() }
+	if slices.ContainsFunc(buckets, open) {
+		return shares()
+	}
+	serve := func() evaluator.Serve {
+		var pieces []importer.Piece
+		for _, b := range buckets {
+			pieces = append(pieces, importer.Piece{Variant: t.variant(b.result[0].Value), End: b.end})
+		}
+		return draw.Split(t.variant(missing[0].Value), pieces...)
+	}
+	return jsonlogic.Always(jsonlogic.Term{Split: &jsonlogic.Split{Serve: serve, Cases: shares}})
+}

@@ -1,0 +1,174 @@
+// Package flagsmith translates the environment document of Flagsmith (/api/v1/environment-document/).
+//
+// A feature becomes a boolean flag. One with values gets a second flag, which serves them also while the feature is off.
+package flagsmith
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// System is Flagsmith.
+var System = &importer.System{Name: "flagsmith", Header: "X-Environment-Key", Translate: translate, Context: flatten,
+	Limits: []string{"Send the identifier as targetingKey and all traits as attributes: hoist stores none.",
+		`A trait that is a text counts as a number where JSON would read one: unlike in Flagsmith, "1e2" does and "05" does not.`}}
+
+// ValueSuffix ends the key of the flag that serves a feature's value.
+const ValueSuffix = ".value"
+
+type document struct {
+	APIKey, Name                      string
+	UseIdentityCompositeKeyForHashing *bool
+	FeatureStates                     []state
+	Project                           struct{ Segments []segment }
+	IdentityOverrides                 []struct {
+		Identifier       string
+		IdentityFeatures []state
+	}
+}
+
+// state is what a feature is in the environment, for a segment or for an identity.
+type state struct {
+	Feature          struct{ Name string }
+	Enabled          bool
+	Value            importer.Value `json:"feature_state_value"`
+	DjangoID         int64
+	FeatureStateUUID string
+	FeatureSegment   struct{ Priority *int }
+	Options          []option `json:"multivariate_feature_state_values"`
+}
+
+type option struct {
+	ID                   int64
+	UUID                 string `json:"mv_fs_value_uuid"`
+	PercentageAllocation float64
+	Option               struct{ Value importer.Value } `json:"multivariate_feature_option"`
+}
+
+// override is a state with those who get it: a segment, or identities.
+type override struct {
+	state
+	segment     string
+	identifiers []string
+}
+
+func (o override) priority() int {
+	switch {
+	case o.segment == "":
+		return math.MinInt
+	case o.FeatureSegment.Priority == nil:
+		return math.MaxInt
+	}
+	return *o.FeatureSegment.Priority
+}
+
+func translate(b *importer.Builder, data []byte) error {
+	var d document
+	if err := importer.Decode(data, &d); err != nil {
+		return err
+	}
+	overrides := map[string][]override{}
+	for _, identity := range d.IdentityOverrides {
+		for _, s := range identity.IdentityFeatures {
+			list := overrides[s.Feature.Name]
+			at := slices.IndexFunc(list, func(o override) bool { return o.Enabled == s.Enabled && o.Value.Equal(s.Value) })
+			if at < 0 {
+				at, list = len(list), append(list, override{state: state{Enabled: s.Enabled, Value: s.Value}})
+			}
+			list[at].identifiers = append(list[at].identifiers, identity.Identifier)
+			overrides[s.Feature.Name] = list
+		}
+	}
+	for _, s := range d.Project.Segments {
+		key := d.segment(b, s)
+		for _, one := range s.FeatureStates {
+			overrides[one.Feature.Name] = append(overrides[one.Feature.Name], override{state: one, segment: key})
+		}
+	}
+	for _, s := range d.FeatureStates {
+		d.feature(b, s, overrides[s.Feature.Name])
+	}
+	return nil
+}
+
+func (d *document) feature(b *importer.Builder, usual state, overrides []override) {
+	slices.SortStableFunc(overrides, func(x, y override) int { return cmp.Compare(x.priority(), y.priority()) })
+	fill := func(out *importer.Flag, off importer.Value, serve func(state) evaluator.Serve) {
+		out.Def.Off = out.Variant(off)
+		for _, o := range overrides {
+			if o.segment != "" {
+				out.Rule(o.segment, importer.InSegment(o.segment), serve(o.state))
+			} else {
+				out.Rule("identities", importer.In(importer.TargetingKey, importer.Texts(o.identifiers...)...), serve(o.state))
+			}
+		}
+		out.Default(serve(usual))
+	}
+	enabled := b.Flag(usual.Feature.Name)
+	fill(enabled, evaluator.Bool(false), func(s state) evaluator.Serve { return enabled.Serve(evaluator.Bool(s.Enabled)) })
+	if usual.hasValue() || slices.ContainsFunc(overrides, override.hasValue) {
+		values := b.Companion(usual.Feature.Name, ValueSuffix)
+		fill(values, usual.Value, func(s state) evaluator.Serve { return d.value(values, s) })
+	}
+}
+
+func (s state) hasValue() bool { return s.Value.Kind() != evaluator.KindNull || len(s.Options) > 0 }
+
+// value gives the options their shares in the order of their ids, and the rest to the state's own value.
+func (d *document) value(out *importer.Flag, s state) evaluator.Serve {
+	control := out.Serve(s.Value)
+	if len(s.Options) == 0 {
+		return control
+	}
+	slices.SortStableFunc(s.Options, func(x, y option) int {
+		return cmp.Or(cmp.Compare(cmp.Or(x.ID, math.MaxInt64), cmp.Or(y.ID, math.MaxInt64)), cmp.Compare(x.UUID, y.UUID))
+	})
+	var pieces []importer.Piece
+	sum := 0.0
+	for _, o := range s.Options {
+		sum += o.PercentageAllocation
+		pieces = append(pieces, importer.Piece{Variant: out.Variant(o.Option.Value), End: border(func(percent float64) bool { return percent >= sum })})
+	}
+	id := s.FeatureStateUUID
+	if s.DjangoID != 0 {
+		id = fmt.Sprint(s.DjangoID)
+	}
+	return d.byIdentity(out.Item, id).Split(control.Variant, append(pieces, importer.Piece{Variant: control.Variant, End: importer.Space})...)
+}
+
+func (d *document) byIdentity(it *importer.Item, id string) importer.Draw {
+	if composite := d.UseIdentityCompositeKeyForHashing; composite != nil && !*composite {
+		it.Differs("buckets are those of local evaluation; Flagsmith's API draws by ids of its database in this environment")
+	}
+	return importer.Draw{By: importer.TargetingKey, Hash: evaluator.HashFlagsmith, Salt: id + "," + d.APIKey + "_" + evaluator.KeyMark}
+}
+
+// border lies before the first bucket whose percentage is beyond.
+func border(beyond func(percent float64) bool) uint64 {
+	const buckets = 9998
+	return importer.Border(sort.Search(buckets, func(k int) bool { return beyond(float64(k) / buckets * 100) }), buckets)
+}
+
+// flatten takes an identifier with its traits, which are an object or the list of the API.
+func flatten(theirs map[string]any) map[string]any {
+	ours := importer.WithKey(theirs, "identifier")
+	delete(ours, "traits")
+	switch traits := theirs["traits"].(type) {
+	case map[string]any:
+		maps.Copy(ours, traits)
+	case []any:
+		for _, one := range traits {
+			if trait, ok := one.(map[string]any); ok {
+				ours[fmt.Sprint(trait["trait_key"])] = trait["trait_value"]
+			}
+		}
+	}
+	return ours
+}

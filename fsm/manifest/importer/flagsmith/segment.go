@@ -1,0 +1,225 @@
+package flagsmith
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+type segment struct {
+	ID            int64
+	Name          string
+	Rules         []rule
+	FeatureStates []state
+}
+
+type rule struct {
+	Type       string
+	Rules      []rule
+	Conditions []struct {
+		Property, Operator string
+		Value              importer.Value
+	}
+}
+
+// translator translates one segment.
+type translator struct {
+	*importer.Item
+	document *document
+	id       string
+}
+
+// segment returns its key, which has the id because names need not be unique.
+func (d *document) segment(b *importer.Builder, s segment) string {
+	out := b.Segment(fmt.Sprint("segment-", s.ID))
+	out.Def.Name = s.Name
+	if t := (translator{out.Item, d, fmt.Sprint(s.ID)}); len(s.Rules) > 0 {
+		out.Rule(t.rule(rule{Type: "ALL", Rules: s.Rules}))
+	}
+	return out.Key
+}
+
+// rule applies its type to the conditions and to the rules inside, each on their own.
+func (t translator) rule(r rule) importer.Condition {
+	var conditions, rules []importer.Condition
+	for _, c := range r.Conditions {
+		conditions = append(conditions, t.condition(c.Property, c.Operator, importer.Text(c.Value)))
+	}
+	for _, inner := range r.Rules {
+		rules = append(rules, t.rule(inner))
+	}
+	join := func(parts []importer.Condition) importer.Condition {
+		if r.Type == "ALL" || len(parts) == 0 {
+			return importer.And(parts...)
+		}
+		if r.Type != "ANY" && r.Type != "NONE" {
+			t.Refuse("a rule has the type %q; write ALL, ANY or NONE", r.Type)
+		}
+		return importer.NotIf(r.Type == "NONE", importer.Or(parts...))
+	}
+	return importer.And(join(conditions), join(rules))
+}
+
+func (t translator) condition(property, operator, text string) importer.Condition {
+	switch trait, isTrait := strings.CutPrefix(property, "$.identity.traits."); {
+	case operator == "PERCENTAGE_SPLIT" && (property == "" || property == "$.identity.key"):
+		return share(t.document.byIdentity(t.Item, t.id), text)
+	case property == "$.environment.name":
+		return importer.Bool(importer.HoldsFor(t.Accepts(t.test(evaluator.Item, operator, text)), evaluator.String(t.document.Name)))
+	case property == "$.identity.identifier":
+		property = importer.TargetingKey
+	case isTrait && !strings.ContainsAny(trait, ".[*"):
+		property = trait
+	case strings.HasPrefix(property, "$."):
+		t.Refuse("hoist cannot ask about %s; send it as a trait, or write a prerequisite", property)
+	}
+	return t.test(importer.Attribute(property), operator, text)
+}
+
+func share(draw importer.Draw, text string) importer.Condition {
+	most, ok := number(text)
+	return importer.And(importer.Bool(ok), draw.Share(0, border(func(percent float64) bool { return percent > most })))
+}
+
+func number(text string) (float64, bool) {
+	n, ok := evaluator.LooseNumber(text)
+	return n, ok && strings.TrimSpace(text) != "" && max(n, -n) < 1<<53
+}
+
+var orders = map[string]string{"LESS_THAN": evaluator.OpLess, "LESS_THAN_INCLUSIVE": evaluator.OpLessEqual,
+	"GREATER_THAN": evaluator.OpGreater, "GREATER_THAN_INCLUSIVE": evaluator.OpGreaterEqual, "EQUAL": evaluator.OpIn, "NOT_EQUAL": evaluator.OpIn}
+
+func (t translator) test(name, operator, text string) importer.Condition {
+	contains := importer.AnyOf(importer.Condition{Attribute: name, Operator: evaluator.OpContains}, evaluator.String(text))
+	switch operator {
+	case "IS_SET", "IS_NOT_SET":
+		return importer.NotIf(operator == "IS_NOT_SET", importer.Exists(name))
+	case "CONTAINS", "NOT_CONTAINS":
+		contains.Negate = contains.Negate != (operator == "NOT_CONTAINS")
+		if !contains.Negate && strings.Trim(text, "-.0123456789") != "" { // no number has that in it
+			return contains
+		}
+		return importer.And(contains, importer.Not(isNumber(name)))
+	case "IN":
+		return in(name, text)
+	case "REGEX":
+		return importer.And(importer.Bool(t.Pattern(text)), pattern(name, text))
+	case "MODULO":
+		return modulo(name, text)
+	case "PERCENTAGE_SPLIT":
+		return share(importer.Draw{By: name, Hash: evaluator.HashFlagsmith, Salt: t.id + "," + evaluator.KeyMark}, text)
+	}
+	if orders[operator] == "" {
+		t.Differs("the operator %q is unknown and matches nobody", operator)
+		return importer.Bool(false)
+	}
+	return t.compare(name, orders[operator], operator == "NOT_EQUAL", text)
+}
+
+// fraction is a text that becomes a number, but no whole one.
+var fraction = regexp.MustCompile(`^-?\d+\.\d+$`)
+
+// in takes a list of JSON, or texts between commas. Of other types than text only whole numbers can be among them.
+func in(name, text string) importer.Condition {
+	var list, values []importer.Value
+	if !strings.HasPrefix(text, "[") || importer.Decode([]byte(text), &list) != nil {
+		list = importer.Texts(strings.Split(text, ",")...)
+	}
+	for _, v := range list {
+		text := importer.Text(v)
+		if !fraction.MatchString(text) {
+			values = append(values, evaluator.String(text))
+		}
+		if n, ok := number(text); ok && strconv.FormatInt(int64(n), 10) == text {
+			values = append(values, evaluator.Number(n))
+		}
+	}
+	return importer.In(name, values...)
+}
+
+// booleans lists those that pass a test, which is given what Python takes them for.
+func booleans(test importer.Condition, forFalse, forTrue importer.Value) (values []importer.Value) {
+	test.Attribute = evaluator.Item
+	for i, v := range []importer.Value{forFalse, forTrue} {
+		if importer.HoldsFor(test, v) {
+			values = append(values, evaluator.Bool(i == 1))
+		}
+	}
+	return values
+}
+
+var zero, one = evaluator.Number(0), evaluator.Number(1)
+
+// pattern matches at the beginning of the trait's text.
+func pattern(name, text string) importer.Condition {
+	c := importer.Condition{Attribute: name, Operator: evaluator.OpMatches, Values: importer.Texts("^(?:" + text + ")"), Coerce: true}
+	ours, theirs := booleans(c, evaluator.Bool(false), evaluator.Bool(true)), booleans(c, evaluator.String("False"), evaluator.String("True"))
+	return importer.Or(importer.And(c, importer.Not(importer.In(name, ours...))), importer.In(name, theirs...))
+}
+
+func modulo(name, text string) importer.Condition {
+	before, after, _ := strings.Cut(text, "|")
+	divisor, first := number(before)
+	rest, second := number(after)
+	if !first || !second {
+		return importer.Bool(false)
+	}
+	c := importer.Condition{Attribute: name, Operator: evaluator.OpModulo, Values: []importer.Value{evaluator.Number(divisor), evaluator.Number(rest)}, As: evaluator.AsNumber}
+	return importer.Or(importer.And(c, isNumber(name)), importer.In(name, booleans(c, zero, one)...))
+}
+
+// isNumber holds also for a text that spells one: Flagsmith makes a number of it before it compares.
+func isNumber(name string) importer.Condition {
+	return importer.Condition{Attribute: name, Operator: evaluator.OpLess, Coerce: true, Negate: true} // any number misses a list of no values
+}
+
+// compare reads text as whatever type the trait has, and fails where it is none of that type. So there is one part for each type.
+func (t translator) compare(name, operator string, negate bool, text string) importer.Condition {
+	truth := importer.Condition{Operator: operator, Values: []importer.Value{one}, Negate: negate}
+	if text == "false" || text == "False" {
+		truth.Values[0] = zero
+	}
+	return importer.Or(compareTexts(name, operator, negate, text), importer.In(name, booleans(truth, zero, one)...), t.compareNumbers(name, operator, negate, text))
+}
+
+func compareTexts(name, operator string, negate bool, text string) importer.Condition {
+	c := importer.Condition{Attribute: name, Operator: operator, Values: importer.Texts(text), Negate: negate}
+	switch version, isVersion := strings.CutSuffix(text, ":semver"); {
+	case isVersion:
+		c = importer.Version(name, "semver-"+strings.Replace(operator, evaluator.OpIn, "eq", 1), evaluator.AsFullVersion, evaluator.String(version))
+		c.Negate = negate && !importer.IsFalse(c)
+		return c
+	case operator != evaluator.OpIn:
+		c.As = evaluator.AsText
+	case negate:
+		c = importer.And(c, importer.HasType(name, "string"))
+	default:
+		return c
+	}
+	return importer.And(c, importer.Not(isNumber(name)))
+}
+
+func (t translator) compareNumbers(name, operator string, negate bool, text string) importer.Condition {
+	n, ok := number(text)
+	with := func(operator string) importer.Condition {
+		return importer.Condition{Attribute: name, Operator: operator, Values: []importer.Value{evaluator.Number(n)}, Coerce: true}
+	}
+	c := with(operator)
+	switch {
+	case !ok:
+		return importer.Bool(false)
+	case negate:
+		c = importer.Or(with(evaluator.OpLess), with(evaluator.OpGreater))
+	case operator == evaluator.OpIn:
+		c = importer.And(with(evaluator.OpLessEqual), with(evaluator.OpGreaterEqual))
+	}
+	if !strings.ContainsAny(text, ".eE") {
+		return c
+	}
+	t.Differs("Flagsmith compares no integer with %s, and to hoist the number 5.0 is one; send such values of %s as text", text, name)
+	return importer.And(c, importer.Condition{Attribute: name, Operator: evaluator.OpContains, Values: importer.Texts("."), Coerce: true})
+}

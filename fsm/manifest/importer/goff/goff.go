@@ -1,0 +1,220 @@
+// Package goff translates the flag files of GO Feature Flag.
+package goff
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// System is GO Feature Flag.
+var System = &importer.System{Name: "goff", Header: "Authorization", Translate: translate, Context: flatten,
+	Limits: []string{"Send key as targetingKey, and what the relay proxy adds, such as env, as attributes.",
+		"This importer is not tested against GO Feature Flag's engine. Run --compare with --ofrep before you switch."}}
+
+type flag struct {
+	Variations       map[string]importer.Value
+	Targeting        []rule
+	DefaultRule      *rule
+	BucketingKey     string
+	Disable          *bool
+	Metadata         map[string]importer.Value
+	Experimentation  *struct{ Start, End *time.Time }
+	ScheduledRollout []flag
+	Date             time.Time // of a step of ScheduledRollout
+}
+
+type rule struct {
+	Name, Query        string
+	Variation          importer.Value // YAML makes a boolean of true
+	Percentage         map[string]float64
+	ProgressiveRollout *struct{ Initial, End ramp }
+	Disable            *bool
+}
+
+// ramp is one end of a progressive rollout.
+type ramp struct {
+	Variation  importer.Value
+	Percentage float64
+	Date       time.Time
+}
+
+// perPercent is the number of buckets in one percent.
+const perPercent = 1000
+
+// translator translates one flag.
+type translator struct {
+	*importer.Flag
+	builder *importer.Builder
+	source  flag
+	draw    importer.Draw
+}
+
+func translate(b *importer.Builder, data []byte) error {
+	var flags map[string]importer.Raw
+	if err := importer.Decode(data, &flags); err != nil {
+		return err
+	}
+	for name, raw := range flags {
+		t := translator{Flag: b.Flag(name), builder: b}
+		if t.Decode(raw, &t.source) {
+			t.flag(name)
+		}
+	}
+	return nil
+}
+
+func (t *translator) flag(name string) {
+	f, now := &t.source, t.builder.Now
+	for _, step := range f.ScheduledRollout {
+		if step.Date.After(now) {
+			t.Differs("its scheduled step at %s is not taken; import again then, or add a schedule", step.Date.Format(time.RFC3339))
+		} else {
+			f.merge(step)
+		}
+	}
+	if f.DefaultRule == nil || len(f.Variations) == 0 {
+		t.Refuse("it lacks variations or a defaultRule; write it in the format of GO Feature Flag 1")
+		return
+	}
+	t.draw = importer.Draw{By: t.attribute(cmp.Or(f.BucketingKey, "key")), Hash: evaluator.HashGOFF, Salt: name + evaluator.KeyMark}
+	t.Def.Enabled = !isSet(f.Disable)
+	t.Metadata(f.Metadata)
+	for _, name := range importer.Sorted(f.Variations) {
+		t.Named(name, f.Variations[name])
+	}
+	if x := f.Experimentation; x != nil && x.Start != nil {
+		t.Rule("before-experiment", t.Clock(evaluator.OpBefore, *x.Start, now), t.Serve(importer.Value{}))
+	}
+	if x := f.Experimentation; x != nil && x.End != nil {
+		t.Rule("after-experiment", t.Clock(evaluator.OpAfter, *x.End, now), t.Serve(importer.Value{}))
+	}
+	for i, r := range f.Targeting {
+		if !isSet(r.Disable) {
+			t.Rule(cmp.Or(r.Name, fmt.Sprint("rule-", i+1)), t.query(r.Query), t.serve(r))
+		}
+	}
+	t.Default(t.serve(*f.DefaultRule))
+}
+
+func isSet(b *bool) bool { return b != nil && *b }
+
+// merge takes a scheduled step. Rules are found by name, and new ones go to the end.
+func (f *flag) merge(step flag) {
+	f.Disable, f.Experimentation = cmp.Or(step.Disable, f.Disable), cmp.Or(step.Experimentation, f.Experimentation)
+	f.Variations = merged(f.Variations, step.Variations)
+	if f.DefaultRule != nil && step.DefaultRule != nil {
+		f.DefaultRule.merge(*step.DefaultRule)
+	}
+	for _, r := range step.Targeting {
+		if at := slices.IndexFunc(f.Targeting, func(old rule) bool { return old.Name == r.Name }); at >= 0 && r.Name != "" {
+			f.Targeting[at].merge(r)
+		} else {
+			f.Targeting = append(f.Targeting, r)
+		}
+	}
+}
+
+func (r *rule) merge(step rule) {
+	r.Query, r.Disable = cmp.Or(step.Query, r.Query), cmp.Or(step.Disable, r.Disable)
+	r.ProgressiveRollout = cmp.Or(step.ProgressiveRollout, r.ProgressiveRollout)
+	if importer.IsScalar(step.Variation) {
+		r.Variation = step.Variation
+	}
+	r.Percentage = merged(r.Percentage, step.Percentage)
+	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 })
+}
+
+func merged[V any](old, changes map[string]V) map[string]V {
+	all := map[string]V{}
+	maps.Copy(all, old)
+	maps.Copy(all, changes)
+	return all
+}
+
+func (t *translator) variant(name string) string {
+	value, known := t.source.Variations[name]
+	if !known {
+		t.Refuse("it serves %q, which is not among its variations; correct it at the source", name)
+	}
+	return t.Named(name, value)
+}
+
+func (t *translator) serve(r rule) evaluator.Serve {
+	switch {
+	case r.ProgressiveRollout != nil:
+		return t.progressive(r.ProgressiveRollout.Initial, r.ProgressiveRollout.End)
+	case len(r.Percentage) > 0:
+		return t.percentages(r.Percentage)
+	}
+	return evaluator.Serve{Variant: t.variant(importer.Text(r.Variation))}
+}
+
+// percentages lays the variations out from the last name to the first. Their sum need not be 100.
+func (t *translator) percentages(shares map[string]float64) evaluator.Serve {
+	names, total := importer.Sorted(shares), 0.0
+	slices.Reverse(names)
+	for _, name := range names {
+		total += shares[name]
+	}
+	buckets, draw := int(total*perPercent), t.draw
+	if buckets <= 0 {
+		t.Refuse("its percentages add up to nothing; correct them at the source")
+		return evaluator.Serve{}
+	}
+	if buckets != 100*perPercent {
+		draw.Hash += fmt.Sprint("/", buckets)
+	}
+	var pieces []importer.Piece
+	end := 0.0
+	for _, name := range names {
+		end += float64(shares[name] * perPercent) // the conversion keeps processors from fusing both steps
+		pieces = append(pieces, importer.Piece{Variant: t.variant(name), End: importer.Border(int(end), buckets)})
+	}
+	pieces[len(pieces)-1].End = importer.Space
+	return draw.Split(t.Variant(importer.Value{}), pieces...)
+}
+
+// progressive stands still where the rollout is now.
+func (t *translator) progressive(initial, end ramp) evaluator.Serve {
+	now, from, to := t.builder.Now, t.variant(importer.Text(initial.Variation)), t.variant(importer.Text(end.Variation))
+	if end.Percentage == 0 || end.Percentage > 100 {
+		end.Percentage = 100
+	}
+	percent := end.Percentage
+	switch {
+	case initial.Date.IsZero() || end.Date.Unix() <= initial.Date.Unix():
+		t.Refuse("its progressive rollout does not end after it begins; correct the dates")
+	case now.Before(initial.Date):
+		percent = 0
+	case now.Before(end.Date):
+		done := float64(now.Unix()-initial.Date.Unix()) / float64(end.Date.Unix()-initial.Date.Unix())
+		percent = initial.Percentage + done*(end.Percentage-initial.Percentage)
+	}
+	if percent < 100 {
+		t.Differs("its progressive rollout stands still at %.3f %%; import again, or go on with a schedule", percent)
+	}
+	return t.draw.Split(t.Variant(importer.Value{}),
+		importer.Piece{Variant: to, End: importer.Border(int(percent*perPercent), 100*perPercent)}, importer.Piece{Variant: from, End: importer.Space})
+}
+
+func (t *translator) attribute(path string) string {
+	if path == "key" {
+		return importer.TargetingKey
+	}
+	return t.Path(path)
+}
+
+func flatten(theirs map[string]any) map[string]any {
+	custom, _ := theirs["custom"].(map[string]any)
+	ours := importer.WithKey(merged(custom, theirs), "key")
+	if custom != nil {
+		delete(ours, "custom")
+	}
+	return ours
+}

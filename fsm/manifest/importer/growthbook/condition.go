@@ -1,0 +1,246 @@
+package growthbook
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+type (
+	value     = importer.Value
+	condition = importer.Condition
+)
+
+// condition translates a query about the context, or with a base about the element of a list.
+func (t *translator) condition(base string, query value) condition {
+	var all []condition
+	for _, m := range query.Members() {
+		switch m.Name {
+		case "$and":
+			all = append(all, t.conditions(base, m.Value)...)
+		case "$or", "$nor":
+			parts := t.conditions(base, m.Value)
+			all = append(all, importer.NotIf(m.Name == "$nor", importer.Or(importer.Bool(len(parts) == 0), importer.Or(parts...))))
+		case "$not":
+			all = append(all, importer.Not(t.condition(base, m.Value)))
+		case "$savedGroup":
+			all = append(all, t.savedGroup(base, m.Value))
+		default:
+			all = append(all, t.test(t.Path(base+m.Name), m.Value, false))
+		}
+	}
+	return importer.And(all...)
+}
+
+func (t *translator) conditions(base string, list value) (parts []condition) {
+	for _, query := range list.Elems() {
+		parts = append(parts, t.condition(base, query))
+	}
+	return parts
+}
+
+func member(v value, name string) value {
+	m, _ := v.Member(name)
+	return m
+}
+
+// maxGroups bounds how often one feature expands saved groups, which may name each other many times over.
+const maxGroups = 1000
+
+func (t *translator) savedGroup(base string, reference value) condition {
+	id := member(reference, "id").AsString()
+	group := t.groups[id]
+	t.expanded++
+	switch kind := member(group, "type").AsString(); {
+	case kind == "" || slices.Contains(t.entered, id):
+	case kind == "list":
+		attribute, own := reference.Member("attributeKey")
+		if !own {
+			attribute = member(group, "attributeKey")
+		}
+		return in(t.Path(base+attribute.AsString()), member(group, "values"), false)
+	case kind == "condition" && t.expanded <= maxGroups:
+		t.entered = append(t.entered, id)
+		defer func() { t.entered = t.entered[:len(t.entered)-1] }()
+		return t.condition(base, member(group, "condition"))
+	default:
+		t.Refuse("the saved group %q is remote or nested too often; make it a list", id)
+	}
+	return importer.Bool(false)
+}
+
+func (t *translator) isOperators(v value) bool {
+	return v.Kind() == evaluator.KindObject && (t.strict || len(v.Members()) > 0) &&
+		!slices.ContainsFunc(v.Members(), func(m evaluator.Attribute) bool { return !strings.HasPrefix(m.Name, "$") })
+}
+
+// test translates what stands behind the name of an attribute: operators, or a value that it has to equal.
+func (t *translator) test(name string, want value, ignoreCase bool) condition {
+	switch kind := want.Kind(); {
+	case t.isOperators(want):
+		var all []condition
+		for _, m := range want.Members() {
+			all = append(all, t.operator(name, m.Name, m.Value))
+		}
+		return importer.And(all...)
+	case kind == evaluator.KindList || kind == evaluator.KindObject:
+		return t.equal(name, want)
+	case kind == evaluator.KindString:
+		return condition{Attribute: name, Operator: evaluator.OpIn, Values: []value{want}, Scalar: true, IgnoreCase: ignoreCase,
+			Coerce: !t.strict, IfMissing: !t.strict && want.AsString() == "null"}
+	case t.strict || kind == evaluator.KindNull:
+		return importer.Is(name, want)
+	case kind == evaluator.KindBool:
+		return importer.And(importer.Exists(name), importer.NotIf(!want.AsBool(), importer.Truthy(name)))
+	}
+	return importer.NumericOrZero(name, evaluator.OpIn, want)
+}
+
+// equal compares a list or an object as a whole, as far as clauses can.
+func (t *translator) equal(name string, want value) condition {
+	switch want.Kind() {
+	case evaluator.KindList:
+		if len(want.Elems()) > 1 {
+			t.Differs("%s is compared with a list in any order", name)
+		}
+		all := t.size(name, evaluator.Number(float64(len(want.Elems()))))
+		for _, e := range want.Elems() {
+			all = importer.And(all, importer.Some(name, t.equal(evaluator.Item, e)))
+		}
+		return all
+	case evaluator.KindObject:
+		t.Differs("%s is compared with an object member by member, and may have more", name)
+		all := importer.HasType(name, "object")
+		for _, m := range want.Members() {
+			inner := importer.Attribute(name, m.Name)
+			if strings.HasPrefix(name, "/") {
+				inner = name + importer.Attribute("", m.Name)[1:]
+			}
+			all = importer.And(all, t.equal(inner, m.Value))
+		}
+		return all
+	}
+	return importer.Is(name, want)
+}
+
+var versionOperators = map[string]string{"$veq": evaluator.OpSemverEqual, "$vne": evaluator.OpSemverEqual,
+	"$vlt": evaluator.OpSemverLess, "$vlte": evaluator.OpSemverLTE, "$vgt": evaluator.OpSemverMore, "$vgte": evaluator.OpSemverGTE}
+
+var types = map[string]string{"string": "string", "number": "number", "boolean": "boolean", "array": "list", "object": "object"}
+
+func (t *translator) operator(name, operator string, v value) condition {
+	isList := importer.Bool(v.Kind() == evaluator.KindList)
+	switch operator {
+	case "$eq", "$ne":
+		return importer.NotIf(operator == "$ne", importer.And(importer.Bool(importer.IsScalar(v) || v.Kind() == evaluator.KindNull), importer.Is(name, v)))
+	case "$lt", "$lte", "$gt", "$gte":
+		if t.strict {
+			return importer.Order(name, operator[1:], v)
+		}
+		return importer.LooseOrder(name, operator[1:], v)
+	case "$veq", "$vne", "$vlt", "$vlte", "$vgt", "$vgte":
+		return importer.NotIf(operator == "$vne", t.version(name, versionOperators[operator], v))
+	case "$in", "$ini", "$nin", "$nini":
+		return importer.And(isList, importer.NotIf(operator[1] == 'n', in(name, v, strings.HasSuffix(operator, "i"))))
+	case "$inGroup", "$notInGroup":
+		return importer.NotIf(operator == "$notInGroup", in(name, t.members(importer.Text(v)), false))
+	case "$exists":
+		return importer.NotIf(!importer.HoldsFor(importer.Truthy(evaluator.Item), v), importer.Exists(name))
+	case "$type":
+		kind := types[v.AsString()]
+		return importer.IfMissing(name, importer.And(importer.Bool(kind != ""), importer.HasType(name, kind)), v.AsString() == "null")
+	case "$not":
+		return importer.Not(t.test(name, v, false))
+	case "$regex", "$regexi":
+		return t.pattern(name, v, operator == "$regexi")
+	case "$size":
+		return t.size(name, v)
+	case "$elemMatch":
+		return t.element(name, v)
+	case "$all", "$alli":
+		all := importer.And(isList, importer.HasType(name, "list"))
+		for _, want := range v.Elems() {
+			all = importer.And(all, importer.Some(name, t.test(evaluator.Item, want, operator == "$alli")))
+		}
+		return all
+	}
+	t.Differs("the operator %s is unknown and matches nobody", operator)
+	return importer.Bool(false)
+}
+
+func (t *translator) members(id string) value {
+	group := t.groups[id]
+	if group.Kind() != evaluator.KindObject {
+		return group
+	}
+	if member(group, "type").AsString() != "list" {
+		t.Refuse("the members of the saved group %q are not in the payload; make it a list", id)
+	}
+	return member(group, "values")
+}
+
+func in(name string, list value, ignoreCase bool) condition {
+	c := importer.AnyOf(condition{Attribute: name, Operator: evaluator.OpIn, IgnoreCase: ignoreCase}, importer.Readable(evaluator.OpIn, list.Elems()...)...)
+	return importer.IfMissing(name, c, slices.ContainsFunc(list.Elems(), value{}.Equal))
+}
+
+// version reads what is neither text nor number as the version 0 in SDK 1. SDK 2 compares only like with like.
+func (t *translator) version(name, operator string, bound value) condition {
+	kind := map[evaluator.ValueKind]string{evaluator.KindString: "string", evaluator.KindNumber: "number"}[bound.Kind()]
+	if kind == "" {
+		bound = evaluator.Number(0)
+	}
+	c := condition{Attribute: evaluator.Item, Operator: operator, Values: importer.Texts(importer.Text(bound)), As: evaluator.AsPaddedVersion, Scalar: true}
+	c.IfMissing = !t.strict && importer.HoldsFor(c, evaluator.Number(0))
+	if c.Attribute = name; t.strict {
+		return importer.And(importer.Bool(kind != ""), importer.HasType(name, kind), c)
+	}
+	return c
+}
+
+// pattern tries a missing attribute as the text null in SDK 1.
+func (t *translator) pattern(name string, pattern value, ignoreCase bool) condition {
+	if !t.Pattern(pattern.AsString()) {
+		return importer.Bool(false)
+	}
+	c := condition{Attribute: evaluator.Item, Operator: evaluator.OpMatches, Values: []value{pattern}, Scalar: true, IgnoreCase: ignoreCase, Coerce: !t.strict}
+	missing := !t.strict && importer.HoldsFor(c, evaluator.String("null"))
+	c.Attribute = name
+	return importer.IfMissing(name, c, missing)
+}
+
+func (t *translator) size(name string, want value) condition {
+	tests := want.Members()
+	if !t.isOperators(want) {
+		tests = []evaluator.Attribute{{Name: "$eq", Value: want}}
+	}
+	all := importer.Or(importer.Bool(len(tests) > 0), importer.HasType(name, "list"))
+	for _, m := range tests {
+		c := condition{Attribute: name, Operator: evaluator.OpIn, Values: []value{m.Value}, As: evaluator.AsSize, Negate: m.Name == "$ne" || m.Name == "$nin"}
+		switch m.Name {
+		case "$eq", "$ne":
+		case "$in", "$nin":
+			c.Values = m.Value.Elems()
+		case "$lt", "$lte", "$gt", "$gte":
+			c.Operator = m.Name[1:]
+		default:
+			t.Refuse("hoist cannot say %s inside $size; compare the size with numbers", m.Name)
+		}
+		all = importer.And(all, c)
+	}
+	return all
+}
+
+// element skips elements that are not truthy in SDK 1.
+func (t *translator) element(name string, want value) condition {
+	logical := func(m evaluator.Attribute) bool {
+		return slices.Contains([]string{"$and", "$or", "$nor", "$savedGroup"}, m.Name)
+	}
+	counts := importer.Or(importer.Bool(t.strict), importer.Truthy(evaluator.Item))
+	if t.isOperators(want) && !(t.strict && slices.ContainsFunc(want.Members(), logical)) {
+		return importer.Some(name, importer.And(counts, t.test(evaluator.Item, want, false)))
+	}
+	return importer.Some(name, importer.And(counts, t.condition(evaluator.Item+".", want)))
+}

@@ -1,0 +1,265 @@
+// Package growthbook translates what GrowthBook serves to its SDKs (/api/features/KEY).
+package growthbook
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// System is GrowthBook. Its dialects are the major versions of its JavaScript SDK. Attributes keep their names: id may be a number.
+var System = &importer.System{Name: "growthbook", Dialects: []string{"v1", "v2"}, Header: "Authorization", Translate: translate,
+	Limits: []string{"--dialect v1 (the default) converts types as GrowthBook's JavaScript SDK 1 does; v2 is strict, as SDK 2.",
+		"Sticky buckets stay behind: everybody gets what the hash says today.", importer.JavaScriptLimit}}
+
+type document struct {
+	Features                                map[string]importer.Raw
+	SavedGroups                             map[string]importer.Value
+	EncryptedFeatures, EncryptedSavedGroups string
+}
+
+type feature struct {
+	DefaultValue importer.Value
+	Rules        []rule
+
+	out *importer.Flag
+}
+
+// span is [from, to) of 0 to 1.
+type span = [2]float64
+
+type rule struct {
+	ID, Key, Seed    string
+	Condition        importer.Value
+	ParentConditions []parent
+	Force            importer.Raw // null is a value too
+	Variations       []importer.Value
+	Meta             []struct{ Passthrough bool }
+
+	HashAttribute, FallbackAttribute string
+	HashVersion                      int
+	Coverage                         *float64
+	Range                            *span
+	Ranges                           []span
+	Weights                          []float64
+	Namespace                        []importer.Value
+	Filters                          []struct {
+		Attribute, Seed string
+		HashVersion     int
+		Ranges          []span
+	}
+	ContextualBanditRef string
+}
+
+type parent struct {
+	ID        string
+	Condition importer.Value
+	Gate      bool
+}
+
+// translator translates one feature.
+type translator struct {
+	*importer.Flag
+	name     string
+	strict   bool
+	features map[string]*feature
+	groups   map[string]importer.Value
+	entered  []string // the saved groups around what is being translated
+	expanded int      // saved groups so far
+}
+
+func translate(b *importer.Builder, data []byte) error {
+	var d document
+	if err := importer.Decode(data, &d); err != nil {
+		return err
+	}
+	if d.EncryptedFeatures+d.EncryptedSavedGroups != "" {
+		return errors.New("it is encrypted; import from an SDK connection with a plain payload")
+	}
+	features := map[string]*feature{}
+	for name, raw := range d.Features {
+		f := &feature{out: b.Flag(name)}
+		if features[name] = f; f.out.Decode(raw, f) {
+			f.declare()
+		}
+	}
+	for _, name := range importer.Sorted(features) {
+		t := translator{Flag: features[name].out, name: name, strict: b.Dialect == "v2", features: features, groups: d.SavedGroups}
+		for i, r := range features[name].Rules {
+			t.rule(cmp.Or(r.ID, fmt.Sprint("rule-", i+1)), r)
+		}
+	}
+	return nil
+}
+
+// declare makes the variants, which the conditions of other features are tried on.
+func (f *feature) declare() {
+	f.out.Default(f.out.Serve(f.DefaultValue))
+	f.out.Def.Off = f.out.Def.Default.Variant
+	if f.DefaultValue.Kind() == evaluator.KindBool {
+		f.out.Def.Off = f.out.Variant(evaluator.Bool(false)) // what a kill has to serve
+	}
+	for _, r := range f.Rules {
+		if r.Force != nil {
+			r.forced(f.out)
+		}
+		for _, v := range r.Variations {
+			f.out.Variant(v)
+		}
+	}
+}
+
+func (r rule) forced(out *importer.Flag) evaluator.Serve {
+	var value importer.Value
+	out.Decode(r.Force, &value)
+	return out.Serve(value)
+}
+
+func (t *translator) rule(id string, r rule) {
+	when := importer.Bool(true)
+	for _, p := range r.ParentConditions {
+		if p.Gate {
+			t.Rule("needs-"+p.ID, importer.And(when, importer.Not(t.parent(p))), t.Serve(importer.Value{}))
+		} else {
+			when = importer.And(when, t.parent(p))
+		}
+	}
+	for _, f := range r.Filters {
+		when = importer.And(when, t.draw(f.Attribute, f.Seed, cmp.Or(f.HashVersion, 2)).within(f.Ranges...))
+	}
+	when = importer.And(when, t.condition("", r.Condition))
+	if r.FallbackAttribute != "" {
+		t.Differs("the fallback attribute %s belongs to sticky bucketing and is not used", r.FallbackAttribute)
+	}
+	switch {
+	case r.ContextualBanditRef != "":
+		t.Refuse("hoist has no contextual bandits; end it before the move")
+	case r.Force != nil:
+		t.Rule(id, importer.And(when, t.rollout(r)), r.forced(t.Flag))
+	case len(r.Variations) > 1:
+		if n := r.Namespace; r.Filters == nil && len(n) == 3 {
+			when = importer.And(when, t.draw(r.HashAttribute, "__"+n[0].AsString(), 1).within(span{n[1].AsNumber(), n[2].AsNumber()}))
+		}
+		d := t.draw(r.HashAttribute, cmp.Or(r.Seed, r.Key, t.name), r.HashVersion)
+		t.Rule(id, importer.And(when, d.hashable), t.experiment(d, r))
+	}
+}
+
+// parent tries the condition on each value that the other feature can have.
+func (t *translator) parent(p parent) importer.Condition {
+	about := *t
+	if !t.strict {
+		about.groups = nil // SDK 1 knows none here
+	}
+	c := t.Accepts(about.condition("", p.Condition))
+	withoutValue := importer.Holds(c)
+	other := t.features[p.ID]
+	if other == nil {
+		return importer.Bool(withoutValue)
+	}
+	serves := importer.Condition{Attribute: other.out.Key, Operator: evaluator.OpPrerequisite, IfMissing: withoutValue}
+	for _, v := range other.out.Def.Variants {
+		if v.Value != nil && importer.Holds(c, evaluator.Attribute{Name: "value", Value: *v.Value}) {
+			serves.Values = append(serves.Values, evaluator.String(v.Key))
+		}
+	}
+	return serves
+}
+
+func (t *translator) rollout(r rule) importer.Condition {
+	d := t.draw(r.HashAttribute, cmp.Or(r.Seed, t.name), r.HashVersion)
+	switch {
+	case r.Range != nil:
+		return d.within(*r.Range)
+	case r.Coverage == nil:
+		return importer.Bool(true)
+	case t.strict || *r.Coverage == 0:
+		return d.within(span{0, *r.Coverage})
+	}
+	return d.Share(0, d.border(func(n float64) bool { return n > *r.Coverage })) // SDK 1 takes the bucket at the border too
+}
+
+func (t *translator) experiment(d draw, r rule) evaluator.Serve {
+	ranges := r.ranges()
+	var ends []uint64
+	for _, s := range ranges {
+		ends = append(ends, d.from(s[0]), d.from(s[1]))
+	}
+	slices.Sort(ends)
+	pieces := make([]importer.Piece, len(ends))
+	for n, end := range ends {
+		// Ranges may overlap; then the first one counts.
+		i := slices.IndexFunc(ranges, func(s span) bool { return d.from(s[0]) < end && end <= d.from(s[1]) })
+		if pieces[n].End = end; i >= 0 && i < len(r.Variations) && (i >= len(r.Meta) || !r.Meta[i].Passthrough) {
+			pieces[n].Variant = t.Variant(r.Variations[i])
+		}
+	}
+	return d.Split("", pieces...)
+}
+
+// ranges begins each variation where it would at full coverage. Weights that do not fit count as equal ones.
+func (r rule) ranges() (ranges []span) {
+	if r.Ranges != nil {
+		return r.Ranges
+	}
+	coverage, sum := 1.0, 0.0
+	if r.Coverage != nil {
+		coverage = min(max(*r.Coverage, 0), 1)
+	}
+	for _, w := range r.Weights {
+		sum += w
+	}
+	if n := len(r.Variations); len(r.Weights) != n || sum < 0.99 || sum > 1.01 {
+		r.Weights = slices.Repeat([]float64{1 / float64(n)}, n)
+	}
+	from := 0.0
+	for _, w := range r.Weights {
+		ranges = append(ranges, span{from, from + float64(coverage*w)}) // the conversion keeps processors from fusing both steps
+		from += w
+	}
+	return ranges
+}
+
+// draw is a hash with its number of buckets. An unknown version has none, and draws nobody.
+type draw struct {
+	importer.Draw
+	buckets  int
+	hashable importer.Condition // SDK 2 draws no booleans
+}
+
+func (t *translator) draw(attribute, seed string, version int) draw {
+	by := importer.Attribute(cmp.Or(attribute, "id"))
+	hashable := importer.Or(importer.Bool(!t.strict || by == "id"), importer.HasType(by, "string", "number"))
+	switch version {
+	case 0, 1:
+		if strings.Contains(seed, evaluator.KeyMark) {
+			t.Refuse("a seed cannot hold %s; choose another", evaluator.KeyMark)
+		}
+		return draw{importer.Draw{By: by, Hash: evaluator.HashGrowthBookV1, Salt: evaluator.KeyMark + seed}, 1000, hashable}
+	case 2:
+		return draw{importer.Draw{By: by, Hash: evaluator.HashGrowthBookV2, Salt: seed + evaluator.KeyMark}, 10_000, hashable}
+	}
+	t.Differs("hash version %d is unknown and draws nobody", version)
+	return draw{hashable: hashable}
+}
+
+// border lies before the first bucket that is beyond. It is searched with GrowthBook's own arithmetic, in which 0.1 + 0.2 is above 0.3.
+func (d draw) border(beyond func(n float64) bool) uint64 {
+	return importer.Border(sort.Search(d.buckets, func(k int) bool { return beyond(float64(k) / float64(d.buckets)) }), max(d.buckets, 1))
+}
+
+func (d draw) from(x float64) uint64 { return d.border(func(n float64) bool { return n >= x }) }
+
+func (d draw) within(spans ...span) importer.Condition {
+	var shares []importer.Condition
+	for _, s := range spans {
+		shares = append(shares, d.Share(d.from(s[0]), d.from(s[1])))
+	}
+	return importer.And(d.hashable, importer.Or(shares...))
+}

@@ -1,0 +1,156 @@
+package importer_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+func flagdWith(targeting string) string {
+	return `{flags: {f: {state: ENABLED, variants: {a: 1, b: 2}, defaultVariant: a, targeting: ` + targeting + `}}, $evaluators: {loop: {and: [{$ref: loop}, {$ref: loop}]}}}`
+}
+
+func goffWith(more string) string {
+	return `f: {variations: {a: 1, b: 2}, defaultRule: {variation: a}, ` + more + `}`
+}
+
+func goffQuery(query string) string {
+	return goffWith(`targeting: [{variation: b, query: '` + query + `'}]`)
+}
+
+func TestWhatCannotBeSaidExactlyIsNamed(t *testing.T) {
+	for _, c := range []struct {
+		system, document string
+		status           importer.Status
+		note             string
+	}{
+		{"flagd", flagdWith(`{if: [{"==": [{var: x}, {var: y}]}, b]}`), importer.LeftOut, "two attributes"},
+		{"flagd", flagdWith(`{substr: [{var: x}, 1]}`), importer.LeftOut, "operator substr"},
+		{"flagd", flagdWith(`{$ref: loop}`), importer.LeftOut, "refers to itself"},
+		{"flagd", flagdWith(`{if: [{$ref: loop}, b]}`), importer.LeftOut, "refers to itself"},
+		{"flagd", flagdWith(`{cat: [` + strings.Repeat(`{if: [{var: x}, a, b]},`, 40) + `]}`), importer.LeftOut, "too large"},
+		{"flagd", flagdWith(`{if: [{">": [{var: $flagd.timestamp}, 1893456000]}, b]}`), importer.Different, "2030-01-01T00:00:01Z"},
+		{"flagd", flagdWith(`{fractional: [[{if: [{var: x}, a, b]}, 1], [b, 2]]}`), importer.Different, "rounded"},
+		{"flagd", `flags: {f: {state: 5}}`, importer.LeftOut, "/state"},
+		{"flagd", `flags: [{key: f, state: ENABLED}, {key: f, state: ENABLED}]`, importer.LeftOut, "two have this key"},
+		{"growthbook", `features: {f: {defaultValue: [1]}}`, importer.Different, `{"value": …}`},
+		{"growthbook", `features: {f: {rules: [{force: 1, condition: {x: {$regex: "a(?=b)"}}}]}}`, importer.LeftOut, "look-around"},
+		{"growthbook", `features: {f: {rules: [{force: 1, parentConditions: [{id: f}]}]}}`, importer.LeftOut, "cycle"},
+		{"unleash", `features: [{name: f, strategies: [{name: byTenant}]}]`, importer.Different, `"byTenant"`},
+		{"unleash", `features: [{name: f, strategies: [{name: gradualRolloutRandom, parameters: {percentage: 5}}]}]`, importer.Different, "anew at each call"},
+		{"launchdarkly", `{segments: {s: {unbounded: true}}, flags: {f: {variations: [1], fallthrough: {variation: 0},
+		  rules: [{variation: 0, clauses: [{op: segmentMatch, values: [s]}]}]}}}`, importer.LeftOut, "segment s, which is left out"},
+		{"goff", goffQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
+		{"goff", goffWith(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
+	} {
+		t.Run(c.note, func(t *testing.T) {
+			result, snapshot := imported(t, systems[c.system], []byte(strings.ReplaceAll(c.document, "\t", "")), importer.Options{})
+			require.Equal(t, c.status, item(t, result, "f").Status)
+			require.Contains(t, strings.Join(item(t, result, "f").Notes, "\n"), c.note)
+			_, _, served := snapshot.Flag("f")
+			require.Equal(t, c.status != importer.LeftOut, served)
+		})
+	}
+}
+
+// These are the forms that neither the suites nor the engines' generators have.
+func TestFlagsAnswerAsTheyAreWritten(t *testing.T) {
+	for _, c := range []struct{ system, document, first, second string }{
+		{"goff", goffQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
+		{"goff", goffQuery(`a eq 1 or b eq 1 and c.d >= 1.5`), `[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
+		{"goff", goffQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
+		{"goff", goffQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \"c"}]`, `[{"x":0}]`},
+		{"goff", goffQuery(`v gt 1.9.0 and anonymous ne true`), `[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
+		{"goff", goffQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
+		{"goff", goffWith(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`), `[{}]`, `[{"x":1}]`},
+		{"flagd", flagdWith(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
+		{"flagd", flagdWith(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
+		{"flagd", flagdWith(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
+		{"flagd", flagdWith(`{if: [{"==": [{var: x}, 5]}, b]}`), `[{"x":"5a"}]`, `[{"x":"5.0"}]`},
+		{"growthbook", `features: {f: {defaultValue: 1, rules: [{force: 2, condition: {x: {y: {z: [1]}}}}]}}`, `[{"x":{"y":{"z":[1,1]}}}]`, `[{"x":{"y":{"z":[1]}}}]`},
+	} {
+		_, snapshot := imported(t, systems[c.system], []byte(c.document), importer.Options{})
+		for i, text := range []string{c.first, c.second} {
+			var contexts []map[string]any
+			require.NoError(t, json.Unmarshal([]byte(text), &contexts))
+			for _, context := range contexts {
+				require.EqualValues(t, i+1, ask(t, systems[c.system], snapshot, "f", context).Value.AsNumber(), "%s for %v", c.document, context)
+			}
+		}
+	}
+}
+
+func TestPercentagesOfGOFeatureFlag(t *testing.T) {
+	for rule, b := range map[string]struct{ below, of uint32 }{
+		`percentage: {a: 89.5, b: 10.5}`: {10_500, 100_000},
+		`percentage: {a: 2, b: 1}`:       {1000, 3000},
+		`progressiveRollout: {initial: {variation: a, date: "2025-12-31T00:00:00Z"}, end: {variation: b, date: "2026-01-04T00:00:00Z"}}`: {25_000, 100_000},
+	} {
+		_, snapshot := imported(t, systems["goff"], []byte(goffWith(`targeting: [{`+rule+`}]`)), importer.Options{})
+		for i := range 20_000 {
+			h := fnv.New32a()
+			fmt.Fprint(h, "f", i)
+			require.Equal(t, h.Sum32()%b.of < b.below, snapshot.Evaluate("f", evaluator.NewContext(fmt.Sprint(i))).Variant == "b", "%s: %d", rule, i)
+		}
+	}
+}
+
+func TestEveryBorderRunsBetweenItsTwoBuckets(t *testing.T) {
+	for _, n := range []uint64{3, 100, 9998, 49_999, 99_999, 100_000, 150_000} {
+		for k := uint64(1); k < n; k++ {
+			if border := importer.Border(int(k), int(n)); (2*k-1)<<31/n >= border || (2*k+1)<<31/n < border {
+				t.Fatalf("border %d of %d", k, n)
+			}
+		}
+	}
+}
+
+func TestOneEnvironmentAndProjectIsChosen(t *testing.T) {
+	const export = `
+features: [{name: f, project: shop}, {name: g, project: blog}]
+featureEnvironments: [{featureName: f, environment: test, enabled: true}, {featureName: f, environment: live, enabled: true}]
+featureStrategies: [{featureName: f, environment: live, strategyName: userWithId, parameters: {userIds: x}}]`
+	const list = `
+items:
+  - key: f
+    variations: [{value: true}, {value: false}]
+    environments: {test: {on: true, rules: [], fallthrough: {variation: 0}}, live: {on: true, rules: [], fallthrough: {variation: 1}}}`
+	for system, document := range map[string]string{"unleash": export, "launchdarkly": list} {
+		_, err := systems[system].Import([]byte(document), importer.Options{})
+		require.ErrorContains(t, err, "live, test")
+		for environment, want := range map[string]string{"test": "on", "live": "off"} {
+			_, snapshot := imported(t, systems[system], []byte(document), importer.Options{Environment: environment})
+			require.Equal(t, want, snapshot.Evaluate("f", evaluator.NewContext("k")).Variant)
+		}
+	}
+	result, _ := imported(t, systems["unleash"], []byte(export), importer.Options{Environment: "live", Project: "shop"})
+	require.Len(t, result.Items, 1)
+	_, err := systems["unleash"].Import([]byte(export), importer.Options{Environment: "live", Project: "shpo"})
+	require.ErrorContains(t, err, "blog, shop")
+}
+
+func TestAsManyChangeSidesAsRehashSays(t *testing.T) {
+	result, before := imported(t, systems["unleash"], []byte(`features: [{name: f, enabled: true, strategies: [{name: gradualRolloutUserId,
+  parameters: {percentage: 25, groupId: f}, variants: [{name: a, weight: 1}, {name: b, weight: 1}]}]}]`), importer.Options{})
+	changed, moves := importer.Rehash(result.Content, map[string]bool{"unleash/f": true})
+	after, err := importer.Snapshot(changed)
+	require.NoError(t, err)
+	const people = 20_000
+	moved, variants := 0.0, map[string]float64{}
+	for i := range people {
+		c := evaluator.NewContext(fmt.Sprint(i))
+		if before.Evaluate("f", c).Variant != after.Evaluate("f", c).Variant {
+			moved++
+		}
+		variants[after.Evaluate("f.variant", c).Variant]++
+	}
+	require.InDelta(t, moves[0].Share, moved/people, 0.01)
+	require.InDelta(t, 0.125, variants["b"]/people, 0.01, "both flags draw the same people, and variants are drawn apart from that")
+}

@@ -1,0 +1,135 @@
+package jsonlogic
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+var orders = map[string]string{"<": evaluator.OpLess, "<=": evaluator.OpLessEqual, ">": evaluator.OpGreater, ">=": evaluator.OpGreaterEqual}
+
+// Mirrored is the comparison that says the same with its operands swapped.
+func Mirrored(name string) string { return strings.NewReplacer("<", ">", ">", "<").Replace(name) }
+
+// compute applies an operator that needs all of its operands.
+func (t *Translator) compute(name string, terms []Term) []Case {
+	switch n := len(terms); {
+	case name == "cat":
+		return t.cat(terms)
+	case n == 2 && (name == "==" || name == "===" || orders[name] != ""):
+		return Boolean(t.compare(name, terms[0], terms[1]))
+	case n == 2 && (name == "!=" || name == "!=="):
+		return Boolean(importer.Not(t.compare("="+name[1:], terms[0], terms[1])))
+	case n == 3 && (name == "<" || name == "<="):
+		return Boolean(importer.And(t.compare(name, terms[0], terms[1]), t.compare(name, terms[1], terms[2])))
+	case n == 2 && name == "in":
+		return Boolean(t.in(terms[0], terms[1]))
+	case n == 2 && name == "%" && terms[0].IsAttribute() && terms[1].Value.AsNumber() > 0:
+		return Always(Term{Attribute: terms[0].Attribute, Divisor: terms[1].Value.AsNumber()})
+	}
+	return t.arithmetic(name, terms)
+}
+
+var arithmetic = map[string]func(x, y float64) float64{
+	"+": func(x, y float64) float64 { return x + y }, "-": func(x, y float64) float64 { return x - y },
+	"*": func(x, y float64) float64 { return x * y }, "/": func(x, y float64) float64 { return x / y },
+	"%": math.Mod, "min": math.Min, "max": math.Max,
+}
+
+// arithmetic computes with constants.
+func (t *Translator) arithmetic(name string, terms []Term) []Case {
+	if arithmetic[name] == nil || len(terms) < 2 || slices.ContainsFunc(terms, func(x Term) bool { return x.Value.Kind() != evaluator.KindNumber }) {
+		return t.Unsupported("this use of the operator " + name)
+	}
+	result := terms[0].Value.AsNumber()
+	for _, term := range terms[1:] {
+		result = arithmetic[name](result, term.Value.AsNumber())
+	}
+	return Constant(evaluator.Number(result))
+}
+
+func (t *Translator) cat(terms []Term) []Case {
+	joined, text := Term{Joined: true}, ""
+	for _, term := range terms {
+		switch {
+		case term.IsConstant() && term.Value.Kind() == evaluator.KindNull:
+		case importer.IsScalar(term.Value):
+			text += importer.Text(term.Value)
+		case joined.Attribute == "" && (term.IsAttribute() || term.Joined):
+			joined.Attribute, joined.Prefix, text = term.Attribute, text+term.Prefix, term.Suffix
+		default:
+			return t.Unsupported("cat of more than one attribute")
+		}
+	}
+	if joined.Suffix = text; joined.Attribute == "" {
+		return Constant(evaluator.String(text))
+	}
+	return Always(joined)
+}
+
+func (t *Translator) compare(name string, left, right Term) condition {
+	if !right.IsConstant() {
+		name, left, right = Mirrored(name), right, left
+	}
+	order, v := orders[name], right.Value
+	switch number := v.Kind() == evaluator.KindNumber; {
+	case !right.IsConstant():
+		t.Unsupported("a comparison of two attributes")
+	case left.Clock && order != "" && number:
+		// The clock counts whole seconds: it is above 5 from 6 on.
+		first := math.Ceil(v.AsNumber())
+		if name == ">" || name == "<=" {
+			first = math.Floor(v.AsNumber()) + 1
+		}
+		const year10000 = 253_402_300_800
+		return importer.NotIf(name[0] == '>', t.Clock(evaluator.OpBefore, time.Unix(int64(min(max(first, 0), year10000-1)), 0), t.Builder.Now))
+	case left.Divisor != 0 && order == "" && number && v.AsNumber() >= 0:
+		c := condition{Attribute: left.Attribute, Operator: evaluator.OpModulo, Values: []value{evaluator.Number(left.Divisor), v},
+			As: evaluator.AsNumber, Scalar: true, IfMissing: v.AsNumber() == 0}
+		// In JavaScript a negative number leaves a negative remainder.
+		return importer.And(c, importer.Or(importer.Bool(c.IfMissing), importer.Numeric(left.Attribute, evaluator.OpGreater, evaluator.Number(0))))
+	}
+	return t.Test(left, func(attribute string) condition {
+		switch name {
+		case "==":
+			return importer.LooseEqual(attribute, v)
+		case "===":
+			return importer.Is(attribute, v)
+		}
+		// To the engine of both servers a missing attribute is below 1 and above -1, but not equal to 0.
+		if n, ok := importer.ToNumber(v); ok && n == 0 && importer.IsScalar(v) {
+			return importer.And(importer.Exists(attribute), importer.LooseOrder(attribute, order, v))
+		}
+		return importer.LooseOrder(attribute, order, v)
+	})
+}
+
+// longestHaystack is the longest text whose parts are listed as values.
+const longestHaystack = 64
+
+// in finds an element in a list, or a text in a text.
+func (t *Translator) in(needle, haystack Term) condition {
+	if needle.IsConstant() {
+		return t.Test(haystack, func(attribute string) condition {
+			part := importer.AnyOf(condition{Attribute: attribute, Operator: evaluator.OpContains, Scalar: true}, importer.Texts(importer.Text(needle.Value))...)
+			return importer.Or(part, importer.Some(attribute, importer.Is(evaluator.Item, needle.Value)))
+		})
+	}
+	values, text := haystack.Value.Elems(), []rune(haystack.Value.AsString())
+	if !haystack.IsConstant() || len(text) > longestHaystack {
+		t.Unsupported("whether an attribute is part of another, or of a long text")
+		return importer.Bool(false)
+	}
+	parts := map[string]bool{}
+	for from := range text {
+		for to := from; to <= len(text); to++ {
+			parts[string(text[from:to])] = true
+		}
+	}
+	values = slices.Concat(values, importer.Texts(importer.Sorted(parts)...))
+	return t.Test(needle, func(attribute string) condition { return importer.Is(attribute, values...) })
+}

@@ -1,0 +1,244 @@
+// Package launchdarkly translates what LaunchDarkly serves to its SDKs (/sdk/latest-all), and the list of its flag API.
+package launchdarkly
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// System is LaunchDarkly.
+var System = &importer.System{Name: "launchdarkly", Header: "Authorization", Translate: translate, Context: flatten,
+	Limits: []string{"Send the user's key as targetingKey, and each other kind of context as an object under the name of its kind."}}
+
+// allWeight is the sum of the weights of a rollout.
+const allWeight = 100_000
+
+type flag struct {
+	On, Deleted, ClientSide bool
+	ClientSideAvailability  struct{ UsingEnvironmentID, UsingMobileKey bool }
+	Salt                    string
+	Variations              []importer.Value
+	OffVariation            *int
+	Prerequisites           []struct {
+		Key       string
+		Variation int
+	}
+	Targets, ContextTargets []target
+	Rules                   []rule
+	Fallthrough             rule
+
+	out      *importer.Flag
+	variants []string // keys of the Variations
+}
+
+type target struct {
+	ContextKind string
+	Values      []string
+	Variation   int
+}
+
+type rule struct {
+	ID        string
+	Clauses   []clause
+	Variation *int
+	Rollout   struct {
+		Kind, ContextKind, BucketBy string
+		Seed                        *int64
+		Variations                  []struct{ Variation, Weight int }
+	}
+}
+
+// listedFlag is a flag as the flag API has it.
+type listedFlag struct {
+	Key, Name, Description string
+	Tags                   []string
+	Archived               bool
+	ClientSideAvailability struct{ UsingEnvironmentID, UsingMobileKey bool }
+	Variations             []struct{ Value importer.Value }
+	Environments           map[string]importer.Raw
+}
+
+type document struct {
+	Flags      map[string]importer.Raw
+	Segments   map[string]*segment
+	Items      []listedFlag
+	TotalCount int
+
+	flags map[string]*flag
+}
+
+// whole reports whether the document has everything, so that what it lacks does not exist.
+func (d *document) whole() bool { return len(d.Items) == 0 }
+
+func translate(b *importer.Builder, data []byte) error {
+	d := &document{flags: map[string]*flag{}}
+	if err := importer.Decode(data, d); err != nil {
+		return err
+	}
+	if err := d.readList(b); err != nil {
+		return err
+	}
+	for key, raw := range d.Flags {
+		if f := new(flag); importer.Decode(raw, f) != nil {
+			d.flags[key] = &flag{out: b.Flag(key)}
+			d.flags[key].out.Decode(raw, f) // says why
+		} else if !f.Deleted {
+			f.out, d.flags[key] = b.Flag(key), f
+		}
+	}
+	for _, f := range d.flags {
+		for _, value := range f.Variations {
+			f.variants = append(f.variants, f.out.Variant(value))
+		}
+	}
+	for key, f := range d.flags {
+		if f.out.Status != importer.LeftOut {
+			d.flag(key, f)
+		}
+	}
+	for key, s := range d.Segments {
+		if s != nil && !s.Deleted {
+			d.segment(b.Segment(key), key, s)
+		}
+	}
+	return nil
+}
+
+func (d *document) readList(b *importer.Builder) error {
+	if d.whole() {
+		return nil
+	}
+	if d.TotalCount > len(d.Items) {
+		return fmt.Errorf("it is one page, with %d of %d flags; import /sdk/latest-all", len(d.Items), d.TotalCount)
+	}
+	names := map[string]bool{}
+	for _, item := range d.Items {
+		for name := range item.Environments {
+			names[name] = true
+		}
+	}
+	environment, err := b.Environment(names)
+	if err != nil {
+		return err
+	}
+	for _, item := range d.Items {
+		f := &flag{out: b.Flag(item.Key), ClientSideAvailability: item.ClientSideAvailability}
+		if raw := item.Environments[environment]; raw == nil || f.out.Decode(raw, f) && f.Rules == nil {
+			f.out.Refuse("the list has no rules for %s; ask for it with summary=0", environment)
+		}
+		for _, v := range item.Variations {
+			f.Variations = append(f.Variations, v.Value)
+		}
+		def := &f.out.Def
+		def.Name, def.Description, def.Tags, def.Archived = item.Name, item.Description, item.Tags, item.Archived
+		d.flags[item.Key] = f
+	}
+	return nil
+}
+
+func (d *document) flag(key string, f *flag) {
+	def := &f.out.Def
+	def.Enabled = f.On
+	def.ClientVisible = f.ClientSide || f.ClientSideAvailability.UsingEnvironmentID
+	if !def.ClientVisible && f.ClientSideAvailability.UsingMobileKey {
+		f.out.Differs("mobile apps could read it and browsers not; hoist has one switch for both, clientVisible, which is left off")
+	}
+	if f.OffVariation != nil {
+		def.Off = f.variant(*f.OffVariation)
+	}
+	d.prerequisites(f)
+	for _, t := range f.targets() {
+		variant := f.variant(t.Variation)
+		f.out.Rule("targets-"+variant, t.condition(), evaluator.Serve{Variant: variant})
+	}
+	for i, r := range f.Rules {
+		f.out.Rule(cmp.Or(r.ID, fmt.Sprint("rule-", i+1)), d.clauses(f.out.Item, r.Clauses), f.serve(key, r))
+	}
+	f.out.Default(f.serve(key, f.Fallthrough))
+}
+
+func (d *document) prerequisites(f *flag) {
+	for _, p := range f.Prerequisites {
+		other := d.flags[p.Key]
+		switch {
+		case other == nil && !d.whole(), other != nil && other.variants == nil:
+			f.out.Refuse("its prerequisite %q is not in this import; import that too", p.Key)
+		case other == nil || p.Variation < 0 || p.Variation >= len(other.variants):
+			off := evaluator.Serve{Variant: f.out.Def.Off}
+			if off.Variant == "" {
+				off = f.out.Serve(importer.Value{})
+			}
+			f.out.Rule("prerequisite-missing", importer.Bool(true), off)
+		default:
+			variant := other.variants[p.Variation]
+			if slices.Contains(other.variants[slices.Index(other.variants, variant)+1:], variant) {
+				f.out.Differs("variations of %q with the same value are one variant, and each of them meets the prerequisite", p.Key)
+			}
+			f.out.Def.Prerequisites = append(f.out.Def.Prerequisites, evaluator.Prerequisite{Flag: other.out.Key, Variants: []string{variant}})
+		}
+	}
+}
+
+// variant is the key of a variation. For one that is not there LaunchDarkly answers with an error, so the caller uses its own default.
+func (f *flag) variant(index int) string {
+	if index >= 0 && index < len(f.variants) {
+		return f.variants[index]
+	}
+	f.out.Differs("it serves a variation that it does not have; callers get their own default there, but no error")
+	return f.out.Variant(importer.Value{})
+}
+
+// targets are in the order of ContextTargets, where an entry for users only marks the place of one in Targets.
+func (f *flag) targets() []target {
+	if len(f.ContextTargets) == 0 {
+		return f.Targets
+	}
+	all := slices.Clone(f.ContextTargets)
+	for i, t := range all {
+		at := slices.IndexFunc(f.Targets, func(users target) bool { return users.Variation == t.Variation })
+		if isUser(t.ContextKind) && len(t.Values) == 0 && at >= 0 {
+			all[i] = f.Targets[at]
+		}
+	}
+	return all
+}
+
+func (t target) condition() importer.Condition {
+	return importer.In(keyOf(t.ContextKind), importer.Texts(t.Values...)...)
+}
+
+func (f *flag) serve(key string, r rule) evaluator.Serve {
+	rollout := r.Rollout
+	if r.Variation != nil {
+		return evaluator.Serve{Variant: f.variant(*r.Variation)}
+	}
+	if len(rollout.Variations) == 0 {
+		return evaluator.Serve{Variant: f.variant(-1)}
+	}
+	salt := key + "." + f.Salt
+	if rollout.Seed != nil {
+		salt = strconv.FormatInt(*rollout.Seed, 10)
+	}
+	if rollout.Kind == "experiment" {
+		rollout.BucketBy = ""
+	}
+	var pieces []importer.Piece
+	sum := 0
+	for _, v := range rollout.Variations {
+		sum += v.Weight
+		pieces = append(pieces, importer.Piece{Variant: f.variant(v.Variation), End: importer.Fraction(sum, allWeight)})
+	}
+	// The last variation takes what the weights leave, and whoever has no key is at place 0.
+	pieces[len(pieces)-1].End = importer.Space
+	first := pieces[slices.IndexFunc(pieces, func(p importer.Piece) bool { return p.End > 0 })]
+	return draw(rollout.ContextKind, rollout.BucketBy, salt).Split(first.Variant, pieces...)
+}
+
+func draw(kind, by, salt string) importer.Draw {
+	return importer.Draw{By: attribute(kind, cmp.Or(by, "key")), Hash: evaluator.HashLaunchDarkly, Salt: salt + "." + evaluator.KeyMark}
+}

@@ -1,0 +1,54 @@
+package launchdarkly
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+type segment struct {
+	Deleted, Unbounded                 bool
+	Salt                               string
+	Included, Excluded                 []string
+	IncludedContexts, ExcludedContexts []target
+	Rules                              []struct {
+		Clauses                      []clause
+		Weight                       *int
+		BucketBy, RolloutContextKind string
+	}
+}
+
+// segment keeps LaunchDarkly's order: included of any kind, excluded of any kind, rules.
+func (d *document) segment(out *importer.Segment, key string, s *segment) {
+	if s.Unbounded {
+		out.Refuse("the members of a big segment are in no export; list them under included, and take unbounded away")
+	}
+	out.Def.Include = s.Included
+	included := slices.Sorted(slices.Values(s.Included))
+	out.Def.Exclude = slices.DeleteFunc(s.Excluded, func(key string) bool {
+		_, found := slices.BinarySearch(included, key)
+		return found
+	})
+	for _, t := range s.IncludedContexts {
+		out.Rule(t.condition())
+	}
+	admitted := importer.Bool(true)
+	if len(out.Def.Rules) > 0 { // hoist's own list would be asked before these rules
+		admitted, out.Def.Exclude = importer.Not(target{Values: out.Def.Exclude}.condition()), nil
+	}
+	for _, t := range s.ExcludedContexts {
+		admitted = importer.And(admitted, importer.Not(t.condition()))
+	}
+	for _, r := range s.Rules {
+		when := importer.And(admitted, d.clauses(out.Item, r.Clauses))
+		if r.Weight != nil {
+			share := draw(r.RolloutContextKind, r.BucketBy, key+"."+s.Salt).Share(0, importer.Fraction(*r.Weight, allWeight))
+			if key := keyOf(r.RolloutContextKind); !importer.IsFalse(share) && share.Attribute != key {
+				share.IfMissing = true // place 0, if only the context has that kind
+				share = importer.And(importer.Exists(key), share)
+			}
+			when = importer.And(when, share)
+		}
+		out.Rule(when)
+	}
+}

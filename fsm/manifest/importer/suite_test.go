@@ -1,0 +1,154 @@
+package importer_test
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/flagd"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/flagsmith"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/goff"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/growthbook"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/launchdarkly"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
+)
+
+var systems = map[string]*importer.System{"flagd": flagd.System, "flagsmith": flagsmith.System, "goff": goff.System,
+	"growthbook": growthbook.System, "launchdarkly": launchdarkly.System, "unleash": unleash.System}
+
+func toJSON(t *testing.T, v any) []byte {
+	t.Helper()
+	text, err := json.Marshal(v)
+	require.NoError(t, err)
+	return text
+}
+
+func readJSON(t *testing.T, path string, into any) {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal(data, into))
+}
+
+// suite finds a conformance suite beside the project and reads its counts, or skips the test.
+func suite(t *testing.T, name string, counts any) string {
+	dir := "../../../../shared/data/conformance/" + name
+	if _, err := os.Stat(dir); err != nil {
+		t.Skipf("%s is not there", dir)
+	}
+	readJSON(t, dir+"/counts.json", counts)
+	return dir
+}
+
+func imported(t *testing.T, s *importer.System, document []byte, o importer.Options) (*importer.Result, *evaluator.Snapshot) {
+	t.Helper()
+	o.Now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	result, err := s.Import(document, o)
+	require.NoError(t, err)
+	snapshot, err := importer.Snapshot(result.Content)
+	require.NoError(t, err)
+	return result, snapshot
+}
+
+func item(t *testing.T, r *importer.Result, key string) *importer.Item {
+	t.Helper()
+	at := slices.IndexFunc(r.Items, func(it *importer.Item) bool { return it.Key == key })
+	require.GreaterOrEqual(t, at, 0, "%s is not in the account", key)
+	return r.Items[at]
+}
+
+func ask(t *testing.T, s *importer.System, snapshot *evaluator.Snapshot, key string, theirs map[string]any) evaluator.Result {
+	t.Helper()
+	context, err := s.ParseContext(theirs)
+	require.NoError(t, err)
+	return snapshot.Evaluate(key, context)
+}
+
+func TestUnleashSuite(t *testing.T) {
+	type question struct {
+		Description, ToggleName string
+		Context                 map[string]any
+		ExpectedResult          evaluator.Value
+	}
+	var counts struct {
+		Files map[string]struct{ Tests, VariantTests int }
+	}
+	dir, total := suite(t, "unleash-spec", &counts), 0
+	for name, count := range counts.Files {
+		var file struct {
+			State               json.RawMessage
+			Tests, VariantTests []question
+		}
+		readJSON(t, filepath.Join(dir, name), &file)
+		require.Len(t, file.Tests, count.Tests)
+		require.Len(t, file.VariantTests, count.VariantTests)
+		_, snapshot := imported(t, unleash.System, file.State, importer.Options{})
+		for _, c := range append(file.Tests, file.VariantTests...) {
+			total++
+			t.Run(name+"/"+c.Description, func(t *testing.T) {
+				key, enabled := importer.Key(c.ToggleName), c.ExpectedResult
+				if variant, ok := c.ExpectedResult.Member("name"); ok {
+					got := ask(t, unleash.System, snapshot, key+unleash.VariantSuffix, c.Context)
+					require.Equal(t, variant.AsString(), cmp.Or(got.Variant, "disabled"))
+					if payload, ok := c.ExpectedResult.Member("payload"); ok {
+						value, _ := payload.Member("value")
+						require.Equal(t, importer.Text(value), got.Value.AsString())
+					}
+					enabled, _ = c.ExpectedResult.Member("feature_enabled")
+				}
+				require.Equal(t, enabled.AsBool(), ask(t, unleash.System, snapshot, key, c.Context).Value.AsBool())
+			})
+		}
+	}
+	require.Equal(t, 279, total)
+}
+
+// The official engines gave these answers; see DESIGN.md. On its way every definition is exported to YAML and read again.
+func TestRecordedAnswersOfTheOfficialEngines(t *testing.T) {
+	paths, err := filepath.Glob("testdata/recorded/*.jsonl")
+	require.NoError(t, err)
+	require.Len(t, paths, 8)
+	for _, path := range paths {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			name, dialect, _ := strings.Cut(strings.TrimSuffix(filepath.Base(path), ".jsonl"), "-")
+			data, err := os.ReadFile(path)
+			require.NoError(t, err)
+			lines := json.NewDecoder(bytes.NewReader(data))
+			var head struct {
+				Document json.RawMessage
+				Keys     []string
+			}
+			require.NoError(t, lines.Decode(&head))
+			result, _ := imported(t, systems[name], head.Document, importer.Options{Dialect: dialect})
+			again, _ := imported(t, systems[name], head.Document, importer.Options{Dialect: dialect})
+			require.Equal(t, toJSON(t, result), toJSON(t, again), "one document, one outcome")
+			file, err := manifest.Export(result.Content)
+			require.NoError(t, err)
+			content, findings := manifest.Parse(manifest.Source{Name: "flags.yaml", Data: file})
+			require.Zero(t, findings.Errors(), findings.String())
+			snapshot, err := importer.Snapshot(content)
+			require.NoError(t, err)
+			for lines.More() {
+				var line struct {
+					Context map[string]any
+					Values  []evaluator.Value
+				}
+				require.NoError(t, lines.Decode(&line))
+				for i, key := range head.Keys {
+					require.True(t, line.Values[i].Equal(ask(t, systems[name], snapshot, key, line.Context).Value), "%s for %v", key, line.Context)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,139 @@
+package unleash
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// document is the answer of the client API, its delta events, or an export.
+type document struct {
+	Features []feature
+	Segments []segment
+	Events   []event
+
+	FeatureStrategies   []strategy
+	FeatureEnvironments []struct {
+		FeatureName, Environment string
+		Enabled                  bool
+		Variants                 []variant
+	}
+	StrategySegments []struct {
+		SegmentID         int
+		FeatureStrategyID string
+	} `json:"featureStrategySegments"`
+	Dependencies []struct {
+		Feature      string
+		Dependencies []dependency
+	}
+}
+
+type feature struct {
+	Name, Description, Project string
+	Enabled, Archived          bool
+	Strategies                 []strategy
+	Variants                   []variant
+	Dependencies               []dependency
+}
+
+type strategy struct {
+	ID, Name    string
+	Disabled    bool
+	Parameters  map[string]importer.Value
+	Constraints []constraint
+	Segments    []int
+	Variants    []variant
+
+	StrategyName, FeatureName, Environment string // in exports
+	SortOrder                              int
+}
+
+type variant struct {
+	Name, Stickiness string
+	Weight           int
+	Payload          *struct{ Value importer.Value }
+	Overrides        []struct {
+		ContextName string
+		Values      []string
+	}
+}
+
+type dependency struct {
+	Feature  string
+	Enabled  *bool
+	Variants []string
+}
+
+type segment struct {
+	ID          int
+	Name        string
+	Constraints []constraint
+}
+
+type event struct {
+	Type, FeatureName string
+	SegmentID         int
+	Feature           feature
+	Segment           segment
+	Features          []feature
+	Segments          []segment
+}
+
+// replay applies delta events in their order.
+func (d *document) replay() {
+	for _, e := range d.Events {
+		sameFeature := func(f feature) bool { return f.Name == cmp.Or(e.FeatureName, e.Feature.Name) }
+		sameSegment := func(s segment) bool { return s.ID == cmp.Or(e.SegmentID, e.Segment.ID) }
+		switch e.Type {
+		case "hydration":
+			d.Features, d.Segments = e.Features, e.Segments
+		case "feature-updated":
+			d.Features = append(slices.DeleteFunc(d.Features, sameFeature), e.Feature)
+		case "feature-removed":
+			d.Features = slices.DeleteFunc(d.Features, sameFeature)
+		case "segment-updated":
+			d.Segments = append(slices.DeleteFunc(d.Segments, sameSegment), e.Segment)
+		case "segment-removed":
+			d.Segments = slices.DeleteFunc(d.Segments, sameSegment)
+		}
+	}
+}
+
+func (d *document) isExport() bool { return d.FeatureEnvironments != nil }
+
+// join gives the features of an export what its other lists say about one environment.
+func (d *document) join(b *importer.Builder, features map[string]*feature) error {
+	names := map[string]bool{}
+	for _, e := range d.FeatureEnvironments {
+		names[e.Environment] = true
+	}
+	environment, err := b.Environment(names)
+	if err != nil {
+		return err
+	}
+	for _, e := range d.FeatureEnvironments {
+		if f := features[e.FeatureName]; f != nil && e.Environment == environment {
+			if f.Enabled = e.Enabled; e.Variants != nil {
+				f.Variants = e.Variants
+			}
+		}
+	}
+	slices.SortStableFunc(d.FeatureStrategies, func(x, y strategy) int { return cmp.Compare(x.SortOrder, y.SortOrder) })
+	segments := map[string][]int{}
+	for _, link := range d.StrategySegments {
+		segments[link.FeatureStrategyID] = append(segments[link.FeatureStrategyID], link.SegmentID)
+	}
+	for _, s := range d.FeatureStrategies {
+		if f := features[s.FeatureName]; f != nil && cmp.Or(s.Environment, environment) == environment {
+			s.Name, s.Segments = cmp.Or(s.StrategyName, s.Name), append(s.Segments, segments[s.ID]...)
+			f.Strategies = append(f.Strategies, s)
+		}
+	}
+	for _, child := range d.Dependencies {
+		if f := features[child.Feature]; f != nil {
+			f.Dependencies = child.Dependencies
+		}
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package unleash
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+type constraint struct {
+	ContextName, Operator     string
+	Values                    []string
+	Value                     importer.Value
+	Inverted, CaseInsensitive bool
+}
+
+func (s strategy) parameter(name string) string {
+	if v := s.Parameters[name]; importer.IsScalar(v) {
+		return importer.Text(v)
+	}
+	return ""
+}
+
+func (s strategy) list(name string) []string { return trimmed(strings.Split(s.parameter(name), ",")) }
+
+func trimmed(texts []string) (out []string) {
+	for _, text := range texts {
+		if text != "" {
+			out = append(out, strings.TrimSpace(text))
+		}
+	}
+	return out
+}
+
+// strategy holds for those whom it switches on.
+func (t *translator) strategy(it *importer.Item, f *feature, s strategy) importer.Condition {
+	if s.Disabled {
+		return importer.Bool(false)
+	}
+	when := t.constraints(it, s.Constraints)
+	for _, id := range s.Segments {
+		when = importer.And(when, importer.Bool(t.segments[id] || t.export), importer.InSegment(segmentName(id)))
+	}
+	return importer.And(when, s.audience(it, f))
+}
+
+func (s strategy) audience(it *importer.Item, f *feature) importer.Condition {
+	switch group := s.parameter("groupId"); s.Name {
+	case "default":
+		return importer.Bool(true)
+	case "flexibleRollout":
+		return rollout(it, s.parameter("rollout"), cmp.Or(group, f.Name), s.parameter("stickiness"))
+	case "gradualRolloutUserId":
+		return rollout(it, s.parameter("percentage"), group, "userId")
+	case "gradualRolloutSessionId":
+		return rollout(it, s.parameter("percentage"), group, "sessionId")
+	case "gradualRolloutRandom":
+		return rollout(it, s.parameter("percentage"), f.Name, "random")
+	case "userWithId":
+		return oneOf("userId", s.list("userIds"))
+	case "remoteAddress":
+		return inNetworks("remoteAddress", s.list("IPs"))
+	case "applicationHostname":
+		it.Differs("Unleash's SDKs know the name of their host; send it as hostname")
+		return importer.AnyOf(importer.Condition{Attribute: "hostname", Operator: evaluator.OpIn, IgnoreCase: true}, importer.Texts(s.list("hostNames")...)...)
+	}
+	it.Differs("the custom strategy %q is code in your application and matches nobody here; write it as constraints", s.Name)
+	return importer.Bool(false)
+}
+
+// sticky lists the attributes that are drawn: the first one that a context has counts.
+func sticky(it *importer.Item, stickiness string, more ...string) []string {
+	switch stickiness {
+	case "random":
+		it.Differs("Unleash draws anew at each call; hoist gives the same user the same answer")
+	case "", "default":
+	default:
+		return []string{attribute(stickiness)}
+	}
+	return append([]string{importer.TargetingKey, "sessionId"}, more...)
+}
+
+func either(names []string) string { return strings.Join(names, " or ") }
+
+func rollout(it *importer.Item, percentage, group, stickiness string) importer.Condition {
+	percent, _ := evaluator.LooseNumber(percentage) // what is no number switches nobody on
+	needsNoKey := slices.Contains([]string{"", "default", "random"}, stickiness)
+	if percent < 1 || percent >= 100 && needsNoKey {
+		return importer.Bool(percent >= 100)
+	}
+	names := sticky(it, stickiness)
+	if needsNoKey {
+		it.Differs("without %s Unleash draws at random; hoist leaves the context out of the rollout", either(names))
+	}
+	drawn, keyless := importer.Bool(false), importer.Bool(true)
+	for _, by := range names {
+		draw := importer.Draw{By: by, Hash: evaluator.HashUnleash, Salt: group + ":" + evaluator.KeyMark}
+		drawn = importer.Or(drawn, importer.And(keyless, draw.Share(0, importer.Border(int(min(percent, 100)), 100))))
+		keyless = importer.Condition{Attribute: by, Operator: evaluator.OpIn, Values: importer.Texts(""), IfMissing: true}
+	}
+	return drawn
+}
+
+var operators = map[string]string{
+	"IN": evaluator.OpIn, "NOT_IN": evaluator.OpIn, "IN_CIDR": evaluator.OpCIDR, "REGEX": evaluator.OpMatches,
+	"STR_STARTS_WITH": evaluator.OpStartsWith, "STR_ENDS_WITH": evaluator.OpEndsWith, "STR_CONTAINS": evaluator.OpContains,
+	"NUM_EQ": evaluator.OpIn, "NUM_LT": evaluator.OpLess, "NUM_LTE": evaluator.OpLessEqual, "NUM_GT": evaluator.OpGreater, "NUM_GTE": evaluator.OpGreaterEqual,
+	"DATE_BEFORE": evaluator.OpBefore, "DATE_AFTER": evaluator.OpAfter,
+	"SEMVER_EQ": evaluator.OpSemverEqual, "SEMVER_LT": evaluator.OpSemverLess, "SEMVER_LTE": evaluator.OpSemverLTE,
+	"SEMVER_GT": evaluator.OpSemverMore, "SEMVER_GTE": evaluator.OpSemverGTE,
+}
+
+func (t *translator) constraints(it *importer.Item, constraints []constraint) importer.Condition {
+	var all []importer.Condition
+	for _, c := range constraints {
+		if operators[c.Operator] == "" {
+			it.Differs("the operator %q is unknown and matches nobody", c.Operator)
+			return importer.Bool(false)
+		}
+		all = append(all, importer.NotIf(c.Inverted, t.constraint(it, c)))
+	}
+	return importer.And(all...)
+}
+
+func (t *translator) constraint(it *importer.Item, c constraint) importer.Condition {
+	name, operator := attribute(c.ContextName), operators[c.Operator]
+	text := importer.Condition{Attribute: name, Operator: operator, Coerce: true, IgnoreCase: c.CaseInsensitive}
+	switch family, _, _ := strings.Cut(c.Operator, "_"); {
+	case family == "STR":
+		return importer.AnyOf(text, importer.Texts(trimmed(c.Values)...)...)
+	case family == "REGEX":
+		return importer.AnyOf(text, importer.Readable(operator, c.Value)...)
+	case family == "NUM":
+		return importer.And(importer.Bool(importer.IsScalar(c.Value)), importer.Numeric(name, operator, c.Value))
+	case family == "SEMVER":
+		return importer.Version(name, operator, evaluator.AsFullVersion, c.Value)
+	case family == "DATE":
+		moment, err := time.Parse(time.RFC3339, c.Value.AsString())
+		if err != nil {
+			it.Differs("%s is no time of RFC 3339 and matches nobody", importer.Text(c.Value))
+			return importer.Bool(false)
+		}
+		if name == importer.CurrentTime {
+			return it.Clock(operator, moment, t.Now)
+		}
+		it.Differs("%s is compared as a time; some of Unleash's SDKs compare the present instead", name)
+		return importer.AnyOf(importer.Condition{Attribute: name, Operator: operator, Coerce: true}, c.Value)
+	case operator == evaluator.OpCIDR:
+		return inNetworks(name, trimmed(c.Values))
+	}
+	return importer.NotIf(c.Operator == "NOT_IN", oneOf(c.ContextName, trimmed(c.Values)))
+}
+
+// oneOf compares as text: to Unleash everything in a context is one.
+func oneOf(field string, values []string) importer.Condition {
+	return importer.AnyOf(importer.Condition{Attribute: attribute(field), Operator: evaluator.OpIn, Coerce: field != "userId"}, importer.Texts(values...)...)
+}
+
+func inNetworks(name string, networks []string) importer.Condition {
+	return importer.AnyOf(importer.Condition{Attribute: name, Operator: evaluator.OpCIDR}, importer.Readable(evaluator.OpCIDR, importer.Texts(networks...)...)...)
+}

@@ -1,0 +1,229 @@
+// Package unleash translates what Unleash serves to its SDKs (/api/client/features), and its exports.
+//
+// A feature becomes a boolean flag. One with variants gets a second flag, whose variants have their names and serve their payloads.
+package unleash
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// System is Unleash.
+var System = &importer.System{Name: "unleash", Header: "Authorization", Translate: translate, Context: flatten,
+	Limits: []string{"Send userId as targetingKey, and properties, appName and environment as attributes."}}
+
+// VariantSuffix ends the key of the flag that answers getVariant.
+const VariantSuffix = ".variant"
+
+// disabled is the variant of whoever gets none.
+const disabled = "disabled"
+
+type translator struct {
+	*importer.Builder
+	export   bool
+	features map[string]*feature
+	segments map[int]bool
+	variants map[string]*importer.Flag // the second flags, by feature
+}
+
+func translate(b *importer.Builder, data []byte) error {
+	var d document
+	if err := importer.Decode(data, &d); err != nil {
+		return err
+	}
+	d.replay()
+	t := translator{b, d.isExport(), map[string]*feature{}, map[int]bool{}, map[string]*importer.Flag{}}
+	for i, f := range d.Features {
+		if !f.Archived {
+			t.features[f.Name] = &d.Features[i]
+		}
+	}
+	if t.export {
+		if err := d.join(b, t.features); err != nil {
+			return err
+		}
+	}
+	for _, s := range d.Segments {
+		t.segments[s.ID] = true
+		out := b.Segment(segmentName(s.ID))
+		if out.Def.Name = s.Name; t.export && s.Constraints == nil {
+			out.Refuse("an export has only the names of segments; import /api/client/features")
+		}
+		out.Rule(t.constraints(out.Item, s.Constraints))
+	}
+	// Parents come first, because their children name their variants.
+	for _, children := range []bool{false, true} {
+		for _, f := range t.features {
+			if len(f.Dependencies) > 0 == children && b.Wants(f.Project) {
+				t.feature(f)
+			}
+		}
+	}
+	return nil
+}
+
+func segmentName(id int) string { return fmt.Sprint("segment-", id) }
+
+func (t *translator) feature(f *feature) {
+	out := t.Flag(f.Name)
+	on, off := out.Serve(evaluator.Bool(true)), out.Serve(evaluator.Bool(false))
+	out.Def.Enabled, out.Def.Off, out.Def.Description = f.Enabled, off.Variant, f.Description
+	for _, d := range f.Dependencies {
+		out.Rule("needs-"+d.Feature, importer.Not(t.dependency(out, d)), off)
+	}
+	rest := off
+	if len(f.Strategies) == 0 {
+		rest = on
+	}
+	for i, s := range f.Strategies {
+		when := t.strategy(out.Item, f, s)
+		if importer.IsTrue(when) && i == len(f.Strategies)-1 {
+			rest = on
+		} else {
+			out.Rule(s.id(i), when, on)
+		}
+	}
+	out.Default(rest)
+	if len(f.Variants) > 0 || slices.ContainsFunc(f.Strategies, func(s strategy) bool { return len(s.Variants) > 0 }) {
+		t.variantFlag(f)
+	}
+}
+
+func (s strategy) id(i int) string { return fmt.Sprint(s.Name, "-", i+1) }
+
+// dependency holds while a parent is as its child needs it. A parent that has parents itself never is.
+func (t *translator) dependency(child *importer.Flag, d dependency) importer.Condition {
+	parent := t.features[d.Feature]
+	if parent == nil && t.export {
+		child.Refuse("its parent %q is not in the export; export both", d.Feature)
+	}
+	if parent == nil || len(parent.Dependencies) > 0 {
+		return importer.Bool(false)
+	}
+	enabled := importer.Condition{Attribute: importer.Key(d.Feature), Operator: evaluator.OpPrerequisite, Values: importer.Texts("on")}
+	second := t.variants[d.Feature]
+	switch {
+	case d.Enabled != nil && !*d.Enabled:
+		return importer.Not(enabled)
+	case len(d.Variants) == 0:
+		return enabled
+	case second == nil:
+		return importer.And(enabled, importer.Bool(slices.Contains(d.Variants, disabled)))
+	}
+	var keys []string
+	all := append([]variant{{Name: disabled}}, parent.Variants...)
+	for _, s := range parent.Strategies {
+		all = append(all, s.Variants...)
+	}
+	for _, v := range all {
+		if slices.Contains(d.Variants, v.Name) {
+			keys = append(keys, v.key(second))
+		}
+	}
+	return importer.And(enabled, importer.AnyOf(importer.Condition{Attribute: second.Key, Operator: evaluator.OpPrerequisite}, importer.Texts(keys...)...))
+}
+
+// variantFlag has the feature's flag as its prerequisite, so one kill stops both.
+func (t *translator) variantFlag(f *feature) {
+	out := t.Companion(f.Name, VariantSuffix)
+	t.variants[f.Name] = out
+	out.Def.Off = variant{Name: disabled}.key(out)
+	out.Def.Prerequisites = []evaluator.Prerequisite{{Flag: importer.Key(f.Name), Variants: []string{"on"}}}
+	// Every variant is declared here, so that its key does not depend on which child asks first.
+	last := -1
+	for i, s := range f.Strategies {
+		if declare(out, s.Variants); weight(s.Variants) > 0 {
+			last = i
+		}
+	}
+	declare(out, f.Variants)
+	for i, s := range f.Strategies[:last+1] {
+		if when := t.strategy(out.Item, f, s); weight(s.Variants) > 0 {
+			out.Rule(s.id(i), when, choose(out, s.id(i), when, s.Variants, cmp.Or(s.parameter("groupId"), f.Name), s.parameter("stickiness")))
+		} else {
+			out.Rule(s.id(i), when, choose(out, s.id(i), when, f.Variants, f.Name, ""))
+		}
+	}
+	out.Default(choose(out, "variants", importer.Bool(true), f.Variants, f.Name, ""))
+}
+
+func declare(out *importer.Flag, variants []variant) {
+	for _, v := range variants {
+		v.key(out)
+	}
+}
+
+// key declares the variant. Without a payload it serves its name.
+func (v variant) key(out *importer.Flag) string {
+	if v.Payload == nil {
+		return out.Named(v.Name, evaluator.String(v.Name))
+	}
+	return out.Named(v.Name, evaluator.String(importer.Text(v.Payload.Value)))
+}
+
+func weight(variants []variant) (sum int) {
+	for _, v := range variants {
+		sum += min(max(v.Weight, 0), math.MaxInt32)
+	}
+	return sum
+}
+
+// choose adds the rules for overrides and for each sticky attribute but the last, and returns what the rest is served.
+func choose(out *importer.Flag, id string, when importer.Condition, variants []variant, group, stickiness string) evaluator.Serve {
+	total := weight(variants)
+	if total == 0 {
+		return evaluator.Serve{Variant: out.Def.Off}
+	}
+	var pieces []importer.Piece
+	for i, v := range variants {
+		var overrides []importer.Condition
+		for _, o := range v.Overrides {
+			overrides = append(overrides, oneOf(o.ContextName, o.Values))
+		}
+		out.Rule(id+"-override-"+v.key(out), importer.And(when, importer.Or(overrides...)), evaluator.Serve{Variant: v.key(out)})
+		if v.Weight > 0 {
+			pieces = append(pieces, importer.Piece{Variant: v.key(out), End: importer.Border(weight(variants[:i+1]), total)})
+		}
+	}
+	first := pieces[0].Variant
+	if len(pieces) == 1 {
+		return evaluator.Serve{Variant: first}
+	}
+	draw := importer.Draw{Hash: evaluator.HashUnleashVariants, Salt: group + ":" + evaluator.KeyMark}
+	if total != 1000 {
+		draw.Hash += fmt.Sprint("/", total)
+	}
+	names := sticky(out.Item, cmp.Or(variants[0].Stickiness, stickiness), "remoteAddress")
+	out.Differs("without %s Unleash picks a variant at random; hoist serves the first", either(names))
+	for _, draw.By = range names[:len(names)-1] {
+		out.Rule(id+"-by-"+draw.By, when, draw.Split("", pieces...))
+	}
+	draw.By = names[len(names)-1]
+	return draw.Split(first, pieces...)
+}
+
+// attribute is where flatten puts a field of the context.
+func attribute(field string) string {
+	if field == "userId" {
+		return importer.TargetingKey
+	}
+	return importer.Attribute(field)
+}
+
+func flatten(theirs map[string]any) map[string]any {
+	ours := map[string]any{}
+	properties, _ := theirs["properties"].(map[string]any)
+	maps.Copy(ours, properties)
+	for name, value := range theirs {
+		if name != "properties" && value != nil {
+			ours[name] = value
+		}
+	}
+	return importer.WithKey(ours, "userId")
+}

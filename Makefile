@@ -95,6 +95,12 @@ conformance: ## Run the OpenFeature suite against `hoist dev`, and the official 
 	cd transport/openfeature && $(GO) test ./...
 	cd conformance && $(GO) test .
 
+.PHONY: importers
+importers: ## Compare imported flags with the official engines (installs them); IMPORTERS='-seed 2 -flags 1000' for others
+	cd conformance/engines && npm ci --ignore-scripts --no-audit --no-fund --loglevel error
+	cd conformance/engines && python3 -m pip install --quiet --upgrade --target .python -r requirements.txt
+	cd conformance/engines && $(GO) test -count=1 -v . $(IMPORTERS)
+
 PYTHON ?= python3
 PYTHON_TOOLS = bin/sdk-$(notdir $(PYTHON))
 $(PYTHON_TOOLS): transport/client/python/requirements-dev.txt

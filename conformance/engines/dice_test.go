@@ -1,0 +1,82 @@
+package engines
+
+import (
+	"fmt"
+	"math/rand/v2"
+)
+
+// dice makes the choices of a generator.
+type dice struct {
+	*rand.Rand
+	dialect string
+}
+
+// pools are few values for each attribute, so that conditions often hold, with the odd ones among them.
+var pools = map[string]list{
+	"text":    {"pro", "Pro", "free", "ann@shop.example", "an", "example", "", "true", "Zoë"},
+	"number":  {0, 1, 5, -4, 2.5, 18, 100},
+	"digits":  {"5", "05", "2.5", "-4", "1e2", "18", " 5", "0", "5a"},
+	"version": {"2.1.0", "2.1", "2", "v2.1.0", "2.1.0-rc.1", "2.1.0-rc.10", "2.10.3+b", "1.9.9", "2.1.0.7", "02.1.0", "3.0.0"},
+	"time":    {"2020-01-01T00:00:00Z", "2020-01-01T01:00:00+01:00", "2021-06-01T12:00:00.5Z", "2019-01-01T00:00:00Z"},
+	"truth":   {true, false},
+}
+
+var attributes = []string{"text", "number", "digits", "version", "time", "truth"}
+
+func pick[T any](d dice, among ...T) T { return among[d.IntN(len(among))] }
+
+func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+
+// several has least to most elements.
+func several[T any](d dice, least, most int, one func() T) []T {
+	all := make([]T, least+d.IntN(most-least+1))
+	for i := range all {
+		all[i] = one()
+	}
+	return all
+}
+
+// usual is a value of the attribute's own kind.
+func (d dice) usual(attribute string) any { return pick(d, pools[attribute]...) }
+
+// value is now and then one of another kind.
+func (d dice) value(attribute string) any {
+	if d.oneIn(4) {
+		attribute = pick(d, attributes...)
+	}
+	return d.usual(attribute)
+}
+
+func (d dice) values(attribute string) list {
+	return several(d, 0, 4, func() any { return d.value(attribute) })
+}
+
+func (d dice) pattern() string { return pick(d, "^p", "o$", `\d+`, "^[A-Z]", "n.*@", "ee|ul", "rue") }
+
+// user is one of a few whom flags list, or anybody.
+func (d dice) user() string { return fmt.Sprint("user-", d.IntN(pick(d, 4, 1_000_000))) }
+
+// traits lacks some attributes.
+func (d dice) traits(value func(attribute string) any) object {
+	traits := object{}
+	for _, name := range attributes {
+		if !d.oneIn(5) {
+			traits[name] = value(name)
+		}
+	}
+	return traits
+}
+
+// maybe adds a member half of the time.
+func (d dice) maybe(to object, name string, value any) {
+	if d.oneIn(2) {
+		to[name] = value
+	}
+}
+
+func flagKey(i int) string { return fmt.Sprint("f", i) }
+
+// earlier names a flag before the i-th, or one that is not there.
+func (d dice) earlier(i int) string { return flagKey(d.IntN(i+1) - 1) }
+
+func (d dice) contexts(one func() object) []object { return several(d, *contexts, *contexts, one) }

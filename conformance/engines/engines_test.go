@@ -1,0 +1,150 @@
+package engines
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/flagd"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/flagsmith"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/growthbook"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/launchdarkly"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
+)
+
+var (
+	seed     = flag.Uint64("seed", 1, "of the random flags and contexts")
+	flags    = flag.Int("flags", 300, "for each engine")
+	contexts = flag.Int("contexts", 40, "that each flag is asked for")
+	record   = flag.String("record", "", "folder into which the questions and the engines' answers are written")
+)
+
+type (
+	object = map[string]any
+	list   = []any
+)
+
+// question is what both sides are given.
+type question struct {
+	Document object   `json:"document"`
+	Contexts []object `json:"contexts"`
+}
+
+// answer is that of one flag. Variant is empty in systems whose variants have no names.
+type answer struct {
+	Value   evaluator.Value `json:"value"`
+	Variant string          `json:"variant,omitempty"`
+}
+
+// engine answers for each context, by hoist's key of the flag.
+type engine func(*testing.T, question) []map[string]answer
+
+func TestImportedFlagsAnswerAsTheOfficialEngines(t *testing.T) {
+	node := func(name string) engine { return program("node", "answer.cjs", name) }
+	for _, c := range []struct {
+		system   *importer.System
+		dialect  string
+		generate func(dice) question
+		engine   engine
+	}{
+		{launchdarkly.System, "", launchDarklyQuestion, launchDarklyEngine},
+		{unleash.System, "", unleashQuestion, node("unleash")},
+		{flagd.System, "v1", flagdQuestion, node("flagd-v1")},
+		{flagd.System, "v2", flagdQuestion, node("flagd-v2")},
+		{flagd.System, "v3", flagdQuestion, flagdEngine},
+		{growthbook.System, "v1", growthBookQuestion, node("growthbook-v1")},
+		{growthbook.System, "v2", growthBookQuestion, node("growthbook-v2")},
+		{flagsmith.System, "", flagsmithQuestion, program("python3", "answer.py")},
+	} {
+		name := strings.TrimSuffix(c.system.Name+"-"+c.dialect, "-")
+		t.Run(name, func(t *testing.T) {
+			q := c.generate(dice{rand.New(rand.NewPCG(*seed, 0)), c.dialect})
+			answers := c.engine(t, q)
+			require.Len(t, answers, len(q.Contexts))
+			imported, err := c.system.Import(encode(t, q.Document), importer.Options{Dialect: c.dialect, Now: time.Now()})
+			require.NoError(t, err)
+			compare(t, c.system, imported, q, answers)
+			if *record != "" {
+				write(t, *record+"/"+name+".jsonl", q, answers)
+			}
+		})
+	}
+}
+
+// compare wants the same answers also of flags with a named difference: the generators keep to contexts that these do not concern.
+func compare(t *testing.T, system *importer.System, imported *importer.Result, q question, answers []map[string]answer) {
+	snapshot, err := importer.Snapshot(imported.Content)
+	require.NoError(t, err)
+	leftOut, wrong, compared := map[string]bool{}, map[string]bool{}, 0
+	for _, item := range imported.Items {
+		if item.Status == importer.LeftOut {
+			leftOut[item.Key] = true
+			t.Logf("left out: %s: %s", item.Key, item.Notes)
+		}
+	}
+	for i, theirs := range q.Contexts {
+		context, err := system.ParseContext(theirs)
+		require.NoError(t, err)
+		for _, key := range importer.Sorted(answers[i]) {
+			if leftOut[key] || wrong[key] {
+				continue
+			}
+			compared++
+			want, got := answers[i][key], snapshot.Evaluate(key, context)
+			if !want.Value.Equal(got.Value) || want.Variant != "" && want.Variant != got.Variant {
+				wrong[key] = true
+				t.Errorf("seed %d, flag %s, context %s: the engine says %s\n%s", *seed, key, encode(t, theirs), encode(t, want), encode(t, snapshot.Explain(key, context)))
+			}
+		}
+	}
+	t.Logf("%d answers compared", compared)
+	require.LessOrEqual(t, len(leftOut), *flags/20, "left out")
+	require.Greater(t, compared, *flags**contexts/2)
+}
+
+// write puts the document in the first line, and then each context with the values of all flags in the order of their keys.
+func write(t *testing.T, path string, q question, answers []map[string]answer) {
+	keys := importer.Sorted(answers[0])
+	text := fmt.Appendf(nil, "%s\n", encode(t, object{"document": q.Document, "keys": keys}))
+	for i, context := range q.Contexts {
+		var values list
+		for _, key := range keys {
+			values = append(values, answers[i][key].Value)
+		}
+		text = fmt.Appendf(text, "%s\n", encode(t, object{"context": context, "values": values}))
+	}
+	require.NoError(t, os.WriteFile(path, text, 0o644))
+}
+
+func program(name string, args ...string) engine {
+	return func(t *testing.T, q question) (answers []map[string]answer) {
+		cmd := exec.CommandContext(t.Context(), name, args...)
+		cmd.Stdin, cmd.Stderr, cmd.Env = bytes.NewReader(encode(t, q)), t.Output(), append(os.Environ(), "PYTHONPATH=.python", "NODE_ENV=production")
+		out, err := cmd.Output()
+		require.NoError(t, err, "make importers installs the engines")
+		require.NoError(t, json.Unmarshal(out, &answers))
+		return answers
+	}
+}
+
+func encode(t *testing.T, v any) []byte {
+	data, err := json.Marshal(v)
+	require.NoError(t, err)
+	return data
+}
+
+func convert[T any](t *testing.T, v any) (into T) {
+	require.NoError(t, json.Unmarshal(encode(t, v), &into))
+	return into
+}

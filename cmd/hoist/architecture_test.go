@@ -51,6 +51,7 @@ var architecture = []rule{
 	{folder: "fsm/model", imports: []string{"evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "fsm/zone"}, // the program's time zones: schedules and requests mean the same ones on every machine
 	{folder: "fsm/manifest", imports: []string{"fsm", "evaluator"}, modules: []string{yaml, strictJSON}},
+	{folder: "fsm/manifest/importer", imports: []string{"fsm", "evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "cluster", imports: []string{"fsm", "cluster/archive", "cluster/archiver", "cluster/journal", "cluster/storage", "cluster/peer"}, modules: []string{
 		"github.com/hashicorp/raft", "github.com/hashicorp/memberlist",
 		"github.com/hashicorp/go-hclog", "github.com/klauspost/compress", prometheus, uuid,
@@ -122,6 +123,8 @@ var architecture = []rule{
 	{folder: "cmd/hoist/internal/flagfiles", imports: append(shared, "evaluator", "fsm", "transport/api"), modules: []string{cobra}},
 	{folder: "cmd/hoist/internal/operator", imports: append(shared, "fsm", "transport/api", "transport/client", "transport/kube"), modules: []string{
 		cobra, connect, protobuf, "k8s.io/client-go", "k8s.io/apimachinery"}},
+	{folder: "cmd/hoist/internal/imports", imports: append(shared, "evaluator", "fsm", "transport/api", "transport/wire"), modules: []string{
+		cobra, connect, protobuf, "github.com/BurntSushi/toml"}},
 	{folder: "cmd/hoist/internal/processes", imports: append(shared, "cluster", "transport/api")},
 	{folder: "cmd/hoist/internal/command", imports: append(shared, "fsm", "transport/api", "transport/client"), modules: []string{cobra, pflag, connect, protobuf, uuid}},
 	{folder: "cmd/hoist/internal/remote", imports: append(shared, "transport/api", "transport/client"), modules: []string{connect, pflag, yaml}},

@@ -150,10 +150,8 @@ func worthRetrying(err error) bool {
 // object and what happened to it, such as "flag checkout in dev killed".
 func (a *App) Report(ctx context.Context, n *remote.Node, w *Writing, done answer, what string) error {
 	receipt := done.GetReceipt()
-	if w.Wait && !receipt.GetDryRun() {
-		if err := a.everywhere(ctx, n, receipt); err != nil {
-			return err
-		}
+	if err := a.Await(ctx, n, w, receipt); err != nil {
+		return err
 	}
 	if a.Output != "table" {
 		return a.ShowMessage(done)
@@ -230,6 +228,14 @@ func (a *App) confirmed(ctx context.Context, n *remote.Node, m *hoistv1.Member, 
 		}
 		m = all.GetMembers()[i]
 	}
+}
+
+// Await is the part of Report that carries out --wait.
+func (a *App) Await(ctx context.Context, n *remote.Node, w *Writing, receipt *hoistv1.Receipt) error {
+	if !w.Wait || receipt.GetDryRun() {
+		return nil
+	}
+	return a.everywhere(ctx, n, receipt)
 }
 
 // AwaitRevision asks one node until it has applied the revision; the node itself waits two seconds per question.

@@ -1,0 +1,123 @@
+package imports_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	. "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/program"
+)
+
+func TestMain(m *testing.M) { Main(m, program.Run) }
+
+const flags, answers = "../../../../examples/import/flagd.json", "../../../../examples/import/answers.jsonl"
+
+func fromFlagd(args ...string) []string {
+	return append([]string{"import", "--from", "flagd"}, args...)
+}
+
+// edited is the example with one thing changed.
+func edited(t *testing.T, old, new string) string {
+	data, err := os.ReadFile(flags)
+	require.NoError(t, err)
+	return File(t, "flags.json", strings.ReplaceAll(string(data), old, new))
+}
+
+func TestATeamMovesIn(t *testing.T) {
+	Dev(t)
+	require.Contains(t, Does(t, fromFlagd(flags, "--dry-run")...), "2 exact, 0 different, 0 left out")
+	require.Contains(t, Does(t, fromFlagd(flags, "--compare", answers)...), "8 answer(s) compared, 0 disagree")
+	require.Contains(t, Run(t, fromFlagd("--compare", answers)...).Stdout, "FLAG_NOT_FOUND", "nothing is written yet")
+
+	Does(t, fromFlagd(flags)...)
+	Does(t, fromFlagd("--compare", answers)...)
+	require.Contains(t, Does(t, fromFlagd(flags)...), "already so")
+	require.Contains(t, Does(t, "eval", "express-shipping", "-c", "version=v3", "--explain"), `version semver-gte ["2.1.0"] (as tagged-version, scalar): match`)
+
+	require.Contains(t, Does(t, fromFlagd(edited(t, "2.1.0", "1.0.0"))...), "updated flag express-shipping")
+	got := Run(t, fromFlagd("--compare", answers)...)
+	require.Equal(t, failure.ExitDifferent, got.Code)
+	require.Contains(t, got.Stdout, "line 7: express-shipping was false (off) and is true (on): rule rule-1")
+
+	Does(t, "flag", "set", "search-ranking", "--split", "learned=50%,classic=50%")
+	explained := func() string { return Does(t, "eval", "search-ranking", "-c", "targetingKey=k", "--explain") }
+	require.Contains(t, explained(), `(salt "search-ranking{key}", hash flagd-v2)`, "an edit keeps the profile")
+	require.Regexp(t, "warning: .*search-ranking", Run(t, fromFlagd(flags)...).Stderr)
+
+	require.Contains(t, Does(t, "import", "--rehash", "search-ranking", "--dry-run"), "37.5 %")
+	require.Contains(t, explained(), "hash flagd-v2")
+	Does(t, "import", "--rehash", "search-ranking")
+	require.NotContains(t, explained(), "hash flagd-v2")
+	require.Contains(t, Does(t, fromFlagd(flags)...), "already so", "an import does not undo it")
+
+	Does(t, "flag", "kill", "express-shipping")
+	require.Contains(t, Run(t, fromFlagd(edited(t, "search-ranking", "other"))...).Stderr, "flag search-ranking came from flagd and is not in this import")
+	require.Contains(t, Does(t, "eval", "express-shipping", "-c", "version=v3"), "DISABLED", "the kill stays")
+}
+
+func TestNothingIsLostWithoutBeingAskedFor(t *testing.T) {
+	Dev(t)
+	partly := edited(t, "sem_ver", "substr")
+	require.Contains(t, Refuses(t, failure.ExitFailed, "nothing was imported", fromFlagd(partly)...).Stdout, "operator substr")
+	Refuses(t, failure.ExitFailed, "nothing was imported", fromFlagd(partly, "--skip-invalid", "--prune")...)
+	require.NotContains(t, Does(t, "flag", "list"), "search-ranking")
+	require.True(t, json.Valid([]byte(Does(t, fromFlagd(partly, "--skip-invalid", "-o", "json")...))))
+
+	other := File(t, "flags.toml", "\ufeff[search-ranking]\r\nvariations = {a = 'x'}\r\ndefaultRule = {variation = 'a'}\r\n")
+	Refuses(t, failure.ExitConflict, "not from goff: flag search-ranking", "import", "--from", "goff", other)
+	Does(t, "import", "--from", "goff", other, "--force")
+	Refuses(t, failure.ExitNotFound, `"nope"`, "import", "--rehash", "nope")
+	Refuses(t, failure.ExitFailed, "no flags of unleash", "import", "--from", "unleash", flags)
+	Refuses(t, failure.ExitUsage, "launchdarkly", "import", flags)
+	Refuses(t, failure.ExitUsage, "--prune", fromFlagd("--compare", answers, "--prune")...)
+	Refuses(t, failure.ExitFailed, "c:2: this line", fromFlagd("--compare", File(t, "c", "\n{"))...)
+	Refuses(t, failure.ExitFailed, "old answer is missing", fromFlagd("--compare", File(t, "c", "{}"))...)
+	Refuses(t, failure.ExitFailed, "nothing to compare", fromFlagd("--compare", File(t, "c", ""))...)
+}
+
+func TestAServerTakesWhatEachImporterMakes(t *testing.T) {
+	Dev(t)
+	for system, file := range map[string]string{"launchdarkly": "", "unleash": "", "flagd": "-v2", "growthbook": "-v1", "flagsmith": ""} {
+		data, err := os.ReadFile("../../../../fsm/manifest/importer/testdata/recorded/" + system + file + ".jsonl")
+		require.NoError(t, err)
+		var head struct{ Document json.RawMessage }
+		require.NoError(t, json.NewDecoder(bytes.NewReader(data)).Decode(&head))
+		Does(t, "tenant", "create", system)
+		args := []string{"import", "--from", system, File(t, "flags", string(head.Document)), "--tenant", system}
+		Does(t, args...)
+		require.Contains(t, Does(t, args...), "already so")
+	}
+}
+
+func TestTheOldSystemIsAskedOverHTTP(t *testing.T) {
+	address := Dev(t)
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Header.Get("Authorization") != "key":
+			w.WriteHeader(http.StatusUnauthorized)
+		case r.URL.Path == "/moved":
+			http.Redirect(w, r, "/flags", http.StatusFound)
+		default:
+			http.ServeFile(w, r, flags)
+		}
+	}))
+	defer old.Close()
+	require.NotContains(t, Refuses(t, failure.ExitFailed, "HOIST_IMPORT_TOKEN", fromFlagd(old.URL+"/secret")...).Stderr, "secret")
+	t.Setenv("HOIST_IMPORT_TOKEN", "key")
+	Refuses(t, failure.ExitFailed, "302", fromFlagd(old.URL+"/moved")...)
+	Does(t, fromFlagd(old.URL+"/flags", "--prune")...)
+
+	// This server speaks OFREP too, and stands for the old one.
+	t.Setenv("HOIST_IMPORT_TOKEN", "Bearer "+strings.TrimSpace(Does(t, "token", "create", "--kind", "server")))
+	contexts := File(t, "contexts", `{"targetingKey": "k", "version": "2.0.0"}`)
+	got := Run(t, fromFlagd(edited(t, "2.1.0", "1.0.0"), "--compare", contexts, "--ofrep", address)...)
+	require.Contains(t, got.Stdout, "2 answer(s) compared, 1 disagree", got.Stderr)
+}

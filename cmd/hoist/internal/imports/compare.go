@@ -1,0 +1,217 @@
+package imports
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// maxLine is more than any context that a server takes.
+const maxLine = 1 << 20
+
+// line is a context, alone or with what the old SDK answered for one flag.
+type line struct {
+	Context map[string]any
+	Flag    string
+	Value   importer.Raw
+	Default evaluator.Value // what the application uses when it is served no value
+	Variant string
+}
+
+// disagreement is one answer that changes with the move.
+type disagreement struct {
+	Line int    `json:"line"`
+	Flag string `json:"flag"`
+	Old  answer `json:"old"`
+	New  answer `json:"new"`
+}
+
+// comparison is one run over a file.
+type comparison struct {
+	*job
+	old, new        side // old is nil where only recorded answers can be compared
+	compared, wrong int
+	found           []disagreement // kept only for JSON and YAML, so that a stream can run for days
+}
+
+// compare takes for the new side the translation if there is one, and else what the environment serves.
+func (j *job) compare(ctx context.Context, stdin io.Reader, result *importer.Result) error {
+	c := comparison{job: j, found: []disagreement{}}
+	var err error
+	if result != nil {
+		for _, it := range result.Items {
+			if it.Status == importer.LeftOut {
+				j.Talk("warning: %s %s is left out: %s", it.Kind, it.Key, it.Notes[0])
+			}
+		}
+		c.new, err = translated(result)
+	} else {
+		c.new, err = j.served()
+	}
+	if err != nil {
+		return err
+	}
+	if j.ofrep != "" {
+		c.old = j.askOld
+	}
+	file, err := open(j.contexts, stdin)
+	if err != nil {
+		return err
+	}
+	defer file.Close() //nolint:errcheck // read only: nothing can be lost
+	// Through a pipe of its own, so that Ctrl-C ends a read that waits for the next line, and the sum is still printed.
+	lines, feed := io.Pipe()
+	defer lines.Close() //nolint:errcheck // never fails
+	go func() { feed.CloseWithError(copyText(feed, file)) }()
+	defer context.AfterFunc(ctx, func() { feed.CloseWithError(ctx.Err()) })()
+	if err := c.lines(ctx, lines); err != nil && (ctx.Err() == nil || j.contexts != "-") {
+		return err
+	}
+	return c.sum()
+}
+
+// copyText passes UTF-8 on as it comes. A file with a byte order mark is read whole.
+func copyText(to io.Writer, file io.Reader) error {
+	from := bufio.NewReader(file)
+	if first, err := from.Peek(1); err != nil {
+		return err
+	} else if first[0] < 0xef {
+		_, err = from.WriteTo(to)
+		return err
+	}
+	data, err := readAll(from)
+	if err == nil {
+		_, err = to.Write(manifest.Text(data))
+	}
+	return err
+}
+
+func (c *comparison) lines(ctx context.Context, from io.Reader) error {
+	scanner := bufio.NewScanner(from)
+	scanner.Buffer(nil, maxLine)
+	number := 1
+	for ; scanner.Scan(); number++ {
+		if text := bytes.TrimSpace(scanner.Bytes()); len(text) > 0 {
+			if err := c.line(ctx, number, text); err != nil {
+				return err
+			}
+		}
+	}
+	if err := scanner.Err(); err != nil {
+		return c.badLine(number, err)
+	}
+	return nil
+}
+
+func (c *comparison) badLine(number int, err error) error {
+	return failure.New(`one object per line, such as {"flag": "checkout", "context": {…}, "value": true}`, "%s:%d: %v", c.contexts, number, err)
+}
+
+func parseLine(text []byte) (l line, err error) {
+	var whole map[string]any
+	if !importer.Raw(text).IsValid() || text[0] != '{' || importer.Decode(text, &whole) != nil {
+		return l, errors.New("this line is no object of JSON")
+	}
+	if _, wrapped := whole["context"].(map[string]any); !wrapped {
+		return line{Context: whole}, nil
+	}
+	if err = importer.Decode(text, &l); err == nil && l.Value != nil && l.Flag == "" {
+		err = errors.New("a value needs its flag")
+	}
+	if l.Flag != "" {
+		l.Flag = importer.Key(l.Flag)
+	}
+	return l, err
+}
+
+func (c *comparison) line(ctx context.Context, number int, text []byte) error {
+	l, err := parseLine(text)
+	if err != nil {
+		return c.badLine(number, err)
+	}
+	who, err := c.system.ParseContext(l.Context)
+	if err != nil {
+		return c.badLine(number, err)
+	}
+	var before map[string]answer
+	switch {
+	case l.Value != nil:
+		recorded := answer{Variant: l.Variant}
+		err = importer.Decode(l.Value, &recorded.Value)
+		before = map[string]answer{l.Flag: recorded}
+	case c.old != nil:
+		before, err = c.old(ctx, who, l.Flag)
+	default:
+		err = c.badLine(number, errors.New("the old answer is missing; record it in the line, or let --ofrep ask the old system"))
+	}
+	if err != nil {
+		return err
+	}
+	after, err := c.new(ctx, who, l.Flag)
+	if err != nil {
+		return err
+	}
+	for _, key := range importer.Sorted(before) {
+		now, known := after[key]
+		if !known {
+			now.Reason = string(evaluator.ErrorFlagNotFound)
+		}
+		if now.Value.Kind() == evaluator.KindNull {
+			now.Value = l.Default
+		}
+		c.judge(disagreement{number, key, before[key], now})
+	}
+	return nil
+}
+
+// judge compares variants only where both sides name one and serve a value.
+func (c *comparison) judge(d disagreement) {
+	c.compared++
+	named := d.Old.Variant != "" && d.New.Variant != "" && d.New.Value.Kind() != evaluator.KindNull
+	if importer.Same(d.Old.Value, d.New.Value) && (!named || importer.Key(d.Old.Variant) == d.New.Variant) {
+		return
+	}
+	if c.wrong++; c.Output != "table" {
+		c.found = append(c.found, d)
+		return
+	}
+	why := d.New.Reason
+	if d.New.Rule != "" {
+		why = "rule " + d.New.Rule + ", " + why
+	}
+	c.Print("line %d: %s was %s and is %s: %s\n", d.Line, d.Flag, d.Old.text(), d.New.text(), why)
+}
+
+func (c *comparison) sum() (err error) {
+	if c.compared == 0 {
+		return failure.New("a file with contexts or recorded answers", "%s gave nothing to compare", c.contexts)
+	}
+	if c.Output == "table" {
+		c.Print("%d answer(s) compared, %d disagree\n", c.compared, c.wrong)
+	} else {
+		err = c.ShowJSON(map[string]any{"compared": c.compared, "disagreements": c.found})
+	}
+	if c.wrong > 0 {
+		return cmp.Or[error](err, &failure.Error{Code: failure.ExitDifferent})
+	}
+	return err
+}
+
+func (a answer) text() string {
+	if a.Value.Kind() == evaluator.KindNull {
+		return "the default in your code"
+	}
+	if a.Variant == "" {
+		return string(a.Value.AppendJSON(nil))
+	}
+	return fmt.Sprintf("%s (%s)", a.Value.AppendJSON(nil), a.Variant)
+}

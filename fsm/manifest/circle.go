@@ -12,7 +12,9 @@ import (
 func (p *parser) circles() {
 	to := map[string][]string{}
 	for _, f := range p.content.Flags {
-		to["flag "+f.Key] = targets(f.References())
+		if names := targets(f.References()); len(names) > 0 {
+			to["flag "+f.Key] = names
+		}
 	}
 	for _, s := range p.content.Segments {
 		to["segment "+s.Key] = targets(s.References())
@@ -29,7 +31,7 @@ func (p *parser) circles() {
 			}
 			return
 		}
-		if done[name] {
+		if done[name] || len(to[name]) == 0 {
 			return
 		}
 		path = append(path, name)
@@ -62,14 +64,14 @@ func (p *parser) circle(members []string) {
 		o := p.objects[slices.IndexFunc(p.objects, func(o object) bool { return o.name() == name })]
 		round := slices.Concat(members[i:], members[:i], []string{name})
 		p.file = o.file
-		p.fail(o.node.Line, name, "", "reference.cycle", "references go round in a circle: %s", strings.Join(round, " -> "))
+		p.fail(o.line, name, "", "reference.cycle", "references go round in a circle: %s", strings.Join(round, " -> "))
 	}
 }
 
 // Locate says where the sources define a flag or segment, and the field of it that a JSON pointer names; file is empty
 // when they do not. It reads them again: it is asked only when a server refused something.
 func Locate(kind fsm.ObjectKind, key, field string, sources ...Source) (file string, line int) {
-	p := read(sources)
+	p := read(sources, true)
 	for _, o := range p.objects {
 		if o.kind == kind && o.key == key {
 			return o.file, lineOf(o.node, field)

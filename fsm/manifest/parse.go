@@ -38,7 +38,7 @@ const (
 //
 // and joins them. It reads on after an error, so that one run names everything; what has an error is not in the content.
 func Parse(sources ...Source) (fsm.Content, Findings) {
-	p := read(sources)
+	p := read(sources, false)
 	p.circles()
 	p.unused()
 	files := map[string]int{}
@@ -50,8 +50,8 @@ func Parse(sources ...Source) (fsm.Content, Findings) {
 }
 
 // read decodes every source. What needs all of them together, such as circles, is the caller's to ask for.
-func read(sources []Source) *parser {
-	p := &parser{seen: map[string]string{}}
+func read(sources []Source, nodes bool) *parser {
+	p := &parser{nodes: nodes, seen: map[string]int{}}
 	for _, s := range sources {
 		p.source(s)
 	}
@@ -60,12 +60,13 @@ func read(sources []Source) *parser {
 
 // parser collects the content of all sources and what is wrong with it.
 type parser struct {
+	nodes    bool   // every object needs its nodes, so the library reads all
 	file     string // the source that is being read; findings name it
 	copies   int    // budget of the file for nodes repeated by aliases
 	content  fsm.Content
 	findings Findings
-	seen     map[string]string // place by kind and folded key
-	objects  []object          // those of the content, with their places
+	seen     map[string]int // index in objects, by kind and folded key
+	objects  []object       // those of the content, with their places
 }
 
 // object is one flag or segment with its place.
@@ -73,7 +74,8 @@ type object struct {
 	file string
 	kind fsm.ObjectKind
 	key  string
-	node *yaml.Node
+	line int
+	node *yaml.Node // nil for one that was read without, see plain.go
 }
 
 func (o object) name() string { return string(o.kind) + " " + o.key }
@@ -88,6 +90,9 @@ func (p *parser) source(s Source) {
 	}
 	if len(s.Data) > MaxFile {
 		p.fail(0, "", "", "yaml.size", "the file has more than %d MiB; divide it", MaxFile>>20)
+		return
+	}
+	if !p.nodes && p.plain(s.Data) {
 		return
 	}
 	s.Data = joined(s.Data)
@@ -120,6 +125,9 @@ func (p *parser) syntax(data []byte, err error) {
 	p.findings[len(p.findings)-1].Column = column
 }
 
+// listKinds are the lists of a document, by their names.
+var listKinds = map[string]fsm.ObjectKind{"flags": fsm.ObjectFlag, "segments": fsm.ObjectSegment, "schedules": objectSchedule}
+
 // document reports whether there is anything in it, right or wrong.
 func (p *parser) document(n *yaml.Node) bool {
 	if n.Kind == yaml.DocumentNode {
@@ -135,11 +143,10 @@ func (p *parser) document(n *yaml.Node) bool {
 		p.fail(n.Line, "", "", "manifest.shape", "a document is a mapping with flags, segments and schedules")
 		return true
 	}
-	known := map[string]fsm.ObjectKind{"flags": fsm.ObjectFlag, "segments": fsm.ObjectSegment, "schedules": objectSchedule}
 	given := map[string]bool{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		key, value := n.Content[i], n.Content[i+1]
-		kind, ok := known[key.Value]
+		kind, ok := listKinds[key.Value]
 		switch {
 		case !ok:
 			p.fail(key.Line, "", "/"+key.Value, "manifest.unknown", "%q is not known here; a document has flags, segments and schedules", key.Value)
@@ -163,7 +170,7 @@ func (p *parser) list(kind fsm.ObjectKind, key, value *yaml.Node) {
 		return
 	}
 	for i, n := range value.Content {
-		p.object(object{file: p.file, kind: kind, key: keyOf(n, i), node: n})
+		p.object(object{file: p.file, kind: kind, key: keyOf(n, i), line: n.Line, node: n})
 	}
 }
 
@@ -197,21 +204,32 @@ func (p *parser) object(o object) {
 		problems = segment.Check()
 	}
 	if err != nil && !errors.As(err, &problems) {
-		p.fail(o.node.Line, o.name(), "", "decode", "%v", err)
+		p.fail(o.line, o.name(), "", "decode", "%v", err)
 		return
 	}
 	p.problems(o, SeverityError, problems)
-	if len(problems) > 0 || p.again(o) {
+	if len(problems) > 0 || !p.keep(o, flag, segment) {
 		return
+	}
+	if flag != nil {
+		p.problems(o, SeverityWarning, flag.Lint())
+	} else {
+		p.problems(o, SeverityWarning, segment.Lint())
+	}
+}
+
+// keep makes a flag or a segment part of the content, unless its key was given before.
+func (p *parser) keep(o object, flag *evaluator.Flag, segment *evaluator.Segment) bool {
+	if p.again(o) {
+		return false
 	}
 	p.objects = append(p.objects, o)
 	if flag != nil {
-		p.problems(o, SeverityWarning, flag.Lint())
 		p.content.Flags = append(p.content.Flags, flag)
 	} else {
-		p.problems(o, SeverityWarning, segment.Lint())
 		p.content.Segments = append(p.content.Segments, segment)
 	}
+	return true
 }
 
 // objectSchedule is a schedule in a document; it has no key of its own.
@@ -225,7 +243,7 @@ func (p *parser) schedule(o object, record []byte) {
 		return
 	}
 	if err != nil {
-		p.fail(o.node.Line, o.name(), "", "decode", "%v", err)
+		p.fail(o.line, o.name(), "", "decode", "%v", err)
 		return
 	}
 	if problems := s.Check(); len(problems) > 0 {
@@ -234,7 +252,7 @@ func (p *parser) schedule(o object, record []byte) {
 	}
 	for _, other := range p.content.Schedules {
 		if other.Flag == s.Flag && other.Rule == s.Rule {
-			p.fail(o.node.Line, o.name(), "/flag", "manifest.duplicate", "this place of flag %s has a schedule already; keep one", s.Flag)
+			p.fail(o.line, o.name(), "/flag", "manifest.duplicate", "this place of flag %s has a schedule already; keep one", s.Flag)
 			return
 		}
 	}
@@ -247,12 +265,13 @@ func (p *parser) again(o object) bool {
 	if o.kind == fsm.ObjectFlag {
 		id, words = strings.ToLower(id), "is, or one that differs only in case,"
 	}
-	place, again := p.seen[id]
+	first, again := p.seen[id]
 	if again {
-		p.fail(o.node.Line, o.name(), "/key", "manifest.duplicate", "this key %s given at %s already; keep one", words, place)
+		p.fail(o.line, o.name(), "/key", "manifest.duplicate", "this key %s given at %s:%d already; keep one",
+			words, p.objects[first].file, p.objects[first].line)
 		return true
 	}
-	p.seen[id] = fmt.Sprintf("%s:%d", p.file, o.node.Line)
+	p.seen[id] = len(p.objects)
 	return false
 }
 
@@ -261,7 +280,7 @@ func (p *parser) unused() {
 	unused := evaluator.UnusedSegments(p.content.Flags, p.content.Segments)
 	for _, o := range p.objects {
 		if o.kind == fsm.ObjectSegment && slices.Contains(unused, o.key) {
-			p.findings = append(p.findings, Finding{File: o.file, Line: o.node.Line, Object: o.name(), Rule: "segment.unused",
+			p.findings = append(p.findings, Finding{File: o.file, Line: o.line, Object: o.name(), Rule: "segment.unused",
 				Severity: SeverityWarning, Message: "nothing in these files asks for this segment"})
 		}
 	}

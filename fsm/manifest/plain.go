@@ -1,0 +1,172 @@
+package manifest
+
+import (
+	"bytes"
+	"runtime"
+	"slices"
+	"sync"
+	"unicode/utf8"
+
+	"go.yaml.in/yaml/v4"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// The YAML library reads a file on one core, and keeps a node for every word of it. So a file that is plainly lists is cut into its
+// items, which are read on all cores and without nodes. This is a shortcut and never another result: an item that is unusual or has a
+// finding goes to the library, and so does the whole file if an item cannot stand alone. FuzzPlain holds both ways together.
+
+// listItem is one flag, segment or schedule of a file.
+type listItem struct {
+	kind  fsm.ObjectKind
+	index int    // in its list
+	line  int    // of its dash
+	text  []byte // its lines
+
+	// Reading gives one of these, or none if the item cannot stand alone.
+	flag    *evaluator.Flag
+	segment *evaluator.Segment
+	node    *yaml.Node
+}
+
+// plain reads a source item by item. False means that nothing was taken, and the library has to read all of it.
+func (p *parser) plain(data []byte) bool {
+	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	if !printable(data) {
+		return false
+	}
+	if bytes.IndexByte(data, '\r') >= 0 {
+		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
+	}
+	items, lists := cutItems(data)
+	if len(items) == 0 || !readItems(items) {
+		return false
+	}
+	p.content.StatesSchedules = p.content.StatesSchedules || slices.Contains(lists, objectSchedule)
+	p.objects = slices.Grow(p.objects, len(items))
+	for _, it := range items {
+		o := object{file: p.file, kind: it.kind, line: it.line}
+		switch {
+		case it.flag != nil:
+			o.key = it.flag.Key
+			p.keep(o, it.flag, nil)
+		case it.segment != nil:
+			o.key = it.segment.Key
+			p.keep(o, nil, it.segment)
+		default:
+			o.key, o.node, o.line = keyOf(it.node, it.index), it.node, it.node.Line
+			p.object(o)
+		}
+	}
+	return true
+}
+
+// printable tells whether a text is UTF-8 without characters that YAML forbids, and whether all its lines end in LF or CRLF.
+func printable(data []byte) bool {
+	for i := 0; i < len(data); i++ {
+		if c := data[i]; c >= ' ' && c <= '~' || c == '\n' || c == '\t' || bytes.HasPrefix(data[i:], []byte("\r\n")) {
+			continue
+		}
+		r, size := utf8.DecodeRune(data[i:])
+		if r < '\u00a0' || r == '\u2028' || r == '\u2029' || r == '\ufeff' || r >= utf8.RuneError && r <= '\uffff' {
+			return false
+		}
+		i += size - 1
+	}
+	return true
+}
+
+// cutItems finds the items of a document by their dashes, and names its lists. It gives nothing for a document of any other shape.
+func cutItems(data []byte) (items []listItem, lists []fsm.ObjectKind) {
+	number, index, dashes := 0, 0, 0 // dashes: how far those of this list are indented
+	begin, end := 0, 0               // of the newest item, in data
+	for line := range bytes.Lines(data) {
+		number, end = number+1, end+len(line)
+		rest := bytes.TrimLeft(line, " ")
+		switch indent := len(line) - len(rest); {
+		case endOfLine(rest), number == 1 && string(line) == "---\n":
+		case rest[0] == '\t':
+			return nil, nil
+		case len(lists) > 0 && hasDash(rest) && (index == 0 || indent == dashes):
+			items = append(items, listItem{kind: lists[len(lists)-1], index: index, line: number})
+			index, dashes, begin = index+1, indent, end-len(line)
+		case indent == 0:
+			name, after, _ := bytes.Cut(line, []byte(":"))
+			kind, known := listKinds[string(name)]
+			if !known || slices.Contains(lists, kind) || !separated(after) || !endOfLine(bytes.TrimLeft(after, " ")) {
+				return nil, nil
+			}
+			lists, index = append(lists, kind), 0
+		case index == 0 || indent <= dashes:
+			return nil, nil
+		}
+		if index > 0 {
+			items[len(items)-1].text = data[begin:end]
+		}
+	}
+	return items, lists
+}
+
+// readItems reads items on all cores, and tells whether each can stand alone.
+func readItems(items []listItem) bool {
+	var all sync.WaitGroup
+	for some := range slices.Chunk(items, len(items)/runtime.GOMAXPROCS(0)+1) {
+		all.Go(func() {
+			var r plainReader
+			for i := range some {
+				if !some[i].readPlain(&r) && !some[i].readNodes() {
+					return
+				}
+			}
+		})
+	}
+	all.Wait()
+	return !slices.ContainsFunc(items, func(it listItem) bool { return it.flag == nil && it.segment == nil && it.node == nil })
+}
+
+// readPlain takes a flag or segment about which there is nothing to say. Findings need nodes, for their lines.
+func (it *listItem) readPlain(r *plainReader) bool {
+	switch record, ok := r.item(it.text); {
+	case ok && it.kind == fsm.ObjectFlag:
+		if f, err := evaluator.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(f.Lint()) == 0 {
+			it.flag = f
+		}
+	case ok && it.kind == fsm.ObjectSegment:
+		if s, err := evaluator.DecodeSegment(record); err == nil && len(s.Check()) == 0 && len(s.Lint()) == 0 {
+			it.segment = s
+		}
+	}
+	return it.flag != nil || it.segment != nil
+}
+
+// readNodes gives the library a document with this item alone.
+func (it *listItem) readNodes() bool {
+	var document yaml.Node
+	if yaml.Load(append([]byte("list:\n"), it.text...), &document) != nil {
+		return false
+	}
+	root := &document
+	if root.Kind == yaml.DocumentNode {
+		root = root.Content[0]
+	}
+	if len(root.Content) != 2 || len(root.Content[1].Content) != 1 {
+		return false
+	}
+	if n := root.Content[1].Content[0]; moveDown(n, it.line-2) {
+		it.node = n
+	}
+	return it.node != nil
+}
+
+// moveDown gives nodes the lines that they have in the file. It is false at a value that was left out: the library puts that where the
+// next thing begins, which may be another item.
+func moveDown(n *yaml.Node, lines int) bool {
+	n.Line += lines
+	for _, inner := range n.Content {
+		if !moveDown(inner, lines) {
+			return false
+		}
+	}
+	return n.Value != "" || !isNull(n)
+}

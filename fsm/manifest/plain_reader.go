@@ -1,0 +1,227 @@
+package manifest
+
+import (
+	"bytes"
+	"slices"
+)
+
+// plainReader turns the plainest YAML into JSON: mappings and lists by indentation, brackets within a line, words, whole numbers, and
+// quoted texts without escapes. Its methods answer false at anything else, and never say why.
+type plainReader struct {
+	rest   []byte   // what is not read yet
+	indent int      // the column at which the next name or dash stands; -1 at the end
+	json   []byte   // what is written so far
+	names  [][]byte // of the mappings that are open
+}
+
+// maxPlainNames bounds a mapping, because each name is compared with all before it.
+const maxPlainNames = 64
+
+// item reads the lines of one item of a list. The JSON is good until the next call.
+func (r *plainReader) item(text []byte) ([]byte, bool) {
+	r.rest, r.json, r.names = text, r.json[:0], r.names[:0]
+	r.nextLine()
+	ok := r.element(0)
+	return r.json, ok && r.indent < 0
+}
+
+func hasDash(text []byte) bool   { return len(text) > 1 && text[0] == '-' && text[1] == ' ' }
+func endOfLine(text []byte) bool { return len(text) == 0 || text[0] == '\n' || text[0] == '#' }
+func separated(text []byte) bool { return len(text) > 0 && (text[0] == ' ' || text[0] == '\n') }
+
+// spaces skips spaces and counts them.
+func (r *plainReader) spaces() (n int) {
+	for n < len(r.rest) && r.rest[n] == ' ' {
+		n++
+	}
+	r.rest = r.rest[n:]
+	return n
+}
+
+// nextLine skips ends of lines, comments and indentation.
+func (r *plainReader) nextLine() {
+	for len(r.rest) > 0 {
+		if r.indent = r.spaces(); !endOfLine(r.rest) {
+			return
+		}
+		_, r.rest, _ = bytes.Cut(r.rest, []byte("\n"))
+	}
+	r.indent = -1
+}
+
+// list reads the elements whose dashes stand below each other.
+func (r *plainReader) list(depth int) bool {
+	indent := r.indent
+	for before := byte('['); r.indent == indent && hasDash(r.rest); before = ',' {
+		if r.json = append(r.json, before); !r.element(depth + 1) {
+			return false
+		}
+	}
+	r.json = append(r.json, ']')
+	return r.indent <= indent
+}
+
+// element reads a dash and what begins in its line.
+func (r *plainReader) element(depth int) bool {
+	r.rest = r.rest[1:]
+	r.indent += 1 + r.spaces()
+	if hasDash(r.rest) {
+		return depth < maxDepth && r.list(depth)
+	}
+	if nameAt(r.rest) != nil {
+		return r.mapping(depth)
+	}
+	return r.restOfLine(depth)
+}
+
+// mapping reads the members whose names stand below each other.
+func (r *plainReader) mapping(depth int) bool {
+	indent, outer := r.indent, len(r.names)
+	for before := byte('{'); r.indent == indent; before = ',' {
+		if r.json = append(r.json, before); depth > maxDepth || !r.name(outer) || !r.member(indent, depth+1) {
+			return false
+		}
+	}
+	r.json, r.names = append(r.json, '}'), r.names[:outer]
+	return r.indent < indent
+}
+
+// member reads what follows a name, in its line or below it. Dashes may stand as far left as the name.
+func (r *plainReader) member(indent, depth int) bool {
+	if !endOfLine(r.rest) {
+		return r.restOfLine(depth)
+	}
+	if r.nextLine(); hasDash(r.rest) {
+		return r.indent >= indent && r.list(depth)
+	}
+	return r.indent > indent && r.mapping(depth)
+}
+
+// nameAt is the word before a colon, if text begins so.
+func nameAt(text []byte) []byte {
+	const longest = 128 // YAML looks only so far ahead for a colon
+	for i, c := range text[:min(len(text), longest)] {
+		switch {
+		case letter(c), i > 0 && (digit(c) || c == '_' || c == '-' || c == '.' || c == '/'):
+		case i > 0 && c == ':' && separated(text[i+1:]):
+			return text[:i]
+		default:
+			return nil
+		}
+	}
+	return nil
+}
+
+// name reads a name with its colon. The first outer names are those of other mappings.
+func (r *plainReader) name(outer int) bool {
+	name, own := nameAt(r.rest), r.names[outer:]
+	if name == nil || !isText(name) || len(own) == maxPlainNames ||
+		slices.ContainsFunc(own, func(other []byte) bool { return bytes.Equal(other, name) }) {
+		return false
+	}
+	r.quote(name)
+	r.rest, r.names, r.json = r.rest[len(name)+1:], append(r.names, name), append(r.json, ':')
+	r.spaces()
+	return true
+}
+
+// restOfLine reads a value after which only a comment stands in its line.
+func (r *plainReader) restOfLine(depth int) bool {
+	if !r.value(depth, false) || len(r.rest) > 0 && !separated(r.rest) {
+		return false
+	}
+	if r.spaces(); !endOfLine(r.rest) {
+		return false
+	}
+	r.nextLine()
+	return true
+}
+
+// value reads a value within a line.
+func (r *plainReader) value(depth int, inBrackets bool) bool {
+	switch {
+	case depth > maxDepth || len(r.rest) == 0:
+		return false
+	case r.take('['):
+		return r.brackets(']', depth)
+	case r.take('{'):
+		return r.brackets('}', depth)
+	case r.rest[0] == '"' || r.rest[0] == '\'':
+		text, rest, closed := bytes.Cut(r.rest[1:], r.rest[:1])
+		r.quote(text)
+		r.rest = rest
+		return closed && !slices.ContainsFunc(text, escaped)
+	}
+	return r.word(inBrackets)
+}
+
+// take copies a sign that YAML and JSON have in common, if it is next.
+func (r *plainReader) take(sign byte) bool {
+	if len(r.rest) == 0 || r.rest[0] != sign {
+		return false
+	}
+	r.rest, r.json = r.rest[1:], append(r.json, sign)
+	return true
+}
+
+// brackets reads a list or mapping up to its closing bracket.
+func (r *plainReader) brackets(closing byte, depth int) bool {
+	outer := len(r.names)
+	if r.spaces(); r.take(closing) {
+		return true
+	}
+	for more := true; more; more = r.take(',') {
+		if r.spaces(); closing == '}' && !r.name(outer) || !r.value(depth+1, true) {
+			return false
+		}
+		r.spaces()
+	}
+	r.names = r.names[:outer]
+	return r.take(closing)
+}
+
+// word reads a value without quotes. It stops at whatever may have a meaning; if that is not where a value ends, the caller gives up.
+func (r *plainReader) word(inBrackets bool) bool {
+	end := 0
+	for ; end < len(r.rest); end++ {
+		c := r.rest[end]
+		if escaped(c) || c == '#' || c == ':' && (end+1 == len(r.rest) || separated(r.rest[end+1:])) ||
+			inBrackets && (c == ',' || c == '[' || c == ']' || c == '{' || c == '}' || c == ':' || c == '?') {
+			break
+		}
+	}
+	word := bytes.TrimRight(r.rest[:end], " ")
+	r.rest = r.rest[len(word):]
+	switch {
+	case len(word) == 0:
+		return false
+	case string(word) == "true" || string(word) == "false" || wholeNumber(word):
+		r.json = append(r.json, word...)
+		return true
+	}
+	r.quote(word)
+	return isText(word)
+}
+
+func (r *plainReader) quote(text []byte) { r.json = append(append(append(r.json, '"'), text...), '"') }
+
+func letter(c byte) bool  { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
+func digit(c byte) bool   { return c >= '0' && c <= '9' }
+func escaped(c byte) bool { return c < ' ' || c == '"' || c == '\\' }
+
+func wholeNumber(word []byte) bool {
+	const longest = 15 // digits that every number holds
+	return len(word) <= longest && (word[0] != '0' || len(word) == 1) && !slices.ContainsFunc(word, func(c byte) bool { return !digit(c) })
+}
+
+// isText tells whether a word without quotes is certainly text. Versions, dates and UUIDs are, though they begin as numbers do.
+func isText(word []byte) bool {
+	switch string(word) {
+	case "true", "True", "TRUE", "false", "False", "FALSE", "null", "Null", "NULL":
+		return false
+	}
+	if digit(word[0]) {
+		return bytes.Count(word, []byte(".")) > 1 || bytes.Count(word, []byte("-")) > 1
+	}
+	return letter(word[0])
+}

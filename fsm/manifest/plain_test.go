@@ -1,0 +1,100 @@
+package manifest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const plainFile = `# a comment
+flags: # another
+  - key: checkout
+    type: boolean
+    description: Größe, [see] https://example.com/a # why
+    enabled: true
+    variants: [{key: "on", value: true}, { key: 'off', value: false }]
+    off: off
+
+    default:
+      variant: on
+  - key: limits
+    kind: config
+    type: object
+    value:
+      most: 10
+      list:
+      - a b
+      -   day: 2026-01-02
+          id: 1.2.3
+      - [0, {}, [], x]
+segments:
+- {key: staff, include: [ann, 7f3a-b-1]}
+- key: beta
+  include:
+    - bob
+`
+
+// What means something in YAML, to be put anywhere in a file.
+var yamlSigns = []string{" ", "  ", "\n", "\r\n", "\r", "\t", "#", " #", ":", ": ", "-", "- ", ",", "[", "]", "{", "}", `"`, "'", `\`, "? ", "&a ",
+	"*a", "!!str ", "|\n      ", ">+\n        ", "~", "null", "True", "0", "1e3", ".", "_", "0x", "<<: ", "%", "@", "---\n", "...\n", "\u0085", "\u2028",
+	"\ufeff", "\xff", "\x00", "\u00a0", "\nschedules:\n", "\nflags:\n", "\n      most: 1", "\n- key: beta\n", "\n  - ", "\n- "}
+
+// bothWays fails unless the shortcut gives the content and the findings of the library.
+func bothWays(t *testing.T, text string) {
+	var said [2]string
+	for i, nodes := range []bool{true, false} {
+		p := read([]Source{{Name: "a.yaml", Data: []byte(text)}}, nodes)
+		said[i] = fmt.Sprintln(p.findings, p.content.StatesSchedules, len(p.content.Schedules))
+		for _, o := range p.objects {
+			said[i] += fmt.Sprintln(o.name(), o.line)
+		}
+		for _, f := range p.content.Flags {
+			said[i] += string(f.Canonical())
+		}
+		for _, s := range p.content.Segments {
+			said[i] += string(s.Canonical())
+		}
+	}
+	require.Equal(t, said[0], said[1], "%q", text)
+}
+
+func FuzzPlain(f *testing.F) {
+	shop, err := os.ReadFile("../../examples/shop/flags.yaml")
+	require.NoError(f, err)
+	f.Add(string(shop))
+	f.Add(plainFile)
+	f.Add("segments:\n- key: a\n  include: &all [x]\n- key: b\n  include: *all\n")
+	f.Add("segments:\n- key: a\n  name: \"x\n- key: b\"\n")
+	f.Add("segments:\n- key: a\n  description: |+\n    x\n\n# y\n- key: a\nschedules:\n")
+	f.Fuzz(bothWays)
+}
+
+func TestDamagedFilesReadAsTheLibraryReadsThem(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 4000 {
+		text := plainFile
+		for range 1 + random.IntN(2) {
+			at := random.IntN(len(text))
+			text = text[:at] + yamlSigns[random.IntN(len(yamlSigns))] + text[min(at+random.IntN(3), len(text)):]
+		}
+		bothWays(t, text)
+	}
+}
+
+func TestPlainFilesNeedNoNodes(t *testing.T) {
+	content, _ := Parse(Source{Data: []byte(plainFile)})
+	exported, err := Export(content)
+	require.NoError(t, err)
+	for _, text := range []string{plainFile, "---\n" + plainFile, "\ufeff" + strings.ReplaceAll(plainFile, "\n", "\r\n"), string(exported)} {
+		bothWays(t, text)
+		p := read([]Source{{Data: []byte(text)}}, false)
+		require.Len(t, p.objects, 4)
+		for _, o := range p.objects {
+			require.Nil(t, o.node, "%s of %q", o.name(), text)
+		}
+	}
+}

@@ -268,7 +268,7 @@ func (q *evaluation) inSegments(segments []reference, depth, level int) bool {
 func (q *evaluation) inSegment(s *CompiledSegment, depth, level int) bool {
 	var room [numberRoom]byte
 	if key, ok := keyText(q.find(s.by), &room); ok {
-		if s.include.has(key) {
+		if s.includes(key) {
 			return true
 		}
 		if s.exclude.has(key) {

@@ -115,7 +115,7 @@ func (q *evaluation) causeInside(c *Clause) string {
 		if len(compiled.record) > askedSegment {
 			continue
 		}
-		segment, err := SegmentOf(compiled.record)
+		segment, err := SegmentOf(compiled.Record())
 		if err != nil {
 			continue
 		}

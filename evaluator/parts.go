@@ -55,7 +55,7 @@ func RestoreSnapshot(p Parts) *Snapshot {
 		st.refer(f.key, nil, f.flagReferences())
 	}
 	for i, segment := range p.Segments {
-		segments.Put(segment.key, segment, p.SegmentRevisions[i])
+		segments.Put(segment.key, segment.whole(), p.SegmentRevisions[i])
 		st.refer(segmentReferrer(segment.key), nil, segment.flagReferences())
 	}
 	s := &Snapshot{

@@ -31,6 +31,7 @@ type Changes struct {
 	At              int64  // leader time in unix ms; decides how long tombstones are kept
 	Flags           []*Compiled
 	Segments        []*CompiledSegment
+	Members         []MemberEdit // of segments that take them, see CompiledSegment.Takes
 	RemovedFlags    []string
 	RemovedSegments []string
 	Origin          *Origin // nil: the changes were made here
@@ -95,6 +96,9 @@ func (s *Snapshot) With(c Changes) *Snapshot {
 	}
 	for _, segment := range c.Segments {
 		step.putSegment(segment)
+	}
+	for _, edit := range c.Members {
+		step.editMembers(edit)
 	}
 	for _, key := range c.RemovedSegments {
 		step.removeSegment(key)
@@ -178,13 +182,20 @@ func (st *step) removeFlag(key string) {
 // segmentRevision.
 func (st *step) putSegment(s *CompiledSegment) {
 	old, _, known := st.old.Segment(s.key)
-	if known && bytes.Equal(old.record, s.record) {
+	if known && bytes.Equal(old.Record(), s.Record()) {
 		return
 	}
-	st.editSegments().Put(s.key, s, st.changes.Revision)
+	st.editSegments().Put(s.key, s.whole(), st.changes.Revision)
 	st.changed = true
 	st.next.segmentRevision = st.changes.Revision
 	st.refer(segmentReferrer(s.key), old.flagReferences(), s.flagReferences())
+}
+
+func (st *step) editMembers(e MemberEdit) {
+	old, before, _ := st.old.Segment(e.Segment)
+	st.editSegments().Put(old.key, old.edited(e, before, st.changes.Revision), st.changes.Revision)
+	st.changed = true
+	st.next.segmentRevision = st.changes.Revision
 }
 
 func (st *step) removeSegment(key string) {

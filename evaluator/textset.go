@@ -25,7 +25,7 @@ func (t *textSet) fill(texts []string) {
 		return
 	}
 	t.slots = make([]uint64, slotsFor(len(texts)))
-	kept := texts[:0:0] // no capacity, so that append does not write into texts
+	kept := make([]string, 0, len(texts))
 	for _, text := range texts {
 		if t.lookup(kept, text) >= 0 {
 			continue

@@ -72,7 +72,7 @@ func (s *Server) followTo(ctx context.Context, scope fsm.Scope, r *hoistv1.Follo
 // cursor opens the stream at the position that the follower says it has.
 func (s *Server) cursor(ctx context.Context, scope fsm.Scope, r *hoistv1.FollowRequest) (*stream.Cursor, error) {
 	return s.hub.Follow(ctx, stream.Request{
-		Tenant: scope.Tenant, Environment: scope.Environment, Age: s.streams.Life(), Form: r.GetForm(),
+		Tenant: scope.Tenant, Environment: scope.Environment, Age: s.streams.Life(), Form: r.GetForm(), MemberEdits: r.GetMemberEdits(),
 		At: stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()},
 	})
 }

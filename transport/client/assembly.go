@@ -67,7 +67,7 @@ func (a *assembly) part(p *hoistv1.SnapshotPart) error {
 
 // difference takes one part of a difference; with the last one it takes effect.
 func (a *assembly) difference(d *hoistv1.Difference) error {
-	// An overlap is harmless, as records carry whole definitions. A gap is not: what changed in it would be missing for good.
+	// An overlap is harmless, as records and edits can be applied twice. A gap is not: what changed in it would be missing for good.
 	if d.GetEpoch() != a.epoch || d.GetFrom() > a.revision {
 		return &gapError{own: a.revision, from: d.GetFrom(), to: d.GetTo()}
 	}
@@ -80,10 +80,31 @@ func (a *assembly) difference(d *hoistv1.Difference) error {
 	if err != nil || d.GetTo() <= a.revision { // known already
 		return err
 	}
-	a.snapshot = apply(a.snapshot, d, news.flags, news.segments)
+	if news.members, err = a.memberEdits(d); err != nil {
+		return err
+	}
+	a.snapshot = apply(a.snapshot, d, news)
 	a.unread = news.stillUnread(a.unread, d.GetRemovals())
 	a.revision = d.GetTo()
 	return nil
+}
+
+// memberEdits gives those edits of a difference that are new here, sorted by revision. One that does not fit its segment is a gap.
+func (a *assembly) memberEdits(d *hoistv1.Difference) (edits []revised[evaluator.MemberEdit], err error) {
+	for _, m := range d.GetMemberEdits() {
+		e := evaluator.MemberEdit{Segment: m.GetSegment(), Remove: m.GetRemove(), Append: m.GetAppend()}
+		have, revision, ok := a.snapshot.Segment(e.Segment)
+		if ok && revision >= m.GetRevision() {
+			continue
+		}
+		unread := slices.Contains(a.unread, unreadName(hoistv1.RecordKind_RECORD_KIND_SEGMENT, e.Segment))
+		if !ok || unread || !have.Takes(e) || have.IncludedAfter(e) != int(m.GetIncluded()) {
+			return nil, fmt.Errorf("an edit does not fit segment %q: %w", e.Segment, &gapError{own: a.revision, from: d.GetFrom(), to: d.GetTo()})
+		}
+		edits = append(edits, revised[evaluator.MemberEdit]{e, m.GetRevision()})
+	}
+	slices.SortFunc(edits, byRevision)
+	return edits, nil
 }
 
 // progress notes that nothing else changed up to a revision.
@@ -97,17 +118,21 @@ func (a *assembly) progress(p *hoistv1.Progress) error {
 
 // apply gives every record the revision of its own change, so that what depends on single changes (what a watcher is told,
 // which position an event carries) is the same here as on the node. Nobody sees the steps between.
-func apply(s *evaluator.Snapshot, d *hoistv1.Difference, flags []revised[*evaluator.Compiled], segments []revised[*evaluator.CompiledSegment]) *evaluator.Snapshot {
+func apply(s *evaluator.Snapshot, d *hoistv1.Difference, news decoded) *evaluator.Snapshot {
 	steps := []uint64{d.GetTo()} // removals, if nothing else
-	for _, f := range flags {
+	for _, f := range news.flags {
 		steps = append(steps, f.revision)
 	}
-	for _, g := range segments {
+	for _, g := range news.segments {
 		steps = append(steps, g.revision)
+	}
+	for _, e := range news.members {
+		steps = append(steps, e.revision)
 	}
 	slices.Sort(steps)
 	for _, at := range slices.Compact(steps) {
-		c := evaluator.Changes{Revision: at, At: d.GetChangedAt(), Flags: chosen(flags, at), Segments: chosen(segments, at)}
+		c := evaluator.Changes{Revision: at, At: d.GetChangedAt(),
+			Flags: chosen(news.flags, at), Segments: chosen(news.segments, at), Members: chosen(news.members, at)}
 		if at == d.GetTo() {
 			c.RemovedFlags, c.RemovedSegments = removed(d.GetRemovals())
 			c.Origin = &evaluator.Origin{

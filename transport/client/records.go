@@ -12,6 +12,7 @@ import (
 type decoded struct {
 	flags    []revised[*evaluator.Compiled]
 	segments []revised[*evaluator.CompiledSegment]
+	members  []revised[evaluator.MemberEdit]
 	unread   []*hoistv1.Record
 }
 

@@ -304,7 +304,8 @@ func (r *Replica) follow(ctx context.Context, node *Services, a *assembly) (prog
 	alarm := time.AfterFunc(patience, func() { cancel(errSilent) })
 	defer alarm.Stop()
 	r.upstream.Store(node)
-	stream, err := node.Sync.Follow(ctx, &hoistv1.FollowRequest{Epoch: a.epoch, Revision: a.revision, ReportsUse: r.use != nil, Form: evaluator.NewestForm})
+	stream, err := node.Sync.Follow(ctx, &hoistv1.FollowRequest{Epoch: a.epoch, Revision: a.revision, ReportsUse: r.use != nil, Form: evaluator.NewestForm,
+		MemberEdits: true})
 	if err != nil {
 		return false, 0, silent(ctx, patience, err)
 	}

@@ -65,9 +65,13 @@ func encodeSnapshot(s *view) ([]*Frame, error) {
 }
 
 // encodeDifference gives what changed up to the snapshot s since d.From, in parts.
-func encodeDifference(s *view, d evaluator.Difference) ([]*Frame, error) {
+func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Frame, error) {
 	var frames []*Frame
 	var failed error
+	var edits []*hoistv1.MemberEdit
+	if memberEdits {
+		edits, d.Segments = editsOf(s.Snapshot, d)
+	}
 	gone := removals(d)
 	p := packer{emit: func(records []*hoistv1.Record, last bool) {
 		m := &hoistv1.Difference{
@@ -75,7 +79,7 @@ func encodeDifference(s *view, d evaluator.Difference) ([]*Frame, error) {
 			ScopeRevision: s.ScopeRevision(false), ClientRevision: s.ScopeRevision(true), SegmentRevision: s.SegmentRevision(),
 		}
 		if last {
-			m.Removals = gone
+			m.Removals, m.MemberEdits = gone, edits
 		}
 		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: m}}, d.From, d.To, last)
 		failed = firstError(failed, err)
@@ -86,6 +90,22 @@ func encodeDifference(s *view, d evaluator.Difference) ([]*Frame, error) {
 	gone = append(gone, s.pack(&p, d.Flags, d.Segments, d.From)...)
 	p.flush(true)
 	return frames, failed
+}
+
+// editsOf divides the segments of a difference: those that go as edits, as many as fit one frame, and those that go whole.
+func editsOf(s *evaluator.Snapshot, d evaluator.Difference) (edits []*hoistv1.MemberEdit, whole []*evaluator.CompiledSegment) {
+	room := partSize
+	for _, g := range d.Segments {
+		e, ok := g.EditSince(d.From)
+		_, revision, _ := s.Segment(g.Key())
+		m := &hoistv1.MemberEdit{Segment: g.Key(), Revision: revision, Remove: e.Remove, Append: e.Append, Included: uint32(g.Included())}
+		if size := proto.Size(m); ok && size <= room {
+			edits, room = append(edits, m), room-size
+		} else {
+			whole = append(whole, g)
+		}
+	}
+	return edits, whole
 }
 
 func removals(d evaluator.Difference) []*hoistv1.Removal {

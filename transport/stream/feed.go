@@ -98,7 +98,7 @@ func (f *feed) advance(next *evaluator.Snapshot) {
 	if next.Epoch() == seen.Epoch() {
 		// Without a difference the node is a gap: from is beyond every follower, so they catch up by themselves.
 		if d, ok := next.Since(seen.Revision()); ok {
-			if frames, err := encodeDifference(newView(next, f.place.form), d); err == nil {
+			if frames, err := encodeDifference(newView(next, f.place.form), d, f.place.memberEdits); err == nil {
 				n.from, n.to, n.frames = d.From, d.To, frames
 			}
 		}
@@ -171,7 +171,7 @@ func (f *feed) since(s *evaluator.Snapshot, from uint64, snapshotGiven bool) ([]
 	var frames []*Frame
 	if d.From < d.To {
 		var err error
-		if frames, err = encodeDifference(newView(s, f.place.form), d); err != nil {
+		if frames, err = encodeDifference(newView(s, f.place.form), d, f.place.memberEdits); err != nil {
 			return nil, false, err
 		}
 	}

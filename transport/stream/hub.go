@@ -56,6 +56,7 @@ type Request struct {
 	At          Position
 	Form        uint32
 	Age         time.Duration
+	MemberEdits bool // the follower applies edits of segments
 }
 
 // place is what a feed is for. Followers of one environment that read different forms need different frames, so they have different
@@ -63,6 +64,7 @@ type Request struct {
 type place struct {
 	tenant, environment string
 	form                int
+	memberEdits         bool // only with the newest form: others may lack the segment
 }
 
 // Hub holds the feeds of all followed environments. It is safe for concurrent use.
@@ -97,7 +99,7 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 		// The follower's revision says nothing in this epoch. It begins with a snapshot.
 		at = Position{}
 	}
-	followed := place{r.Tenant, r.Environment, formOf(r.Form)}
+	followed := place{r.Tenant, r.Environment, formOf(r.Form), r.MemberEdits && formOf(r.Form) == evaluator.NewestForm}
 	if err := h.catchUpWith(ctx, followed, at.Revision); err != nil {
 		return nil, err
 	}

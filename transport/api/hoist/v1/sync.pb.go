@@ -180,7 +180,9 @@ type FollowRequest struct {
 	// The newest form of definitions that the follower reads: the cluster's state version that brought it. A flag that needs a newer one
 	// comes as a record without a body, as long as it does not answer the same to everybody: what is killed or disabled is put into a form
 	// that the follower reads. 0 is a follower of the first release, for which such flags do not exist.
-	Form          uint32 `protobuf:"varint,5,opt,name=form,proto3" json:"form,omitempty"`
+	Form uint32 `protobuf:"varint,5,opt,name=form,proto3" json:"form,omitempty"`
+	// The follower applies Difference.member_edits. Otherwise it gets the whole segment whenever a key comes or goes.
+	MemberEdits   bool `protobuf:"varint,6,opt,name=member_edits,json=memberEdits,proto3" json:"member_edits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,6 +250,13 @@ func (x *FollowRequest) GetForm() uint32 {
 		return x.Form
 	}
 	return 0
+}
+
+func (x *FollowRequest) GetMemberEdits() bool {
+	if x != nil {
+		return x.MemberEdits
+	}
+	return false
 }
 
 type FollowResponse struct {
@@ -635,8 +644,10 @@ type Difference struct {
 	ScopeRevision   uint64 `protobuf:"varint,8,opt,name=scope_revision,json=scopeRevision,proto3" json:"scope_revision,omitempty"`
 	ClientRevision  uint64 `protobuf:"varint,9,opt,name=client_revision,json=clientRevision,proto3" json:"client_revision,omitempty"`
 	SegmentRevision uint64 `protobuf:"varint,10,opt,name=segment_revision,json=segmentRevision,proto3" json:"segment_revision,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// Instead of the records of segments in which only the include list changed; in the last part, and only for who asked.
+	MemberEdits   []*MemberEdit `protobuf:"bytes,11,rep,name=member_edits,json=memberEdits,proto3" json:"member_edits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Difference) Reset() {
@@ -739,6 +750,93 @@ func (x *Difference) GetSegmentRevision() uint64 {
 	return 0
 }
 
+func (x *Difference) GetMemberEdits() []*MemberEdit {
+	if x != nil {
+		return x.MemberEdits
+	}
+	return nil
+}
+
+// MemberEdit changes the include list of a segment: all keys that it names leave the list, then those of `append` go to its end.
+// A follower whose segment has this revision already skips it.
+type MemberEdit struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Segment string                 `protobuf:"bytes,1,opt,name=segment,proto3" json:"segment,omitempty"`
+	// Of the segment's last change.
+	Revision uint64   `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
+	Remove   []string `protobuf:"bytes,3,rep,name=remove,proto3" json:"remove,omitempty"`
+	Append   []string `protobuf:"bytes,4,rep,name=append,proto3" json:"append,omitempty"`
+	// How many different keys the list has afterwards. A follower that counts otherwise opens the stream again without a position.
+	Included      uint32 `protobuf:"varint,5,opt,name=included,proto3" json:"included,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemberEdit) Reset() {
+	*x = MemberEdit{}
+	mi := &file_hoist_v1_sync_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemberEdit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemberEdit) ProtoMessage() {}
+
+func (x *MemberEdit) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_sync_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemberEdit.ProtoReflect.Descriptor instead.
+func (*MemberEdit) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *MemberEdit) GetSegment() string {
+	if x != nil {
+		return x.Segment
+	}
+	return ""
+}
+
+func (x *MemberEdit) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *MemberEdit) GetRemove() []string {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+func (x *MemberEdit) GetAppend() []string {
+	if x != nil {
+		return x.Append
+	}
+	return nil
+}
+
+func (x *MemberEdit) GetIncluded() uint32 {
+	if x != nil {
+		return x.Included
+	}
+	return 0
+}
+
 // Progress says that nothing else changed up to the revision.
 type Progress struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
@@ -752,7 +850,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[8]
+	mi := &file_hoist_v1_sync_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -764,7 +862,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[8]
+	mi := &file_hoist_v1_sync_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -777,7 +875,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Progress) GetEpoch() string {
@@ -812,7 +910,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_hoist_v1_sync_proto_msgTypes[9]
+	mi := &file_hoist_v1_sync_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -824,7 +922,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_sync_proto_msgTypes[9]
+	mi := &file_hoist_v1_sync_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -837,7 +935,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_sync_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GoAway) GetReason() string {
@@ -863,14 +961,15 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05flags\x18\x02 \x03(\tR\x05flags\x12\x14\n" +
 	"\x05whole\x18\x03 \x01(\bR\x05whole\"\x13\n" +
-	"\x11ReportUseResponse\"\x98\x01\n" +
+	"\x11ReportUseResponse\"\xbb\x01\n" +
 	"\rFollowRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x1f\n" +
 	"\vreports_use\x18\x04 \x01(\bR\n" +
 	"reportsUse\x12\x12\n" +
-	"\x04form\x18\x05 \x01(\rR\x04form\"\xe6\x01\n" +
+	"\x04form\x18\x05 \x01(\rR\x04form\x12!\n" +
+	"\fmember_edits\x18\x06 \x01(\bR\vmemberEdits\"\xe6\x01\n" +
 	"\x0eFollowResponse\x124\n" +
 	"\bsnapshot\x18\x01 \x01(\v2\x16.hoist.v1.SnapshotPartH\x00R\bsnapshot\x126\n" +
 	"\n" +
@@ -899,7 +998,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\arecords\x18\x06 \x03(\v2\x10.hoist.v1.RecordR\arecords\x12%\n" +
 	"\x0escope_revision\x18\a \x01(\x04R\rscopeRevision\x12'\n" +
 	"\x0fclient_revision\x18\b \x01(\x04R\x0eclientRevision\x12)\n" +
-	"\x10segment_revision\x18\t \x01(\x04R\x0fsegmentRevision\"\xcf\x02\n" +
+	"\x10segment_revision\x18\t \x01(\x04R\x0fsegmentRevision\"\x88\x03\n" +
 	"\n" +
 	"Difference\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x12\n" +
@@ -913,7 +1012,15 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\x0escope_revision\x18\b \x01(\x04R\rscopeRevision\x12'\n" +
 	"\x0fclient_revision\x18\t \x01(\x04R\x0eclientRevision\x12)\n" +
 	"\x10segment_revision\x18\n" +
-	" \x01(\x04R\x0fsegmentRevision\"S\n" +
+	" \x01(\x04R\x0fsegmentRevision\x127\n" +
+	"\fmember_edits\x18\v \x03(\v2\x14.hoist.v1.MemberEditR\vmemberEdits\"\x8e\x01\n" +
+	"\n" +
+	"MemberEdit\x12\x18\n" +
+	"\asegment\x18\x01 \x01(\tR\asegment\x12\x1a\n" +
+	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
+	"\x06remove\x18\x03 \x03(\tR\x06remove\x12\x16\n" +
+	"\x06append\x18\x04 \x03(\tR\x06append\x12\x1a\n" +
+	"\bincluded\x18\x05 \x01(\rR\bincluded\"S\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
@@ -943,7 +1050,7 @@ func file_hoist_v1_sync_proto_rawDescGZIP() []byte {
 }
 
 var file_hoist_v1_sync_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_hoist_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_hoist_v1_sync_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_hoist_v1_sync_proto_goTypes = []any{
 	(RecordKind)(0),           // 0: hoist.v1.RecordKind
 	(*ReportUseRequest)(nil),  // 1: hoist.v1.ReportUseRequest
@@ -954,28 +1061,30 @@ var file_hoist_v1_sync_proto_goTypes = []any{
 	(*Removal)(nil),           // 6: hoist.v1.Removal
 	(*SnapshotPart)(nil),      // 7: hoist.v1.SnapshotPart
 	(*Difference)(nil),        // 8: hoist.v1.Difference
-	(*Progress)(nil),          // 9: hoist.v1.Progress
-	(*GoAway)(nil),            // 10: hoist.v1.GoAway
+	(*MemberEdit)(nil),        // 9: hoist.v1.MemberEdit
+	(*Progress)(nil),          // 10: hoist.v1.Progress
+	(*GoAway)(nil),            // 11: hoist.v1.GoAway
 }
 var file_hoist_v1_sync_proto_depIdxs = []int32{
 	7,  // 0: hoist.v1.FollowResponse.snapshot:type_name -> hoist.v1.SnapshotPart
 	8,  // 1: hoist.v1.FollowResponse.difference:type_name -> hoist.v1.Difference
-	9,  // 2: hoist.v1.FollowResponse.progress:type_name -> hoist.v1.Progress
-	10, // 3: hoist.v1.FollowResponse.go_away:type_name -> hoist.v1.GoAway
+	10, // 2: hoist.v1.FollowResponse.progress:type_name -> hoist.v1.Progress
+	11, // 3: hoist.v1.FollowResponse.go_away:type_name -> hoist.v1.GoAway
 	0,  // 4: hoist.v1.Record.kind:type_name -> hoist.v1.RecordKind
 	0,  // 5: hoist.v1.Removal.kind:type_name -> hoist.v1.RecordKind
 	5,  // 6: hoist.v1.SnapshotPart.records:type_name -> hoist.v1.Record
 	5,  // 7: hoist.v1.Difference.upserts:type_name -> hoist.v1.Record
 	6,  // 8: hoist.v1.Difference.removals:type_name -> hoist.v1.Removal
-	3,  // 9: hoist.v1.SyncService.Follow:input_type -> hoist.v1.FollowRequest
-	1,  // 10: hoist.v1.SyncService.ReportUse:input_type -> hoist.v1.ReportUseRequest
-	4,  // 11: hoist.v1.SyncService.Follow:output_type -> hoist.v1.FollowResponse
-	2,  // 12: hoist.v1.SyncService.ReportUse:output_type -> hoist.v1.ReportUseResponse
-	11, // [11:13] is the sub-list for method output_type
-	9,  // [9:11] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	9,  // 9: hoist.v1.Difference.member_edits:type_name -> hoist.v1.MemberEdit
+	3,  // 10: hoist.v1.SyncService.Follow:input_type -> hoist.v1.FollowRequest
+	1,  // 11: hoist.v1.SyncService.ReportUse:input_type -> hoist.v1.ReportUseRequest
+	4,  // 12: hoist.v1.SyncService.Follow:output_type -> hoist.v1.FollowResponse
+	2,  // 13: hoist.v1.SyncService.ReportUse:output_type -> hoist.v1.ReportUseResponse
+	12, // [12:14] is the sub-list for method output_type
+	10, // [10:12] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_sync_proto_init() }
@@ -995,7 +1104,7 @@ func file_hoist_v1_sync_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_sync_proto_rawDesc), len(file_hoist_v1_sync_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

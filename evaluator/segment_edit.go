@@ -1,0 +1,195 @@
+package evaluator
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sync"
+)
+
+// A segment may list a million keys, which come and go one by one. An edit does not compile the list again: the keys that it names are
+// noted beside the list. These notes are also what a follower needs instead of the whole segment.
+
+// MemberEdit changes the include list of a segment. All keys that it names leave the list, and then those of Append go to its end.
+// So it does no harm to whoever has some of it already.
+type MemberEdit struct {
+	Segment string   // its key
+	Remove  []string // keys that are not listed afterwards
+	Append  []string // the end of the list afterwards, each key once
+}
+
+// memberEdits is what became of a compiled list. It is immutable.
+type memberEdits struct {
+	base     uint64         // revision of the segment before the first edit
+	keys     *Index[uint64] // 0: removed; otherwise the key's number among the appended ones
+	appended uint64         // the highest such number
+	grown    int            // by how many keys
+	record   func() []byte  // made when somebody asks
+}
+
+const (
+	// longList is the length from which a list is edited. A shorter one is compiled and sent in no time, and quicker to look into.
+	longList = 1024
+	// A list is compiled again when one in so many of its keys has a note.
+	notedShare = 8
+)
+
+// includes tells whether a key is on the include list.
+func (c *CompiledSegment) includes(key string) bool {
+	if c.edits != nil {
+		if number, ok := c.edits.keys.Get(key); ok {
+			return number > 0
+		}
+	}
+	return c.include.has(key)
+}
+
+// Included is how many keys are on the include list. In a list that can be edited, a repeated key counts once.
+func (c *CompiledSegment) Included() int {
+	if c.edits == nil {
+		return len(c.include.texts)
+	}
+	return len(c.include.texts) + c.edits.grown
+}
+
+// Plan gives the edit that adds those keys which are missing, and removes those which are there. No key may be in both lists.
+func (c *CompiledSegment) Plan(add, remove []string) MemberEdit {
+	seen := map[string]bool{}
+	choose := func(keys []string, listed bool) (chosen []string) {
+		for _, key := range keys {
+			if !seen[key] && c.includes(key) == listed {
+				seen[key], chosen = true, append(chosen, key)
+			}
+		}
+		return chosen
+	}
+	return MemberEdit{Segment: c.key, Remove: choose(remove, true), Append: choose(add, false)}
+}
+
+// Takes tells whether the list is long before and after an edit, and whether the result certainly passes Check. Otherwise the segment
+// has to be put whole.
+func (c *CompiledSegment) Takes(e MemberEdit) bool {
+	if slices.ContainsFunc(e.Append, func(key string) bool { return key == "" || len(key) > maxMemberBytes || c.exclude.has(key) }) {
+		return false
+	}
+	after := c.IncludedAfter(e)
+	return min(c.Included(), after) >= longList && after+c.others <= maxMembers
+}
+
+// IncludedAfter is what Included will be after an edit that names each key once.
+func (c *CompiledSegment) IncludedAfter(e MemberEdit) int {
+	count := c.Included() + len(e.Append)
+	for _, key := range slices.Concat(e.Remove, e.Append) {
+		if c.includes(key) {
+			count--
+		}
+	}
+	return count
+}
+
+// Rewrite gives the canonical JSON after an edit of Plan that the segment takes. record is that before it, with or without prose.
+func (c *CompiledSegment) Rewrite(record []byte, e MemberEdit) []byte {
+	return rewriteList(record, len(record)-c.tail, e.Remove, e.Append)
+}
+
+// rewriteList edits the include list of a canonical record without decoding it. The list is not empty, and its bracket closes at end.
+func rewriteList(record []byte, end int, remove, add []string) []byte {
+	const opening = `,"include":[` // no text holds this: its quotes would be escaped
+	begin := bytes.Index(record, []byte(opening)) + len(opening)
+	quoted := make([]string, len(remove))
+	for i, key := range remove {
+		quoted[i] = string(appendString(nil, key))
+	}
+	runs := runsWithout(record[begin:end], newTextSet(quoted))
+	for _, key := range add {
+		runs = append(runs, appendString(nil, key))
+	}
+	pieces := [][]byte{record[:begin]}
+	for i, run := range runs {
+		if i > 0 {
+			pieces = append(pieces, []byte(","))
+		}
+		pieces = append(pieces, run)
+	}
+	return bytes.Join(append(pieces, record[end:]), nil)
+}
+
+// runsWithout cuts some texts, given with their quotes, out of a list such as "a","b","c". It returns the stretches between them.
+func runsWithout(list []byte, gone *textSet) (runs [][]byte) {
+	from := 0
+	for at, end := 0, 0; at < len(list) && len(gone.texts) > 0; at = end + 2 {
+		for end = at + 1; list[end] != '"'; end++ {
+			if list[end] == '\\' {
+				end++
+			}
+		}
+		if gone.has(stackText(list[at : end+1])) {
+			if from < at {
+				runs = append(runs, list[from:at-1])
+			}
+			from = end + 2
+		}
+	}
+	if from < len(list) {
+		runs = append(runs, list[from:])
+	}
+	return runs
+}
+
+// edited is the segment after an edit at a revision. before is the revision of its last change.
+func (c *CompiledSegment) edited(e MemberEdit, before, revision uint64) *CompiledSegment {
+	if c.edits != nil && c.edits.keys.Len() > len(c.include.texts)/notedShare {
+		c = c.whole()
+	}
+	next, edits := *c, memberEdits{base: before, keys: &Index[uint64]{}}
+	if c.edits != nil {
+		edits = *c.edits
+	}
+	keys := edits.keys.Edit()
+	for _, key := range e.Remove {
+		keys.Put(key, 0, revision)
+	}
+	for _, key := range e.Append {
+		edits.appended++
+		keys.Put(key, edits.appended, revision)
+	}
+	next.edits, edits.keys, edits.grown = &edits, keys.Done(), c.IncludedAfter(e)-len(c.include.texts)
+	edits.record = sync.OnceValue(func() []byte {
+		all, _ := next.EditSince(edits.base)
+		return rewriteList(next.record, len(next.record)-next.tail, slices.Concat(all.Remove, all.Append), all.Append)
+	})
+	return &next
+}
+
+// whole is the same segment without notes. These tell its past in one environment, and are wrong in any other.
+func (c *CompiledSegment) whole() *CompiledSegment {
+	if c.edits == nil {
+		return c
+	}
+	s, err := SegmentOf(c.Record())
+	if err != nil {
+		panic("evaluator: an edited segment does not decode: " + err.Error())
+	}
+	return compileSegment(s, c.Record())
+}
+
+// EditSince is the edit that leads to this segment from what it was at a revision, or at any later one. It is false when more than
+// its members may have changed since.
+func (c *CompiledSegment) EditSince(revision uint64) (MemberEdit, bool) {
+	e := MemberEdit{Segment: c.key}
+	if c.edits == nil || revision < c.edits.base {
+		return e, false
+	}
+	numbers := map[string]uint64{}
+	c.edits.keys.Since(revision, func(key string, number, _ uint64) bool {
+		if number == 0 {
+			e.Remove = append(e.Remove, key)
+		} else {
+			e.Append, numbers[key] = append(e.Append, key), number
+		}
+		return true
+	})
+	slices.Sort(e.Remove)
+	slices.SortFunc(e.Append, func(a, b string) int { return cmp.Compare(numbers[a], numbers[b]) })
+	return e, true
+}

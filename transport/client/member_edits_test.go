@@ -1,0 +1,98 @@
+package client
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/hoistflags/hoist/evaluator"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/stream"
+)
+
+// catchUp lets a follower read what a server with that snapshot sends to whoever is at a revision. It returns the edits among that.
+func (a *assembly) catchUp(t *testing.T, server *evaluator.Snapshot, from uint64, asks bool) (edits int) {
+	hub := stream.NewHub(stream.Config{
+		Live:    func(string, string) (*evaluator.Live, bool) { return evaluator.NewLive(server), true },
+		Applied: func(string, string) uint64 { return server.Revision() },
+		Age:     func(string, string) time.Duration { return 0 },
+	})
+	defer hub.Close()
+	cursor, err := hub.Follow(t.Context(), stream.Request{At: stream.Position{Epoch: a.epoch, Revision: from}, Form: evaluator.NewestForm, MemberEdits: asks})
+	require.NoError(t, err)
+	for {
+		frame, err := cursor.Next(t.Context())
+		require.NoError(t, err)
+		var m hoistv1.FollowResponse
+		require.NoError(t, proto.Unmarshal(frame.Envelope()[5:], &m))
+		switch {
+		case m.GetSnapshot() != nil:
+			require.NoError(t, a.part(m.GetSnapshot()))
+		case m.GetDifference() != nil:
+			require.NoError(t, a.difference(m.GetDifference()))
+			edits += len(m.GetDifference().GetMemberEdits())
+		default:
+			return edits
+		}
+	}
+}
+
+func withLongSegment(t *testing.T) *evaluator.Snapshot {
+	s := &evaluator.Segment{Key: "long"}
+	for i := range 1500 {
+		s.Include = append(s.Include, fmt.Sprint(i))
+	}
+	compiled, err := evaluator.CompileSegment(s)
+	require.NoError(t, err)
+	return evaluator.EmptySnapshot("e").With(evaluator.Changes{Revision: 1, Segments: []*evaluator.CompiledSegment{compiled}})
+}
+
+// Followers skip revisions, hear of some twice, and follow each other as edges do. Now and then an older form is put back whole.
+func TestEditsBringFollowersToTheSameSegment(t *testing.T) {
+	random, edits := rand.New(rand.NewPCG(1, 1)), 0
+	history := []*evaluator.Snapshot{nil, withLongSegment(t)}
+	var followers [4]assembly
+	for i := range followers {
+		followers[i].catchUp(t, history[1], 0, true)
+	}
+	for revision := uint64(2); revision < 600; revision++ {
+		now, _, _ := history[revision-1].Segment("long")
+		c := evaluator.Changes{Revision: revision, Members: []evaluator.MemberEdit{
+			now.Plan([]string{fmt.Sprint(random.IntN(4) + int(revision%2)*4), fmt.Sprint("new-", revision)}, []string{fmt.Sprint(random.IntN(4) + int(1-revision%2)*4)})}}
+		if revision%250 == 0 {
+			older, _, _ := history[revision-20].Segment("long")
+			c.Members, c.Segments = nil, []*evaluator.CompiledSegment{older}
+		}
+		history = append(history, history[revision-1].With(c))
+		who, server := random.IntN(len(followers)), history[revision]
+		a := &followers[who]
+		if other := followers[random.IntN(len(followers))]; other.revision > a.revision {
+			server = other.snapshot
+		}
+		got := a.catchUp(t, server, a.revision-random.Uint64N(min(a.revision, 3)), who > 0)
+		require.True(t, who > 0 || got == 0, "only who asks gets edits")
+		edits += got
+		want, changed, _ := history[server.Revision()].Segment("long")
+		have, at, _ := a.snapshot.Segment("long")
+		require.Equal(t, string(want.Record()), string(have.Record()))
+		require.Equal(t, changed, at)
+	}
+	require.Greater(t, edits, 200)
+}
+
+func TestAnEditThatDoesNotFitAsksForASnapshot(t *testing.T) {
+	before := withLongSegment(t)
+	for _, edit := range []*hoistv1.MemberEdit{
+		{Segment: "other", Revision: 2, Append: []string{"ann"}, Included: 1},
+		{Segment: "long", Revision: 2, Append: []string{"ann"}, Included: 1500},
+		{Segment: "long", Revision: 2, Append: []string{""}, Included: 1501},
+	} {
+		a := &assembly{snapshot: before, epoch: "e", revision: 1}
+		require.ErrorAs(t, a.difference(&hoistv1.Difference{Epoch: "e", From: 1, To: 2, MemberEdits: []*hoistv1.MemberEdit{edit}}), new(*gapError))
+		require.Same(t, before, a.snapshot)
+	}
+}

@@ -14,12 +14,13 @@ const maxAuditRows = 8192
 // auditTail is the head of the chain and the newest rows. rows is only ever appended to and cut at the front, so
 // states share it.
 type auditTail struct {
-	seq    uint64 // number of the newest row, which counts from 1
-	head   digest // hash of the newest row; the next row is chained to it
-	rows   []Audit
-	before digest    // hash of the row before the first of rows
-	keep   int       // how many rows are kept; 0: maxAuditRows
-	news   []Written // rows that came with the publish that this state came with; they are not saved
+	seq     uint64 // number of the newest row, which counts from 1
+	head    digest // hash of the newest row; the next row is chained to it
+	rows    []Audit
+	before  digest    // hash of the row before the first of rows
+	keep    int       // how many rows are kept; 0: maxAuditRows
+	passing int       // of the rows that are expected, how many the others will push out; 0 between commands
+	news    []Written // rows that came with the publish that this state came with; they are not saved
 }
 
 func (a *auditTail) append(row Audit) { a.write(&row, nil) }
@@ -31,9 +32,13 @@ func (a *auditTail) write(row *Audit, record []byte) {
 	row.Seq = a.seq
 	a.head = model.Chain(a.head, row)
 	row.Hash = a.head.Hex()
+	a.news = append(a.news, Written{Audit: *row, Record: record})
+	if a.passing > 0 {
+		a.passing, a.before = a.passing-1, a.head
+		return
+	}
 	a.cut(len(a.rows) + 1 - a.kept())
 	a.rows = append(a.rows, *row)
-	a.news = append(a.news, Written{Audit: *row, Record: record})
 }
 
 // expect makes room for rows that come at once. It first cuts the old ones that these will push out, so that they are not copied.
@@ -42,14 +47,8 @@ func (a *auditTail) expect(rows int) {
 		return // append makes room for many more
 	}
 	a.cut(len(a.rows) + rows - a.kept())
-	a.rows, a.news = slices.Grow(a.rows, rows), slices.Grow(a.news, rows)
-}
-
-// fit gives back the room of rows that came at once and pushed each other out.
-func (a *auditTail) fit(came int) {
-	if came > a.kept()/4 {
-		a.rows = append(make([]Audit, 0, a.kept()+a.kept()/4), a.rows...)
-	}
+	a.passing = max(rows-a.kept(), 0)
+	a.rows, a.news = slices.Grow(a.rows, rows-a.passing), slices.Grow(a.news, rows)
 }
 
 func (a *auditTail) kept() int { return cmp.Or(a.keep, maxAuditRows) }

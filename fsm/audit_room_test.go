@@ -13,8 +13,9 @@ func TestManyRowsAtOnceLeaveNoRoomBehind(t *testing.T) {
 	for range 5000 {
 		a.append(Audit{Verb: verbPutFlag})
 	}
-	a.fit(5000)
 	require.Len(t, a.rows, 100)
 	require.LessOrEqual(t, cap(a.rows), 150)
+	require.NoError(t, VerifyAudit(a.before.Hex(), a.rows))
+	require.Len(t, a.news, 5000)
 	require.Equal(t, uint64(5000), a.rows[99].Seq)
 }

@@ -98,16 +98,16 @@ func checkCommands(outer Scope, commands []Command) evaluator.Problems {
 	}
 	var problems evaluator.Problems
 	for i, c := range commands {
-		at := fmt.Sprintf("/commands/%d", i)
+		at := func() string { return fmt.Sprintf("/commands/%d", i) }
 		if _, ok := c.(batchable); !ok {
-			problems = append(problems, problem(at, "command.batch", c.Verb()+" cannot be part of a batch")...)
+			problems = append(problems, problem(at(), "command.batch", c.Verb()+" cannot be part of a batch")...)
 			continue
 		}
 		if s := scopeOf(c); s != outer && s != (Scope{}) {
-			problems = append(problems, problem(at, "command.scope", "acts in another environment than the batch")...)
+			problems = append(problems, problem(at(), "command.scope", "acts in another environment than the batch")...)
 		}
 		for _, p := range c.check() {
-			p.Field = at + p.Field
+			p.Field = at() + p.Field
 			problems = append(problems, p)
 		}
 	}

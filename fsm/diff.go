@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -75,7 +76,7 @@ type differ struct {
 	scope Scope
 	from  *Environment
 	puts  map[string]Command
-	refs  map[string]evaluator.References // of the new forms
+	refs  map[string]evaluator.References // of the new forms that have any
 	names []string
 }
 
@@ -97,12 +98,13 @@ func (x *differ) flag(f *evaluator.Flag) {
 	}
 	old := it.Flag()
 	settled := f.Settle(old)
-	if it.digest() == digestOf(settled.Canonical()) {
+	record := settled.Canonical()
+	if bytes.Equal(it.Record, record) {
 		return
 	}
 	flipped := *old
 	flipped.Enabled = settled.Enabled
-	if digestOf(flipped.Canonical()) == digestOf(settled.Canonical()) {
+	if old.Enabled != settled.Enabled && bytes.Equal(flipped.Canonical(), record) {
 		x.add(node, SetEnabled{Scope: x.scope, Key: f.Key, Enabled: f.Enabled}, f.References())
 		return
 	}
@@ -118,14 +120,16 @@ func (x *differ) stored(kind ObjectKind, key string) (*item, bool) {
 
 func (x *differ) add(node string, c Command, refs evaluator.References) {
 	x.names = append(x.names, node)
-	x.puts[node], x.refs[node] = c, refs
+	if x.puts[node] = c; len(refs.Flags)+len(refs.Segments) > 0 {
+		x.refs[node] = refs
+	}
 }
 
 // ordered sorts the puts so that each stands after those it depends on. Where they depend on each other in a circle, the first
 // one visited comes last.
 func (x *differ) ordered() []Command {
 	slices.Sort(x.names)
-	done := map[string]bool{}
+	done := make(map[string]bool, len(x.names))
 	var out []Command
 	var visit func(node string)
 	visit = func(node string) {

@@ -221,6 +221,8 @@ func (d *draft) compile() (evaluator.Changes, error) {
 				return changes, d.refused(t, err)
 			}
 			changes.Flags = append(changes.Flags, compiled)
+		case t.ready.members != nil:
+			changes.Members = append(changes.Members, *t.ready.members)
 		case t.ready.segment != nil:
 			changes.Segments = append(changes.Segments, t.ready.segment)
 		default:

@@ -31,11 +31,16 @@ func EncodeCommand(c Command) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	return headed(c, body), nil
+}
+
+// headed puts before the body of a command what it is.
+func headed(c Command, body []byte) []byte {
 	b := make([]byte, 0, len(body)+4)
 	b = append(b, commandVersion)
 	b = binary.AppendUvarint(b, c.row().number)
 	b = append(b, 0)
-	return append(b, body...), nil
+	return append(b, body...)
 }
 
 // DecodeCommand reads what EncodeCommand wrote, strictly: unknown types, fields and versions are refused. The error is
@@ -155,8 +160,16 @@ type nested struct {
 //
 //	{"tenant":"default","environment":"dev","commands":[{"type":6,"body":{"flag":{"key":"checkout",…}}},…]}
 func encodeHolder(c Command, inside []Command) ([]byte, error) {
-	const around = 32 // more than stands around a body
-	outer, bodies, size := scopeOf(c), make([][]byte, len(inside)), 0
+	bodies, err := encodeInside(scopeOf(c), inside)
+	if err != nil {
+		return nil, err
+	}
+	return joinInside(c, inside, bodies)
+}
+
+// encodeInside gives the bodies of commands as they stand inside another.
+func encodeInside(outer Scope, inside []Command) ([][]byte, error) {
+	bodies := make([][]byte, len(inside))
 	for i, inner := range inside {
 		if scopeOf(inner) == outer {
 			inner = withScope(inner, Scope{})
@@ -165,7 +178,15 @@ func encodeHolder(c Command, inside []Command) ([]byte, error) {
 		if bodies[i], err = encodeBody(inner); err != nil {
 			return nil, fmt.Errorf("command %d: %w", i, err)
 		}
-		size += len(bodies[i]) + around
+	}
+	return bodies, nil
+}
+
+// joinInside is encodeHolder of commands whose bodies are there already.
+func joinInside(c Command, inside []Command, bodies [][]byte) ([]byte, error) {
+	size := 0
+	for _, body := range bodies {
+		size += len(body) + nestedOverhead
 	}
 	b, err := beginMember(c, "commands", size)
 	if err != nil {

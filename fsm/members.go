@@ -50,7 +50,22 @@ func (c EditMembers) apply(d *draft) error {
 	if t.now == nil {
 		return missingItem(c)
 	}
+	if served, _, ok := d.env.snapshot.Segment(c.Key); ok && t.now == t.before {
+		if edit := served.Plan(c.Add, c.Remove); served.Takes(edit) {
+			t.editMembers(c, served, edit)
+			return nil
+		}
+	}
 	return d.putSegment(c, c.On(t.defined()))
+}
+
+// editMembers is the shortcut for a long list: it comes to the same record without decoding or compiling it.
+func (t *touch) editMembers(c Command, served *evaluator.CompiledSegment, edit evaluator.MemberEdit) {
+	if len(edit.Append)+len(edit.Remove) == 0 {
+		return
+	}
+	t.define(c, served.Rewrite(t.now.Record, edit), served.References())
+	t.ready = worked{form: form{digest: digestOf(t.now.Record)}, members: &edit}
 }
 
 // On is the segment after the edit. New keys go to the end of the list; s does not change.

@@ -1,7 +1,10 @@
 package fsm_test
 
 import (
+	"bytes"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,4 +58,55 @@ func TestAnEditCarriesOnlyItsKeys(t *testing.T) {
 
 func TestMembersWaitForAllServers(t *testing.T) {
 	require.Error(t, oldNode(t).store.State().Knows(fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
+}
+
+// A long list is edited without being decoded. What is stored, served and refused is as if it had been written whole.
+func TestALongListIsEditedLikeAShortOne(t *testing.T) {
+	odd := []string{",", `"`, `\`, `a","b`, "]", `"]`, `,"include":[`, "größe\n", "user-0"}
+	for seed, want := range []*evaluator.Segment{{Key: "staff"}, {Key: "staff", Description: `,"include":[`, Exclude: []string{"eve"},
+		Annotations: map[string]string{"include": "["}, Rules: []evaluator.SegmentRule{{If: []evaluator.Clause{
+			{Attribute: "plan", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String("pro")}}}}}}} {
+		n, random := newNode(t), rand.New(rand.NewPCG(uint64(seed), 0))
+		for i := range 1300 {
+			want.Include = append(want.Include, fmt.Sprint("user-", i))
+		}
+		want.Include = append(want.Include, odd...)
+		n.do(fsm.PutSegment{Scope: dev, Segment: want})
+		n.put(`{"key":"in","type":"boolean","enabled":true,"variants":[{"key":"true","value":true},{"key":"false","value":false}],
+			"rules":[{"id":"a","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"true"}}],"default":{"variant":"false"}}`)
+		for range 200 {
+			keys := []string{odd[random.IntN(len(odd))], want.Include[0], want.Include[len(want.Include)-1], fmt.Sprint("user-", random.IntN(5000))}
+			edit := fsm.EditMembers{Scope: dev, Key: "staff"}
+			for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
+				if random.IntN(2) == 0 {
+					edit.Add = append(edit.Add, key, key)
+				} else {
+					edit.Remove = append(edit.Remove, key)
+				}
+			}
+			before := n.env().Revision()
+			changed := n.do(edit).Changed
+			want = edit.On(want)
+			stored, _ := n.env().Segment("staff")
+			require.Equal(t, string(want.Canonical()), string(stored.Record))
+			compiled, err := evaluator.CompileSegment(want)
+			require.NoError(t, err)
+			served, _, _ := n.env().Snapshot().Segment("staff")
+			require.Equal(t, string(compiled.Record()), string(served.Record()))
+			require.Equal(t, compiled.Included(), served.Included())
+			_, edited := served.EditSince(before)
+			require.True(t, edited || !changed)
+			for _, key := range keys {
+				context := evaluator.NewContext(key)
+				require.Equal(t, fmt.Sprint(slices.Contains(want.Include, key)), n.env().Snapshot().Evaluate("in", context).Variant, key)
+			}
+		}
+		for _, wrong := range append([]string{"", fmt.Sprintf("%513d", 1)}, want.Exclude...) {
+			n.refuse(fsm.KindInvalid, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{wrong}})
+		}
+		n.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.EditMembers{Key: "staff", Add: []string{"x"}}, fsm.EditMembers{Key: "staff", Add: []string{"y"}}}})
+		served, _, _ := n.env().Snapshot().Segment("staff")
+		require.Contains(t, string(served.Record()), `"x","y"]`)
+		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.save())), "the hashes follow from the records")
+	}
 }

@@ -40,7 +40,6 @@ func (e *Entry) Prepare() {
 // commit takes it only if that one still stands, so it is a shortcut and never another result.
 type prepared struct {
 	base *item // nil: there was none
-	flag *evaluator.Flag
 	item *item
 	worked
 }
@@ -51,6 +50,7 @@ type worked struct {
 	form
 	compiled *evaluator.Compiled
 	segment  *evaluator.CompiledSegment
+	members  *evaluator.MemberEdit // instead of segment: what leads to it from the one that is served
 }
 
 // prepare works out how a staged command will be stored, if it is a flag. fresh is what Entry.Prepare found without a state: it
@@ -72,42 +72,44 @@ func prepareOn(base *item, put PutFlag) *prepared {
 	r := &prepared{base: base}
 	var old *evaluator.Flag
 	if base != nil {
-		old = base.Flag()
+		if old = base.Flag(); old.Type != put.Flag.Type || kindOf(old) != kindOf(put.Flag) {
+			return nil // the commit finds the same and says so
+		}
 	}
-	r.flag = put.Flag.Settle(old)
-	r.item = newItem(put.Flag.Key, r.flag.Canonical(), r.flag.References())
+	f := put.Flag.Settle(old)
+	r.item = newItem(f.Key, f.Canonical(), f.References())
 	r.form = formOf(r.item.Record)
 	var err error
-	if r.compiled, err = evaluator.CompileOf(r.flag, r.item.Record); err != nil {
-		return nil // the commit finds the same and says so
+	if r.compiled, err = evaluator.CompileOf(f, r.item.Record); err != nil {
+		return nil // likewise
 	}
 	return r
 }
 
-// take uses what was prepared, if the flag it was prepared against still stands.
-func (t *touch) take(c Command, r *prepared) bool {
-	if t.now != r.base {
-		return false
-	}
-	if t.now != nil && bytes.Equal(t.now.Record, r.item.Record) {
-		return true
-	}
-	fresh := *r.item
-	t.now, t.verb, t.flag, t.decoded, t.ready = &fresh, c.Verb(), r.flag, false, r.worked
-	return true
+// preparedPut stands for a staged PutFlag that was prepared. It tells rights and policies what will happen, but has no Flag: decoded,
+// that takes three times the memory of its record, and is seldom needed again. It is never applied or encoded; see stagedPart.apply.
+type preparedPut struct {
+	PutFlag
+	ready *prepared
 }
 
+func (c preparedPut) target() Target { return c.Target(ObjectFlag, c.ready.item.Key) }
+
 // quick stores a flag as it was prepared; false means that the long way has to be gone.
-func (d *draft) quick(c PutFlag, r *prepared) bool {
-	t := d.at(ObjectFlag, c.Flag.Key)
-	if r == nil {
+func (d *draft) quick(c preparedPut) bool {
+	r := c.ready
+	t := d.at(ObjectFlag, r.item.Key)
+	if t.now != r.base || t.now == nil && (d.occupant(t.key) != "" || d.before.flags.Len()+len(d.folded) > maxFlags) {
 		return false
 	}
-	var old *evaluator.Flag
-	if t.now != nil {
-		old = t.declared()
+	if d.files {
+		d.held = append(d.held, t)
 	}
-	return d.mayPut(c, t, c.Flag, old) == nil && t.take(c, r)
+	if t.now == nil || !bytes.Equal(t.now.Record, r.item.Record) {
+		fresh := *r.item
+		t.now, t.verb, t.flag, t.decoded, t.ready = &fresh, c.Verb(), nil, false, r.worked
+	}
+	return true
 }
 
 // recentFlags remembers what the flags that were changed last decode and compile to: who changes a flag often changes it again.

@@ -25,29 +25,28 @@ const (
 
 // stagedChange is a big write on its way: decoded and checked, but invisible until its Commit. It is immutable.
 type stagedChange struct {
-	scope    Scope
-	id       string
-	at       int64 // leader time of the newest part
-	parts    []*stagedPart
-	bytes    int
-	hash     digest // chain over the encodings of parts; a Commit names it, so that it commits what was sent and nothing else
-	fragment []byte // of a command whose last fragment has not come
+	scope     Scope
+	id        string
+	at        int64 // leader time of the newest part
+	parts     []*stagedPart
+	bytes     int
+	hash      digest   // chain over the encodings of parts; a Commit names it, so that it commits what was sent and nothing else
+	fragments [][]byte // of a command whose last fragment has not come
 }
 
 // stagedPart is a Stage command with what it holds, a command that came in fragments with its last one. It is immutable.
 type stagedPart struct {
 	encoded  []byte
-	commands []Command
-	ready    []*prepared // what of each command could be worked out early; nil where nothing
+	commands []Command // flags that could be worked out early stand here as preparedPut
 }
 
 // commands lists what the change will do.
 func (s *stagedChange) commands() []Command {
-	var all []Command
-	for _, p := range s.parts {
-		all = append(all, p.commands...)
+	lists := make([][]Command, len(s.parts))
+	for i, p := range s.parts {
+		lists[i] = p.commands
 	}
-	return all
+	return slices.Concat(lists...)
 }
 
 func stageChain(previous digest, part []byte) digest {
@@ -94,6 +93,14 @@ func (s staging) room(i, bytes int) bool {
 		bytes += other.bytes
 	}
 	return (i >= 0 || len(s) < maxStaged) && bytes <= maxStagedBytes
+}
+
+// StagedBytes is the size of the large writes that are under way. A saved state holds their parts as the log does.
+func StagedBytes(s *State) (bytes int) {
+	for _, c := range s.staged {
+		bytes += c.bytes
+	}
+	return bytes
 }
 
 func stageLeaf(c *stagedChange, n int, part []byte) sum {
@@ -189,23 +196,23 @@ func (s *stagedChange) with(c Stage, part []byte, now int64, e *Environment) (*s
 	next.parts = append(slices.Clip(s.parts), added)
 	added.add(e, c.Commands, c.ready)
 	if len(c.Fragment) > 0 {
-		next.fragment = append(slices.Clip(s.fragment), c.Fragment...)
+		next.fragments = append(slices.Clip(s.fragments), c.Fragment)
 	}
 	if !c.Last {
 		return &next, nil
 	}
-	whole, err := DecodeCommand(next.fragment)
+	whole, err := DecodeCommand(bytes.Join(next.fragments, nil))
 	if err != nil {
 		return nil, &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(), Err: err,
 			Detail: fmt.Sprintf("the fragments of change %q make no command: %v", c.Change, err)}
 	}
-	next.fragment = nil
+	next.fragments = nil
 	whole = withDefault(whole, c.Scope)
 	if problems := checkWhole(c.Scope, whole); len(problems) > 0 {
 		return nil, &Error{Kind: KindInvalid, Op: c.Verb(), Target: whole.target().String(), Problems: problems,
 			Detail: "the change breaks rules; correct the named fields"}
 	}
-	added.add(e, []Command{whole}, nil)
+	added.commands = append(added.commands, whole)
 	return &next, nil
 }
 
@@ -220,15 +227,41 @@ func checkWhole(scope Scope, c Command) evaluator.Problems {
 
 // add completes a part that nobody has seen yet. ready may hold what each command is where nothing stands yet.
 func (p *stagedPart) add(e *Environment, commands []Command, ready []*prepared) {
-	p.commands = append(p.commands, commands...)
-	p.ready = slices.Grow(p.ready, len(commands))
+	p.commands = slices.Clone(commands)
 	for i, c := range commands {
 		var fresh *prepared
 		if ready != nil {
 			fresh = ready[i]
 		}
-		p.ready = append(p.ready, prepare(e, c, fresh))
+		if r := prepare(e, c, fresh); r != nil {
+			p.commands[i] = preparedPut{PutFlag{Scope: scopeOf(c)}, r}
+		}
 	}
+}
+
+// apply carries out the commands of a part. It is decoded again if what was prepared of a flag no longer holds.
+func (p *stagedPart) apply(d *draft) error {
+	var sent []Command
+	for i, c := range p.commands {
+		if put, ok := c.(preparedPut); ok {
+			if d.quick(put) {
+				continue
+			}
+			if sent == nil {
+				stage, err := DecodeCommand(p.encoded)
+				if err != nil {
+					return err
+				}
+				sent = inside(d.state, stage)
+			}
+			c = sent[i]
+		}
+		d.hold(c)
+		if err := c.apply(d); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Commit makes a staged change happen, atomically, like a Batch.
@@ -275,21 +308,16 @@ func (c Commit) apply(d *draft) error {
 		return notFound(c, fmt.Sprintf("change %q is not staged, or was for more than 10 minutes; send it again", c.Change))
 	}
 	change := s.staged[i]
-	if len(change.parts) != c.Parts || change.hash.Hex() != c.Hash || change.fragment != nil {
+	if len(change.parts) != c.Parts || change.hash.Hex() != c.Hash || change.fragments != nil {
 		return &Error{Kind: KindConflict, Op: c.Verb(), Target: c.target().String(),
 			Detail: fmt.Sprintf("change %q is staged in %d parts with another hash; send it again under a new id", c.Change, len(change.parts))}
 	}
 	s.staged.drop(i, &s.rest)
 	d.since, d.files = c.Since, c.Files
+	d.room(len(change.commands()))
 	for _, part := range change.parts {
-		for n, inner := range part.commands {
-			d.hold(inner)
-			if put, ok := inner.(PutFlag); ok && d.quick(put, part.ready[n]) {
-				continue
-			}
-			if err := inner.apply(d); err != nil {
-				return err
-			}
+		if err := part.apply(d); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -326,23 +354,13 @@ func split(c Command, change string) (parts []Command, encoded [][]byte, err err
 	if b, ok := c.(Batch); ok {
 		inner, since, files = b.Commands, b.Since, b.Files
 	}
-	stages, err := pack(scope, change, inner)
-	if err != nil {
+	p := packer{scope: scope, change: change}
+	if err := p.pack(inner); err != nil {
 		return nil, nil, err
 	}
-	var hash digest
-	for i := range stages {
-		stages[i].Part = i
-		b, err := EncodeCommand(stages[i])
-		if err != nil {
-			return nil, nil, err
-		}
-		hash = stageChain(hash, b)
-		parts, encoded = append(parts, stages[i]), append(encoded, b)
-	}
-	commit := Commit{Scope: scope, Change: change, Parts: len(stages), Hash: hash.Hex(), Since: since, Files: files}
+	commit := Commit{Scope: scope, Change: change, Parts: len(p.stages), Hash: p.hash.Hex(), Since: since, Files: files}
 	last, err := EncodeCommand(commit)
-	return append(parts, commit), append(encoded, last), err
+	return append(p.stages, commit), append(p.encoded, last), err
 }
 
 // fits encodes a command that is small enough for one entry; nil: it is not. A large batch is not encoded to its end to
@@ -383,41 +401,64 @@ const (
 	fragmentBytes = (MaxCommand - stageOverhead) / 4 * 3
 )
 
+// packer makes the stages of one write.
+type packer struct {
+	scope   Scope
+	change  string
+	stages  []Command
+	encoded [][]byte
+	hash    digest
+}
+
 // pack fills stages with whole commands in order, and cuts a command that alone is too large into fragments. A command larger
 // than a stage should be, but not too large for an entry, gets a stage of its own.
-func pack(scope Scope, change string, commands []Command) ([]Stage, error) {
-	encoded, total := make([][]byte, len(commands)), 0
+func (p *packer) pack(commands []Command) error {
+	bodies, err := encodeInside(p.scope, commands)
+	if err != nil {
+		return err
+	}
+	// Each counts as it would be encoded alone. All releases cut at the same places, so that any server can go on with a retry.
+	sizes, total, named := make([]int, len(commands)), 0, len(mustEncode(p.scope))-1
 	for i, c := range commands {
-		var err error
-		if encoded[i], err = EncodeCommand(c); err != nil {
-			return nil, fmt.Errorf("command %d: %w", i, err)
+		if sizes[i] = len(headed(c, nil)) + len(bodies[i]) + nestedOverhead; scopeOf(c) == p.scope {
+			sizes[i] += named
 		}
-		total += len(encoded[i]) + nestedOverhead
+		total += sizes[i]
 	}
 	size := min(max(total/fewStages, minStage), maxStage)
-	var stages []Stage
-	open, room := Stage{Scope: scope, Change: change}, size
-	flush := func() {
-		if len(open.Commands) > 0 {
-			stages = append(stages, open)
+	for from, to := 0, 1; from < len(commands) && err == nil; from, to = to, to+1 {
+		for used := sizes[from]; to < len(commands) && used+sizes[to] <= size; to++ {
+			used += sizes[to]
 		}
-		open, room = Stage{Scope: scope, Change: change}, size
+		if sizes[from] > MaxCommand-stageOverhead {
+			err = p.fragments(commands[from])
+		} else {
+			err = p.add(Stage{Commands: commands[from:to:to]}, bodies[from:to])
+		}
+		clear(bodies[from:to])
 	}
-	for i, c := range commands {
-		b := encoded[i]
-		if len(b)+nestedOverhead > room {
-			flush()
-		}
-		if len(b)+nestedOverhead <= MaxCommand-stageOverhead {
-			open.Commands = append(open.Commands, c)
-			room -= len(b) + nestedOverhead
-			continue
-		}
-		for piece := range slices.Chunk(b, fragmentBytes) {
-			stages = append(stages, Stage{Scope: scope, Change: change, Fragment: piece})
-		}
-		stages[len(stages)-1].Last = true
+	return err
+}
+
+func (p *packer) fragments(c Command) error {
+	rest, err := EncodeCommand(c)
+	for len(rest) > 0 && err == nil {
+		n := min(len(rest), fragmentBytes)
+		rest, err = rest[n:], p.add(Stage{Fragment: rest[:n:n], Last: n == len(rest)}, nil)
 	}
-	flush()
-	return stages, nil
+	return err
+}
+
+// add numbers a stage and encodes it around the bodies of its commands.
+func (p *packer) add(s Stage, bodies [][]byte) (err error) {
+	s.Scope, s.Change, s.Part = p.scope, p.change, len(p.stages)
+	var body []byte
+	if len(bodies) > 0 {
+		body, err = joinInside(s, s.Commands, bodies)
+	} else {
+		body, err = s.encode()
+	}
+	b := headed(s, body)
+	p.stages, p.encoded, p.hash = append(p.stages, s), append(p.encoded, b), stageChain(p.hash, b)
+	return err
 }

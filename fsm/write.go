@@ -149,7 +149,6 @@ func (d recorder) record() {
 			d.recordOverrides(t)
 		}
 	}
-	d.state.audit.fit(defined)
 }
 
 // recordDefinition gives a changed definition its new version, hashes and audit row. Deleting a flag also forgets its uses and

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -9,6 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
@@ -192,11 +194,13 @@ func showChanges(a *command.App, changes []*hoistv1.ManifestChange) {
 		return
 	}
 	sign := map[string]string{"create": "+", "update": "~", "delete": "-"}
+	var lines strings.Builder // there may be 100,000, which take long one by one
 	for _, change := range changes {
 		words := ""
 		if len(change.GetLines()) > 0 {
 			words = ": " + strings.Join(change.GetLines(), "; ")
 		}
-		a.Print("%s %s %s%s\n", sign[change.GetAction()], change.GetObject(), change.GetKey(), words)
+		output.Printf(&lines, "%s %s %s%s\n", sign[change.GetAction()], change.GetObject(), change.GetKey(), words)
 	}
+	fmt.Fprint(a.Stdout, lines.String())
 }

@@ -103,9 +103,10 @@ func (pr *progress) learn() error {
 func (pr *progress) boundTail() {
 	pause := time.NewTimer(progressEvery)
 	defer pause.Stop()
-	before := int64(-1)
+	before, heavy := int64(-1), pr.node.machine.heavy
 	for {
 		select {
+		case <-heavy:
 		case <-pause.C:
 		case <-pr.node.ctx.Done():
 			return
@@ -115,10 +116,11 @@ func (pr *progress) boundTail() {
 		if tail == before {
 			limit /= quietShare
 		}
-		before = tail
+		before, heavy = tail, pr.node.machine.heavy
+		tail -= int64(fsm.StagedBytes(pr.node.cfg.Store.State())) // a snapshot makes these no quicker to read
 		if err := pr.snapshotIfLong(tail, limit); err != nil && pr.node.ctx.Err() == nil {
 			pr.node.log.Warn("no snapshot could be written; the next start takes longer", "error", err)
-			next = time.Minute
+			next, heavy = time.Minute, nil
 		}
 		pause.Reset(next)
 	}

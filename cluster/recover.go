@@ -78,7 +78,8 @@ func checkReplay(stores *storage.Stores, last uint64) error {
 
 // offlineMachine is a state machine that replays a log without a node.
 func offlineMachine() *machine {
-	return &machine{store: fsm.NewStore(), applied: func(uint64, uint64) {}, configuration: func(uint64, raft.Configuration) {},
+	return &machine{store: fsm.NewStore(), heavy: make(chan struct{}, 1),
+		applied: func(uint64, uint64) {}, configuration: func(uint64, raft.Configuration) {},
 		fail: func(error) {}, duration: newMetrics().apply}
 }
 

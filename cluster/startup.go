@@ -115,7 +115,7 @@ func (n startup) openStores() (err error) {
 	n.disk = &storage.GuardedLog{LogStore: n.stores.Log, Stable: n.stores.Stable, Duration: n.metrics.fsync, Fail: n.fail, Isolate: n.isolate,
 		MakeRoom: n.space.outOfSpace, Absent: func() { n.terms.endTerm(); n.changed.raise() }, End: runtime.Goexit, Covered: n.stores.Covered}
 	// Followers that keep up get their entries from this cache, not from the disk.
-	n.logs, err = raft.NewLogCache(512, n.disk)
+	n.logs, err = raft.NewLogCache(128, n.disk) // two messages to a follower; after a large write each entry holds 64 KiB
 	return err
 }
 

@@ -24,9 +24,10 @@ type machine struct {
 	fail          func(error)
 	duration      prometheus.Observer
 
-	halted     atomic.Bool  // an entry could not be applied by this release: nothing may be applied after it
-	snapshotAt atomic.Int64 // unix nanoseconds of the newest snapshot
-	tail       atomic.Int64 // weight of the log applied since that snapshot, see weigh
+	halted     atomic.Bool   // an entry could not be applied by this release: nothing may be applied after it
+	snapshotAt atomic.Int64  // unix nanoseconds of the newest snapshot
+	tail       atomic.Int64  // weight of the log applied since that snapshot, see weigh
+	heavy      chan struct{} // has an element when tail has grown by heavyWeight at once
 }
 
 var errHalted = errors.New("this server met an entry it must not apply and is about to end")
@@ -60,14 +61,16 @@ func (m *machine) apply(logs []*raft.Log, entries []fsm.Entry) []any {
 	m.mark.Note(logs[len(logs)-1].Index) // before a reader can see it
 	start := time.Now()
 	var fatal *fsm.LawError
+	var weight int64
 	for i, o := range m.store.Apply(entries) {
 		responses[i] = o
-		m.tail.Add(weigh(entries[i], o))
+		weight += weigh(entries[i], o)
 		if fatal == nil && errors.As(o.Err, &fatal) {
 			m.halted.Store(true)
 			m.fail(exitError(fatal))
 		}
 	}
+	m.lengthen(weight)
 	m.duration.Observe(time.Since(start).Seconds())
 	if m.halted.Load() {
 		return responses
@@ -92,6 +95,28 @@ func weigh(e fsm.Entry, o fsm.Outcome) int64 {
 		return int64(len(e.Data))
 	}
 	return int64(max(len(e.Data), o.Receipt.Items*changeWeight))
+}
+
+const (
+	// heavyWeight is worth asking at once whether a snapshot is due.
+	heavyWeight = 1 << 20
+	// A record of that size weighs one in so many of its bytes: the edit of a long segment is a short entry that writes all of it again.
+	recordShare = 8
+)
+
+// lengthen adds the weight of the entries that were applied just now to the tail.
+func (m *machine) lengthen(weight int64) {
+	for _, row := range m.store.State().News() {
+		if len(row.Record) >= heavyWeight {
+			weight += int64(len(row.Record) / recordShare)
+		}
+	}
+	if m.tail.Add(weight); weight >= heavyWeight {
+		select {
+		case m.heavy <- struct{}{}:
+		default:
+		}
+	}
 }
 
 // Apply applies one entry.

@@ -144,7 +144,12 @@ func (a *Archiver) advance() {
 			}
 			a.rows = nil
 		}
-		a.rows, before = append(a.rows, a.of(state).News()...), state
+		if news := a.of(state).News(); len(a.rows) == 0 {
+			a.rows = slices.Clip(news) // those of a large write are not copied
+		} else {
+			a.rows = append(a.rows, news...)
+		}
+		before = state
 	}
 }
 

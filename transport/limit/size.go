@@ -15,7 +15,8 @@ import (
 
 const (
 	freeSize = 8 << 20 // what a compressed message may always expand to
-	maxRatio = 500     // beyond that, how many times its size; flags that resemble each other come to 150
+	// MaxRatio is how many times its size beyond that; flags that resemble each other come to 150.
+	MaxRatio = 500
 	// MaxValues bounds the values in a message: a segment has a million keys at most. An object counts as ten, it takes as much room.
 	MaxValues = 1_500_000
 	perObject = 10
@@ -53,9 +54,9 @@ func (g *Gunzip) Reset(from io.Reader) error {
 func (g *Gunzip) Read(b []byte) (int, error) {
 	n, err := g.Reader.Read(b)
 	// Up to freeSize a message may expand as it likes, beyond it only in proportion to what was sent.
-	if g.written += int64(n); g.written > freeSize && g.written > maxRatio*g.from.n {
+	if g.written += int64(n); g.written > freeSize && g.written > MaxRatio*g.from.n {
 		return n, connect.NewError(connect.CodeResourceExhausted,
-			fmt.Errorf("the compressed message expands to more than %d times its size; send it without compression", maxRatio))
+			fmt.Errorf("the compressed message expands to more than %d times its size; send it without compression", MaxRatio))
 	}
 	return n, err
 }

@@ -25,11 +25,12 @@ type manifestService struct{ *writer }
 // Everything is decided in the function that makes the command, by the state as it is. Since lets fsm refuse the batch if somebody
 // changes the same objects before it is applied.
 func (s manifestService) Apply(ctx context.Context, r *hoistv1.ApplyRequest) (*hoistv1.ApplyResponse, error) {
-	content, err := decodeManifest(r.GetManifest())
+	putBack(ctx, r.GetManifest())
+	ask, err := s.request(ctx, r)
 	if err != nil {
 		return nil, err
 	}
-	ask, err := s.request(ctx, r)
+	content, err := decodeManifest(ctx, r.GetManifest())
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +53,7 @@ func (s manifestService) Apply(ctx context.Context, r *hoistv1.ApplyRequest) (*h
 		} else if state.ClusterVersion() >= 2 {
 			batch.Files, batch.Commands = true, append(commands, env.Adopt(scope, content)...)
 		}
+		content = fsm.Content{} // or it would stay in memory until the write is done
 		// One without commands is written too, or its retry would overwrite what somebody else has done since.
 		return batch, nil
 	})
@@ -70,7 +72,8 @@ func (s manifestService) Diff(ctx context.Context, r *hoistv1.DiffRequest) (*hoi
 	if err != nil {
 		return nil, err
 	}
-	content, err := decodeManifest(r.GetManifest())
+	putBack(ctx, r.GetManifest())
+	content, err := decodeManifest(ctx, r.GetManifest())
 	if err != nil {
 		return nil, err
 	}
@@ -105,8 +108,17 @@ func (s manifestService) Export(ctx context.Context, r *hoistv1.ExportRequest) (
 	return &hoistv1.ExportResponse{Manifest: m, EnvironmentRevision: env.Revision(), Position: s.position(state)}, nil
 }
 
-// decodeManifest reads every definition and reports the problems of all of them, with the place in the manifest.
-func decodeManifest(m *hoistv1.Manifest) (fsm.Content, error) {
+// decodeManifest reads every definition and reports the problems of all of them, with the place in the manifest. It empties m
+// on the way, so that no definition is in memory twice.
+func decodeManifest(ctx context.Context, m *hoistv1.Manifest) (fsm.Content, error) {
+	err := need(ctx, func(e *estimate) {
+		for _, record := range slices.Concat(m.GetFlags(), m.GetSegments(), m.GetSchedules()) {
+			e.add(decodedSize(record))
+		}
+	})
+	if err != nil {
+		return fsm.Content{}, err
+	}
 	content := fsm.Content{StatesSchedules: m.GetStatesSchedules()}
 	var problems evaluator.Problems
 	content.Flags = definitions("/flags", m.GetFlags(), evaluator.DecodeFlag, &problems)
@@ -152,6 +164,7 @@ func definitions[T interface{ Check() evaluator.Problems }](place string, record
 			return nil
 		}
 		one, err := decode(record)
+		records[i] = nil
 		var found evaluator.Problems
 		if err != nil {
 			found = asProblems(err)
@@ -159,7 +172,9 @@ func definitions[T interface{ Check() evaluator.Problems }](place string, record
 			found = one.Check()
 			out = append(out, one)
 		}
-		*problems = append(*problems, prefixed(fmt.Sprintf("%s/%d", place, i), found)...)
+		if len(found) > 0 {
+			*problems = append(*problems, prefixed(fmt.Sprintf("%s/%d", place, i), found)...)
+		}
 	}
 	return out
 }

@@ -38,12 +38,20 @@ func fixed(c fsm.Command) makeCommand {
 
 // fingerprint is 16 bytes of SHA-256 over texts, each behind its length.
 func fingerprint(texts ...string) []byte {
+	last := len(texts) - 1
+	return fingerprintWith([]byte(texts[last]), texts[:last]...)
+}
+
+// fingerprintWith is fingerprint with a last text that may be too long to be copied.
+func fingerprintWith(last []byte, texts ...string) []byte {
 	var b []byte
 	for _, text := range texts {
 		b = append(binary.AppendUvarint(b, uint64(len(text))), text...)
 	}
-	sum := sha256.Sum256(b)
-	return sum[:16]
+	h := sha256.New()
+	h.Write(binary.AppendUvarint(b, uint64(len(last))))
+	h.Write(last)
+	return h.Sum(nil)[:16]
 }
 
 // WriteRequest is a message that asks for a write.
@@ -78,7 +86,7 @@ func requestOf(who auth.Caller, procedure string, r WriteRequest) (request, erro
 		return request{}, err
 	}
 	scope := who.Scope(auth.EnvironmentOf(r))
-	ask.fingerprint = fingerprint(procedure, scope.Tenant, scope.Environment, string(body))
+	ask.fingerprint = fingerprintWith(body, procedure, scope.Tenant, scope.Environment)
 	return ask, nil
 }
 

@@ -59,6 +59,10 @@ func (s segmentService) Get(ctx context.Context, r *hoistv1.GetSegmentRequest) (
 }
 
 func (s segmentService) Put(ctx context.Context, r *hoistv1.PutSegmentRequest) (*hoistv1.SegmentReceipt, error) {
+	keys := len(r.GetSegment().GetInclude()) + len(r.GetSegment().GetExclude())
+	if err := need(ctx, func(e *estimate) { e.add(perValue * keys) }); err != nil {
+		return nil, err
+	}
 	segment, err := wire.DecodeSegment(r.GetSegment())
 	if err != nil {
 		return nil, err

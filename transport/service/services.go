@@ -43,7 +43,7 @@ type Services struct {
 // New makes the services of a node.
 func New(cfg Config) *Services {
 	read := &reader{store: cfg.Store, from: cfg.Source, auth: cfg.Auth}
-	return &Services{cfg: cfg, items: items{&writer{reader: read, node: cfg.Node},
+	return &Services{cfg: cfg, items: items{&writer{reader: read, node: cfg.Node, memory: limit.NewMemory()},
 		&changeLog{ledger: cfg.Ledger, rollouts: cfg.Rollouts, verifying: make(chan struct{}, 1)}}}
 }
 
@@ -74,10 +74,10 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 	cluster := clusterService{s.reader, s.cfg.Admin, s.cfg.Version}
 	return []Mounted{
 		serves(hoistv1connect.NewFlagServiceHandler(s.Flags(), common...)),
-		serves(hoistv1connect.NewSegmentServiceHandler(segmentService{s.items}, large...)),
+		serves(s.uploading(hoistv1connect.NewSegmentServiceHandler(segmentService{s.items}, large...))),
 		serves(hoistv1connect.NewEnvironmentServiceHandler(environmentService{s.writer}, common...)),
 		serves(hoistv1connect.NewTenantServiceHandler(tenantService{s.writer}, common...)),
-		serves(hoistv1connect.NewManifestServiceHandler(manifestService{s.writer}, large...)),
+		serves(s.uploading(hoistv1connect.NewManifestServiceHandler(manifestService{s.writer}, large...))),
 		serves(hoistv1connect.NewClusterServiceHandler(cluster, common...)),
 		serves(hoistv1connect.NewBackupServiceHandler(backupService{cluster}, common...)).
 			streaming(hoistv1connect.BackupServiceBackupProcedure, hoistv1connect.BackupServiceRestoreProcedure),

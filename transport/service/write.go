@@ -14,6 +14,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/trace"
@@ -24,7 +25,8 @@ const maxComment = 512
 // writer is what services write through, and read.
 type writer struct {
 	*reader
-	node source.Node
+	node   source.Node
+	memory *limit.Memory
 }
 
 // write is the one way from a request into the log:
@@ -120,6 +122,11 @@ func (s *writer) submit(ctx context.Context, p fsm.Proposal, cmd fsm.Command, dr
 	if err := s.store.State().Knows(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
+	claim := s.memory.Claim()
+	defer claim.Release()
+	if err := s.reserve(ctx, claim, cmd); err != nil {
+		return fsm.Receipt{}, err
+	}
 	if dryRun {
 		return s.try(p, cmd)
 	}
@@ -143,7 +150,7 @@ func (s *writer) stage(ctx context.Context, p fsm.Proposal, cmd fsm.Command) (fs
 		if i < len(parts)-1 { // a staged part: invisible, and nothing to compare yet
 			sent.RequestID, sent.ExpectedRevision = partID(name, i), nil
 		}
-		sent.Command = part
+		sent.Command, parts[i] = part, nil // the state has a copy from now on
 		if receipt, err = s.propose(ctx, &sent); err != nil {
 			return fsm.Receipt{}, err
 		}

@@ -1,4 +1,4 @@
-// Command tables measures and writes the tables of docs/benchmarks.md: what stands between <!-- begin NAME --> and
+// Command tables measures and writes the tables of docs/benchmarks.md and docs/sizing.md: what stands between <!-- begin NAME --> and
 // <!-- end NAME --> is replaced by what this machine gives now.
 //
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/benchmarks.md
@@ -38,6 +38,7 @@ func sections() []section {
 		{"fanout", bench("fanout")},
 		{"reconnect", bench("reconnect")},
 		{"reconnectkilled", bench("reconnect", "--kill")},
+		{"growth", bench("growth")},
 	}
 }
 
@@ -59,6 +60,9 @@ func run(hoist, doc, only string) error {
 	}
 	for _, s := range sections() {
 		if only != "" && !slices.Contains(strings.Split(only, ","), s.name) {
+			continue
+		}
+		if only == "" && !bytes.Contains(page, []byte("<!-- begin "+s.name+" -->")) { // it belongs to another page
 			continue
 		}
 		fmt.Fprintln(os.Stderr, s.name, "…")
@@ -117,6 +121,9 @@ func markdown(text string) string {
 	}
 	var b strings.Builder
 	for i, line := range lines {
+		if i == 0 {
+			line = strings.ToLower(line)
+		}
 		row := []rune(line)
 		var cells []string
 		for j, from := range starts {
@@ -124,7 +131,7 @@ func markdown(text string) string {
 			if j+1 < len(starts) {
 				to = min(to, starts[j+1])
 			}
-			cells = append(cells, strings.ToLower(strings.TrimSpace(string(row[min(from, to):to]))))
+			cells = append(cells, strings.TrimSpace(string(row[min(from, to):to])))
 		}
 		fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | "))
 		if i == 0 {

@@ -28,6 +28,7 @@ type Server struct {
 	Join               []string     // gossip addresses of the cluster it starts with
 	Dir                string       // holds its data, and what it prints in the file log
 	Log                string       // the --log-store of a new node
+	Variables          []string     // NAME=value, beside those of this process
 	Node               *remote.Node // connection to it
 	NeedsTokens        bool         // its API demands tokens; most benchmarks do without
 	EvaluationToken    string       // empty when the API demands none
@@ -86,7 +87,7 @@ func (c *Server) Start() error {
 	if !c.NeedsTokens {
 		process.Args = append(process.Args, "--insecure-no-auth")
 	}
-	process.Env = Environment()
+	process.Env = append(Environment(), c.Variables...)
 	process.Stdout, process.Stderr = output, output
 	ownGroup(process)
 	stdin, err := process.StdinPipe()

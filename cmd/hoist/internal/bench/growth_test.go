@@ -1,0 +1,45 @@
+package bench
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+func TestATreeAddsUpItsLevels(t *testing.T) {
+	const ms = time.Millisecond
+	server, edge := arrivals{{1 * ms, 2 * ms, 3 * ms}}, arrivals{{10 * ms, 20 * ms, 30 * ms}}
+	for _, want := range []struct {
+		subscribers, edges int
+		last               time.Duration
+	}{{2, 0, 3 * ms}, {4, 2, 33 * ms}, {9, 3, 35 * ms}, {27, 12, 66 * ms}} {
+		last, edges := simulateTree(server, edge, want.subscribers, rand.New(rand.NewPCG(1, 1)))
+		require.Equal(t, want.last, last)
+		require.Equal(t, want.edges, edges)
+	}
+}
+
+func TestBenchGrowthMeasuresEveryRow(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts server processes, and waits until they are at rest")
+	}
+	alone(t)
+	t.Setenv("BE_HOIST", "1")
+	var answer struct{ Results []figure }
+	require.NoError(t, json.Unmarshal([]byte(does(t, "bench", "growth", "--flags", "100", "--members", "2000", "--environments", "10",
+		"--subscribers", "20", "-o", "json")), &answer))
+	measured := map[string]bool{}
+	for _, f := range answer.Results {
+		measured[f.Row] = true
+		require.True(t, f.Value > 0 || f.Unit == "kB", f.What)
+		require.True(t, f.Value < 200 || f.Unit != "bytes", f.What)
+	}
+	require.Len(t, measured, len(growthRows))
+	refuses(t, failure.ExitUsage, "some of apply,", "bench", "growth", "--rows", "aply")
+	refuses(t, failure.ExitUsage, "at least 10", "bench", "growth", "--flags", "0")
+}

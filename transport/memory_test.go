@@ -21,7 +21,7 @@ func TestAFullServerRefusesLargeRequestsAndTakesSmallOnes(t *testing.T) {
 	flags := func(count int, operator, values string) *hoistv1.ApplyRequest {
 		m := &hoistv1.Manifest{}
 		for i := range count {
-			m.Flags = append(m.Flags, fmt.Appendf(nil, `{"key":"f%d","type":"boolean","variants":[{"key":"on","value":true}],"default":{"variant":"on"},`+
+			m.Flags = append(m.Flags, fmt.Appendf(nil, `{"key":"f%d","type":"number","variants":[{"key":"on","value":1}],"default":{"variant":"on"},`+
 				`"rules":[{"id":"a","if":[{"attribute":"a","operator":%q,"values":[%s]}],"then":{"variant":"on"}}]}`, i, operator, values))
 		}
 		return &hoistv1.ApplyRequest{Manifest: m, Write: &hoistv1.WriteOptions{RequestId: "the-same"}}

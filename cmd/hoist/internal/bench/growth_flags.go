@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // growthFlag is a flag of manyFlags, as people write it.
@@ -204,8 +205,11 @@ func (g *growth) ceiling(ctx context.Context) error {
 		if err := processes.AwaitCurrent(ctx, []*processes.Server{s}); err != nil {
 			return err
 		}
-		taken, environments := 0, []string{filled, "production"}
+		taken, environments := 0, []string{"first", "second"}
 		for _, environment := range environments {
+			if _, err := s.Node.Envs.Create(ctx, &hoistv1.CreateEnvironmentRequest{Key: environment}); err != nil {
+				return err
+			}
 			if _, err := g.apply(ctx, s, environment, g.flags); err == nil {
 				taken++
 			} else if !strings.Contains(err.Error(), "MiB of memory") {

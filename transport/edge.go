@@ -44,6 +44,8 @@ type EdgeConfig struct {
 	MaxStreams   int
 	StreamAge    time.Duration
 	NoFastPath   bool
+	NoFlagd      bool
+	NoUnleash    bool
 	Traced       bool
 	TraceEvery   int
 }
@@ -80,7 +82,7 @@ func NewEdge(cfg EdgeConfig) (*Server, error) {
 	s, err := newServer(Config{
 		Store: fsm.NewStore(), Logger: cfg.Logger, Registry: cfg.Registry, Version: cfg.Version,
 		PublicPrefix: cfg.PublicPrefix, MaxStreams: cfg.MaxStreams, StreamAge: cfg.StreamAge, NoAuth: cfg.NoAuth, NoFastPath: cfg.NoFastPath,
-		Traced: cfg.Traced, TraceEvery: cfg.TraceEvery,
+		Traced: cfg.Traced, TraceEvery: cfg.TraceEvery, NoFlagd: cfg.NoFlagd, NoUnleash: cfg.NoUnleash,
 		Events: e,
 	}, e, cfg.Keyring)
 	if err != nil {

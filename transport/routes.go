@@ -115,10 +115,17 @@ func (s *Server) common() []connect.HandlerOption {
 		connect.WithInterceptors(interceptor{s}),
 		connect.WithRecover(s.recovered),
 		connect.WithReadMaxBytes(limit.MaxManagementBody),
-		connect.WithCompressMinBytes(compressFrom),
-		connect.WithCompression("gzip", func() connect.Decompressor { return new(limit.Gunzip) }, func() connect.Compressor { return gzip.NewWriter(io.Discard) }),
+		compression(),
 		connect.WithConditionalHandlerOptions(strictly),
 	}
+}
+
+// compression is gzip, with a bound on what a request may unfold to.
+func compression() connect.HandlerOption {
+	return connect.WithHandlerOptions(
+		connect.WithCompressMinBytes(compressFrom),
+		connect.WithCompression("gzip", func() connect.Decompressor { return new(limit.Gunzip) }, func() connect.Compressor { return gzip.NewWriter(io.Discard) }),
+	)
 }
 
 // withBody replaces the limit of request messages; the last option wins.

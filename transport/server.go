@@ -69,6 +69,8 @@ type Config struct {
 	NoFastPath bool
 	// NoPreview keeps nobody in memory whom applications ask about. Then nobody learns whom a change touches before they make it.
 	NoPreview bool
+	// NoFlagd and NoUnleash switch off the protocols for the clients of those systems.
+	NoFlagd, NoUnleash bool
 }
 
 // Server is the public port of a node. It is safe for concurrent use.
@@ -85,8 +87,9 @@ type Server struct {
 	hub      *stream.Hub // follows environments for SDKs and edges
 	ofrep    *ofrep.Handler
 	decision *decision.Handler
-	evaluate *fastEvaluation // see fast_evaluate.go
-	write    *fastWrites     // see fast_write.go; without any procedure on an edge
+	bridges  map[string]http.Handler // see bridges.go
+	evaluate *fastEvaluation         // see fast_evaluate.go
+	write    *fastWrites             // see fast_write.go; without any procedure on an edge
 	logger   *slog.Logger
 
 	useOnce sync.Once // starts the reports of use, or prevents that after Close
@@ -179,6 +182,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	s.ofrep = ofrep.New(ofrep.Config{Auth: s.auth, Places: s.places, Streams: s.streams, Meters: s.meters, Prefix: cfg.PublicPrefix,
 		NotFound: s.notFound, Logger: cfg.Logger})
 	s.decision = &decision.Handler{Auth: s.auth, Places: s.places, Fail: s.writeProblem}
+	s.bridges = s.newBridges()
 	s.evaluate = newFastEvaluation(s)
 	s.http = newHTTPServer(s, cfg.Logger)
 	return s, nil
@@ -238,7 +242,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !s.cfg.NoFastPath && s.write.serve(w, r) {
 		return
 	}
-	s.serveRecovered(s.mux, w, r)
+	s.serveRecovered(s.handlerOf(r.URL.Path), w, r)
 }
 
 // Serve answers requests that arrive at l until Close. It returns nil after Close, otherwise why it stopped. Evaluations

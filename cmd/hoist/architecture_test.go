@@ -92,6 +92,8 @@ var architecture = []rule{
 	{folder: "transport/ofrep", imports: []string{"transport/apierror", "transport/auth", "transport/limit", "transport/metrics", "transport/source", "evaluator", "fsm"},
 		modules: []string{strictJSON}},
 	{folder: "transport/decision", imports: []string{"transport/apierror", "transport/auth", "transport/metrics", "transport/source", "evaluator", "fsm"}},
+	{folder: "transport/bridge", imports: []string{"transport/api", "transport/apierror", "transport/auth", "transport/bridge", "transport/limit", "transport/metrics",
+		"transport/ofrep", "transport/source", "transport/wire", "evaluator", "fsm"}, modules: []string{connect, protobuf, prometheus}},
 	{folder: "transport/rest", imports: []string{"transport/api", "transport/apierror", "transport/auth", "transport/limit", "transport/ofrep", "transport/source", "evaluator", "fsm"},
 		modules: []string{strictJSON, uuid}},
 	{folder: "transport/service", imports: []string{"transport/api", "transport/apierror", "transport/auth", "transport/limit", "transport/metrics", "transport/ofrep",

@@ -21,10 +21,11 @@ const (
 	Connect
 	Watch
 	Decision
+	Flagd
 	APIs // their number
 )
 
-func (d API) String() string { return [...]string{"ofrep", "connect", "watch", "decision"}[d] }
+func (d API) String() string { return [...]string{"ofrep", "connect", "watch", "decision", "flagd"}[d] }
 
 // Set is all metrics of a server. The label of an API is called door, an earlier name for it: dashboards and alerts use that.
 type Set struct {
@@ -33,6 +34,7 @@ type Set struct {
 	Requests    *prometheus.CounterVec
 	Latency     *prometheus.HistogramVec
 	Streams     *prometheus.GaugeVec
+	LeftOut     *prometheus.GaugeVec     // flags that the protocol of another system cannot say
 	lag         prometheus.Histogram     // revisions that followers are behind
 	propagation *prometheus.HistogramVec // how long a change takes to be encoded, and until clients are told
 
@@ -63,6 +65,9 @@ func New(registry prometheus.Registerer, version string) (*Set, error) {
 			Buckets: prometheus.ExponentialBuckets(0.0001, 3, 11)}, []string{"procedure"}),
 		Streams: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "hoist_streams", Help: "Open streams. Each one takes some memory: spread them over servers or edges when memory is short."}, []string{"door"}),
+		LeftOut: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "hoist_flags_left_out",
+			Help: "Flags that clients of flagd or Unleash were last not sent, so that they use the default in their code. The log says why."}, []string{"tenant", "environment", "protocol"}),
 		lag: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "hoist_stream_lag_revisions", Help: "How many revisions a follower was behind when it was given a difference. Many: it reads slowly, or was away.",
 			Buckets: []float64{0, 1, 2, 5, 10, 50, 250, 1000, 10000}}),
@@ -78,7 +83,7 @@ func New(registry prometheus.Registerer, version string) (*Set, error) {
 		Name: "hoist_build_info", Help: "The build of this process; always 1. Several versions at once: an upgrade is not finished.",
 		ConstLabels: prometheus.Labels{"version": version, "go": runtime.Version()}}, func() float64 { return 1 })
 	var failed []error
-	for _, c := range []prometheus.Collector{m.evaluations, m.duration, m.Requests, m.Latency, m.Streams, m.lag, m.propagation, build} {
+	for _, c := range []prometheus.Collector{m.evaluations, m.duration, m.Requests, m.Latency, m.Streams, m.LeftOut, m.lag, m.propagation, build} {
 		failed = append(failed, registry.Register(c))
 	}
 	return m, errors.Join(failed...)

@@ -38,6 +38,7 @@ type edgeOptions struct {
 	http, tenant, token, dataDir                        string   // token is for the upstreams; clients bring their own
 	publicPrefix, logLevel, proxiesFile, sourcesFile    string
 	insecure, insecureUpstream, behindProxy, noFastPath bool
+	noFlagd, noUnleash                                  bool
 	traceEvery                                          int
 	certificate                                         certificate.Files // of its own API
 	trust                                               client.TLSFiles   // for the upstreams
@@ -87,6 +88,8 @@ standard output as soon as it serves; port 0 picks a free one.`,
 	f.BoolVar(&o.insecure, "insecure-no-auth", false, "let everybody on this machine in without a token; only with --http on loopback")
 	f.BoolVar(&o.insecureUpstream, "insecure-token", false, "allow sending --token without TLS beyond loopback")
 	f.BoolVar(&o.noFastPath, "no-fast-path", false, "serve everything by the general HTTP server: slower, for incidents in which the fast path is suspected")
+	f.BoolVar(&o.noFlagd, "no-flagd", false, "do not answer the providers of flagd")
+	f.BoolVar(&o.noUnleash, "no-unleash", false, "do not answer the SDKs of Unleash")
 	f.IntVar(&o.traceEvery, "trace-every", 1000, "one evaluation in so many becomes a span, where OTEL_* variables say that traces are sent; 0 for none")
 	return command.StopsWithStdin(c)
 }
@@ -168,6 +171,7 @@ func edge(ctx context.Context, a *command.App, o *edgeOptions) (err error) {
 	server, err := transport.NewEdge(transport.EdgeConfig{
 		Followed: followed, Logger: logger, Registry: registry, Version: build.Version, PublicPrefix: o.publicPrefix,
 		Keyring: keyring, NoAuth: o.insecure, NoFastPath: o.noFastPath, Traced: traced, TraceEvery: o.traceEvery,
+		NoFlagd: o.noFlagd, NoUnleash: o.noUnleash,
 	})
 	if err != nil {
 		return errors.Join(err, leave(followed), forgetKeys(keyring), listener.Close())

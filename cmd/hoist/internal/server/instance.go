@@ -37,6 +37,8 @@ type Config struct {
 	InClear      bool                 // other machines reach the API without TLS
 	NoAuth       bool                 // the API lets everybody in
 	NoFastPath   bool                 // everything is served by net/http, for incidents
+	NoFlagd      bool                 // the providers of flagd are not answered
+	NoUnleash    bool                 // nor the SDKs of Unleash
 	NoPreview    bool                 // nobody is remembered for previews of changes
 	TraceEvery   int                  // one evaluation in so many becomes a span; 0: none
 	Debug        http.Handler         // what it tells of itself under /debug/; nil: nothing
@@ -116,6 +118,7 @@ func startBehind(ctx context.Context, early *transport.Listener, c Config) (*Ins
 		Store: cfg.Store, Node: node, Ledger: ledgerOf(node.Ledger()), Rollouts: ledgerOf(node.Rollouts()), Calendars: calendars{},
 		Admin: membership{node, c.InClear, c.Certificate}, Plans: plans{c.Integrations}, Judge: judge{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath, NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
+		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash,
 		Traced: traced, TraceEvery: c.TraceEvery,
 	})
 	if err != nil {

@@ -105,6 +105,7 @@ func serve(ctx context.Context, a *command.App, s settings, again func() (settin
 	}
 	running, err := Start(ctx, Config{
 		HTTP: s.HTTP, Registry: registry, Integrations: known, PublicPrefix: s.PublicPrefix, SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
+		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash,
 		TraceEvery:  s.TraceEvery,
 		Debug:       (&debugInfo{s, recent}).handler(),
 		Certificate: certified, InClear: inClear(s.HTTP, certified, s.BehindProxy, logger),

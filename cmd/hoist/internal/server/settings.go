@@ -66,6 +66,8 @@ type settings struct {
 	DialVia         []string `koanf:"dial_via"`
 	NoFastPath      bool     `koanf:"no_fast_path"`
 	NoPreview       bool     `koanf:"no_preview"`
+	NoFlagd         bool     `koanf:"no_flagd"`
+	NoUnleash       bool     `koanf:"no_unleash"`
 	TraceEvery      int      `koanf:"trace_every"`
 }
 
@@ -112,6 +114,8 @@ func serverOptions() []option {
 		{"disk_reserve", "256MiB", "refuse writes when less disk than this is free, or less than 5 % of it; at most a quarter of the disk counts"},
 		{"disk_ballast", "64MiB", "size of a spare file that is deleted when the disk is full, 0 for none; at most a 16th of the disk counts"},
 		{"no_fast_path", false, "serve everything by the general HTTP server: slower, for incidents in which the fast path is suspected"},
+		{"no_flagd", false, "do not answer the providers of flagd"},
+		{"no_unleash", false, "do not answer the SDKs of Unleash"},
 		{"no_preview", false, "keep nobody in memory whom applications ask about: then the web page cannot say whom a change touches before it is saved"},
 		{"trace_every", 1000, "one evaluation in so many becomes a span, where OTEL_* variables say that traces are sent; 0 for none"},
 		{"dial_via", []string{}, "SERVER=OTHER: connect to OTHER to reach the peer or gossip address SERVER, behind address translation or a proxy; repeatable"},

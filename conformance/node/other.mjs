@@ -1,0 +1,43 @@
+// The official client of flagd or Unleash against hoist: node other.mjs rpc|in-process|unleash URL TOKEN
+// Each line of input is {flags: {key: default in code}, context}, and is answered by a line {key: value}.
+import { createInterface } from "node:readline";
+
+const [mode, url, token] = process.argv.slice(2);
+
+async function flagd() {
+  const { OpenFeature } = await import("@openfeature/server-sdk");
+  const { FlagdProvider } = await import("@openfeature/flagd-provider");
+  const { hostname, port } = new URL(url);
+  await OpenFeature.setProviderAndWait(new FlagdProvider({
+    host: hostname, port: Number(port), selector: `token=${token}`, resolverType: mode,
+    deadlineMs: 30_000, retryBackoffMs: 100, retryBackoffMaxMs: 200,
+  }));
+  const client = OpenFeature.getClient();
+  const getters = { boolean: "getBooleanValue", string: "getStringValue", number: "getNumberValue", object: "getObjectValue" };
+  return (key, inCode, context) => client[getters[typeof inCode]](key, inCode, context);
+}
+
+async function unleash() {
+  const { startUnleash, InMemStorageProvider } = await import("unleash-client");
+  const client = await startUnleash({
+    url: `${url}/api`, appName: "conformance", customHeaders: { Authorization: token },
+    refreshInterval: 100, metricsInterval: 500, storageProvider: new InMemStorageProvider(),
+  });
+  client.on("error", console.error);
+  return (key, inCode, { targetingKey, ...properties }) => {
+    const context = { userId: targetingKey, properties };
+    if (typeof inCode === "boolean") return client.isEnabled(key, context, inCode);
+    const { payload } = client.getVariant(key, context);
+    if (!payload) return inCode;
+    return payload.type === "string" ? payload.value : JSON.parse(payload.value);
+  };
+}
+
+const ask = await (mode === "unleash" ? unleash() : flagd());
+for await (const line of createInterface({ input: process.stdin })) {
+  const { flags, context } = JSON.parse(line);
+  const answers = {};
+  for (const [key, inCode] of Object.entries(flags)) answers[key] = await ask(key, inCode, context);
+  console.log(JSON.stringify(answers));
+}
+process.exit(0);

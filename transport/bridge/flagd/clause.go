@@ -1,0 +1,201 @@
+package flagd
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf16"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/bridge"
+)
+
+func (t *translator) clauses(clauses []evaluator.Clause) (all []logic) {
+	for _, c := range clauses {
+		all = append(all, t.clause(c))
+	}
+	return all
+}
+
+// clause holds where c does.
+func (t *translator) clause(c evaluator.Clause) logic {
+	if !t.Afford(1 + len(c.Values)) {
+		return false
+	}
+	switch hit, usable := t.test(c); {
+	case c.Negate && c.IfMissing:
+		return not(hit)
+	case c.Negate:
+		return and(usable, not(hit))
+	case c.IfMissing:
+		return or(hit, not(usable))
+	default:
+		return hit
+	}
+}
+
+// test is a clause before negate and ifMissing: where one of its values fits, and where it has something to compare. The first implies
+// the second.
+func (t *translator) test(c evaluator.Clause) (hit, usable logic) {
+	switch c.Operator {
+	case evaluator.OpAll:
+		return and(t.clauses(c.Clauses)...), true
+	case evaluator.OpAny:
+		return or(t.clauses(c.Clauses)...), true
+	case evaluator.OpSegment:
+		return anyValue(c, t.member), true
+	case evaluator.OpPrerequisite:
+		asked := func(v evaluator.Variant) bool {
+			return v.Value != nil && slices.ContainsFunc(c.Values, evaluator.String(v.Key).Equal)
+		}
+		return t.serves(c.Attribute, asked), t.serves(c.Attribute, func(v evaluator.Variant) bool { return v.Value != nil })
+	}
+	x := t.attribute(c.Attribute)
+	switch {
+	case c.Operator == evaluator.OpExists:
+		return isThere(x), true
+	case c.Operator == evaluator.OpType:
+		return anyValue(c, func(v evaluator.Value) logic { return types[v.AsString()](x) }), isThere(x)
+	case c.Operator == evaluator.OpBefore && c.Attribute == bridge.CurrentTime:
+		return anyValue(c, t.before), true
+	case c.As == evaluator.AsSize:
+		size := op("reduce", x, op("+", variable("accumulator"), 1), 0)
+		return and(isList(x), arithmetic(c, size)), isList(x)
+	case c.Operator != evaluator.OpSome && (c.Scalar || c.Attribute == bridge.TargetingKey):
+		return t.compare(c, x)
+	}
+	defer func(outer bool) { t.inList = outer }(t.inList)
+	t.inList = true
+	if c.Operator == evaluator.OpSome {
+		return and(isList(x), op("some", x, and(isThere(variable("")), and(t.clauses(c.Clauses)...)))), isList(x)
+	}
+	hit, usable = t.compare(c, variable(""))
+	return op("some", op("merge", x), hit), op("some", op("merge", x), usable)
+}
+
+var types = map[string]func(logic) logic{"string": isText, "number": isNumber, "boolean": isBool, "list": isList, "object": isObject}
+
+func anyValue(c evaluator.Clause, fits func(evaluator.Value) logic) logic {
+	var parts []logic
+	for _, v := range c.Values {
+		parts = append(parts, fits(v))
+	}
+	return or(parts...)
+}
+
+func (t *translator) member(segment evaluator.Value) logic {
+	members, err := bridge.Members(t.Snapshot, segment.AsString())
+	if err != nil {
+		t.Refuse("%v", err)
+	}
+	return t.clause(members)
+}
+
+func (t *translator) before(v evaluator.Value) logic {
+	moment, err := time.Parse(time.RFC3339, v.AsString())
+	if err != nil || moment.Nanosecond() != 0 {
+		t.Refuse("flagd's clock has whole seconds; write the time so, in RFC 3339")
+	}
+	return op("<", variable("$flagd.timestamp"), moment.Unix())
+}
+
+// attribute reads a name or a JSON pointer.
+func (t *translator) attribute(name string) logic {
+	if strings.ContainsAny(name, `.\`) {
+		t.Refuse("flagd would read the attribute %q as a path", name)
+	}
+	if pointer, ok := strings.CutPrefix(name, "/"); ok {
+		name = strings.NewReplacer("/", ".", "~1", "/", "~0", "~").Replace(pointer)
+	}
+	if t.inList { // the first step is evaluator.Item
+		_, name, _ = strings.Cut(name, ".")
+	}
+	return variable(name)
+}
+
+var signs = map[string]string{evaluator.OpLess: "<", evaluator.OpLessEqual: "<=", evaluator.OpGreater: ">", evaluator.OpGreaterEqual: ">=", "eq": "="}
+
+// compare is test for a single value x. Within a list it uses none of flagd's own operators: JavaScript's provider fails on them there.
+func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
+	order, version := strings.CutPrefix(c.Operator, "semver-")
+	switch sign := signs[order]; {
+	case c.IgnoreCase:
+		t.Refuse("flagd cannot ignore case")
+	case version && (t.inList || c.As != evaluator.AsTaggedVersion):
+		t.Refuse("flagd compares versions only like scalar: true with as: tagged-version")
+	case version:
+		single := and(isThere(x), not(isList(x)))
+		return and(single, anyValue(c, func(v evaluator.Value) logic { return op("sem_ver", x, sign, v) })), and(single, op("sem_ver", x, ">=", "0.0.0-0"))
+	case c.Operator == evaluator.OpShare:
+		usable = t.hasKey(c.Attribute)
+		return and(usable, anyValue(c, func(v evaluator.Value) logic { return t.share(c, v) })), usable
+	case c.As == evaluator.AsText:
+		return and(isText(x), anyValue(c, func(v evaluator.Value) logic { return op(sign, x, v) })), isText(x)
+	case c.As == evaluator.AsNumber:
+		n := op("or", x, 0) // to Python the empty text is no number
+		// The first character keeps words from the comparison, at which JavaScript's provider would fail.
+		usable = or(isBool(x), and(isThere(x), not(isList(x)), beginsWithOneOf(x, " +-.0123456789"), or(op("<", n, 0), op(">=", n, 0))))
+		return and(usable, arithmetic(c, n)), usable
+	case (sign != "" || c.Operator == evaluator.OpModulo) && !c.Coerce:
+		return and(isNumber(x), arithmetic(c, x)), isNumber(x)
+	case c.Operator == evaluator.OpIn:
+		return oneOf(c, x), isScalar(x)
+	case c.Coerce:
+		t.Refuse("flagd has no %s with coerce", c.Operator)
+	case c.Operator == evaluator.OpStartsWith, c.Operator == evaluator.OpEndsWith, c.Operator == evaluator.OpContains:
+		return and(isText(x), anyValue(c, func(v evaluator.Value) logic { return t.part(c.Operator, x, v.AsString()) })), isText(x)
+	default:
+		t.Refuse("flagd has no operator %s", c.Operator)
+	}
+	return false, false
+}
+
+// share holds for those whose place lies in v.
+func (t *translator) share(c evaluator.Clause, v evaluator.Value) logic {
+	from, to := bridge.Share(v)
+	return t.drawn(&evaluator.Split{By: c.Attribute, Hash: c.Hash, Salt: c.Salt},
+		[]evaluator.Range{{To: from}, {Variant: "drawn", From: from, To: to}, {From: to, To: bridge.HashSpace}})
+}
+
+// arithmetic is in, modulo and the orders, for an x that is known to be a number.
+func arithmetic(c evaluator.Clause, x logic) logic {
+	if c.Operator == evaluator.OpModulo { // engines differ in the sign of a remainder
+		divisor, remainder := c.Values[0].AsNumber(), c.Values[1].AsNumber()
+		return op("in", op("%", x, divisor), []float64{remainder, remainder - divisor})
+	}
+	return anyValue(c, func(v evaluator.Value) logic { return op(cmp.Or(signs[c.Operator], "=="), x, v) })
+}
+
+// oneOf is the operator in. With coerce each value is listed in every type that has its text.
+func oneOf(c evaluator.Clause, x logic) logic {
+	byKind := map[evaluator.ValueKind][]evaluator.Value{}
+	for _, v := range c.Values {
+		if c.Coerce {
+			var typed evaluator.Value
+			if v = evaluator.String(bridge.Text(v)); json.Unmarshal([]byte(v.AsString()), &typed) == nil && bridge.Text(typed) == v.AsString() {
+				byKind[typed.Kind()] = append(byKind[typed.Kind()], typed)
+			}
+		}
+		byKind[v.Kind()] = append(byKind[v.Kind()], v)
+	}
+	among := func(kind evaluator.ValueKind) logic { return and(byKind[kind] != nil, op("in", x, byKind[kind])) }
+	return or(among(evaluator.KindString), and(among(evaluator.KindNumber), not(isBool(x))), and(among(evaluator.KindBool), isBool(x)))
+}
+
+// part holds where the text x begins with, ends with or contains another.
+func (t *translator) part(operator string, x logic, text string) logic {
+	letters := []rune(text)
+	switch {
+	case operator == evaluator.OpContains:
+		return op("in", text, x)
+	case !t.inList:
+		return op(strings.ReplaceAll(operator, "-", "_"), x, text)
+	case len(utf16.Encode(letters)) != len(letters):
+		t.Refuse("flagd's engines disagree about the length of %q; add scalar: true", text)
+	case operator == evaluator.OpStartsWith:
+		return op("===", op("substr", x, 0, len(letters)), text)
+	}
+	return op("===", op("substr", x, -len(letters)), text)
+}

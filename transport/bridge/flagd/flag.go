@@ -1,0 +1,209 @@
+package flagd
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/bridge"
+)
+
+// Protocol writes flags as flagd defines them.
+var Protocol = bridge.Protocol{
+	Name: "flagd", Flag: translate,
+	Room: 4<<20 - 256<<10, // gRPC clients take messages of 4 MiB
+	Document: func(flags map[string]json.RawMessage, leftOut map[string]string) any {
+		return map[string]any{"flags": flags, "hoistLeftOut": leftOut}
+	},
+}
+
+// definition is a flag of flagd. Providers refuse a whole document for one flag without variants.
+type definition struct {
+	State          string                     `json:"state"`
+	Variants       map[string]json.RawMessage `json:"variants"`
+	DefaultVariant any                        `json:"defaultVariant"` // what a targeting of null means; nil: the default in code
+	Targeting      logic                      `json:"targeting,omitempty"`
+	Metadata       map[string]evaluator.Value `json:"metadata,omitempty"`
+}
+
+// noValue is no variant's key. Where targeting gives it, providers report an error and use the default in code.
+const noValue = "(no value)"
+
+type translator struct {
+	bridge.Translation
+	key    string // of the flag that goes out
+	inList bool   // attributes are read from the element of a list
+}
+
+func translate(s *evaluator.Snapshot, flag *evaluator.Compiled) (any, error) {
+	f, err := evaluator.FlagOf(flag.Record())
+	if err != nil {
+		return nil, err
+	}
+	d := definition{State: "ENABLED", Variants: map[string]json.RawMessage{}, Metadata: f.Metadata}
+	outcomes, constant := flag.Outcomes(), bridge.Constant(s, flag)
+	if constant != nil {
+		outcomes = []*evaluator.Result{constant}
+	}
+	for _, r := range outcomes {
+		if key := cmp.Or(r.Variant, bridge.ConfigVariant); r.HasValue {
+			d.Variants[key], d.DefaultVariant = flag.AppendValue(nil, r), key
+		}
+	}
+	if len(d.Variants) == 0 {
+		d.State, d.Variants[noValue], d.DefaultVariant = "DISABLED", json.RawMessage("false"), noValue
+	}
+	if constant != nil || d.State == "DISABLED" {
+		return d, nil
+	}
+	var none logic = noValue
+	if rest := cmp.Or(f.Default.Variant, missingOf(f.Default.Split)); rest != "" && d.Variants[rest] == nil {
+		d.DefaultVariant, none = nil, nil
+	} else if rest != "" {
+		d.DefaultVariant = rest
+	}
+	t := &translator{Translation: bridge.Translation{Snapshot: s}, key: f.Key}
+	branches := t.branches(f, func(variant string) logic {
+		if d.Variants[variant] == nil {
+			return none
+		}
+		return variant
+	})
+	if last := len(branches) - 1; branches[last] == d.DefaultVariant {
+		branches[last] = nil // so that the reason is DEFAULT
+	}
+	d.Targeting = op("if", branches...)
+	return d, t.Err
+}
+
+func missingOf(s *evaluator.Split) string {
+	if s == nil {
+		return ""
+	}
+	return s.Missing
+}
+
+// branches are the operands of an if that decides as the flag does. result stands for a variant, or for none if that is empty.
+func (t *translator) branches(f *evaluator.Flag, result func(variant string) logic) (all []logic) {
+	defer func(outer string) { t.Where = outer }(t.Where)
+	at := func(part string) {
+		if t.Where = part; f.Key != t.key {
+			t.Where += fmt.Sprintf(" of its prerequisite %q", f.Key)
+		}
+	}
+	add := func(when logic, serve evaluator.Serve) {
+		if serve.Split == nil {
+			all = append(all, when, result(serve.Variant))
+			return
+		}
+		split, pieces := serve.Split, bridge.Pieces(serve.Split)
+		keyed := t.hasKey(split.By)
+		if split.Missing != "" {
+			all = append(all, and(when, not(keyed)), result(split.Missing))
+		}
+		if slices.ContainsFunc(pieces, func(p evaluator.Range) bool { return p.Variant == "" }) {
+			keyed = and(keyed, t.drawn(split, pieces))
+		}
+		all = append(all, and(when, keyed), t.fractional(split, pieces, result))
+	}
+	at("prerequisites")
+	for _, p := range f.Prerequisites {
+		add(not(t.serves(p.Flag, func(v evaluator.Variant) bool { return slices.Contains(p.Variants, v.Key) })), evaluator.Serve{Variant: f.Off})
+	}
+	for _, r := range f.Rules {
+		at(fmt.Sprintf("rule %q", r.ID))
+		add(and(t.clauses(r.If)...), r.Then)
+	}
+	if at("the default"); f.Default.Split != nil {
+		add(true, *f.Default)
+	}
+	return append(all, result(f.Default.Variant))
+}
+
+// serves holds where another flag serves a wanted variant. flagd has no references between flags, so its rules are written out.
+func (t *translator) serves(key string, wanted func(evaluator.Variant) bool) logic {
+	flag := bridge.Active(t.Snapshot, key)
+	if flag == nil || !t.Afford(1) {
+		return false
+	}
+	f, err := evaluator.FlagOf(flag.Record())
+	if err != nil {
+		t.Refuse("%v", err)
+		return false
+	}
+	keys := []string{}
+	for _, v := range f.Variants {
+		if wanted(v) {
+			keys = append(keys, v.Key)
+		}
+	}
+	if r := bridge.Constant(t.Snapshot, flag); r != nil {
+		return slices.Contains(keys, r.Variant)
+	}
+	return op("in", op("if", t.branches(f, named)...), keys)
+}
+
+func named(variant string) logic { return cmp.Or(variant, noValue) }
+
+// hasKey holds where an attribute can be hashed.
+func (t *translator) hasKey(by string) logic {
+	if by == "" || by == bridge.TargetingKey {
+		return op("!!", variable(bridge.TargetingKey))
+	}
+	x := t.attribute(by)
+	return and(isScalar(x), op("!==", x, ""))
+}
+
+// drawn holds for the pieces that have a variant.
+func (t *translator) drawn(split *evaluator.Split, pieces []evaluator.Range) logic {
+	return op("!==", t.fractional(split, pieces, named), noValue)
+}
+
+// fractional gives the result of the piece in which a key lies.
+func (t *translator) fractional(split *evaluator.Split, pieces []evaluator.Range, result func(string) logic) logic {
+	prefix, suffix := bridge.Salt(split.Salt)
+	by, pair := cmp.Or(split.By, bridge.TargetingKey), split.Hash == evaluator.HashFlagdV3 && prefix == split.Salt
+	var args []logic
+	switch {
+	case len(pieces) == 1:
+		return result(pieces[0].Variant)
+	case !strings.HasPrefix(split.Hash, "flagd-"):
+		t.Refuse("flagd cannot compute the hash %s", cmp.Or(split.Hash, evaluator.HashMurmur3))
+		return nil
+	case by == bridge.TargetingKey && prefix == t.key && suffix == "" && (pair || split.Hash != evaluator.HashFlagdV3):
+		// This is what fractional hashes when it is told nothing.
+	case pair || t.inList:
+		t.Refuse("flagd cannot hash %s with the salt %q here", by, split.Salt)
+	default:
+		args = append(args, op("cat", prefix, t.attribute(by), suffix))
+	}
+	total := totalWeight(pieces)
+	if total == 0 {
+		t.Refuse("no whole weights give its ranges")
+	}
+	for _, p := range pieces {
+		if weight := p.To*total/bridge.HashSpace - p.From*total/bridge.HashSpace; weight > 0 {
+			args = append(args, []logic{result(p.Variant), weight})
+		}
+	}
+	return op("fractional", args...)
+}
+
+// totalWeight finds a number of buckets whose borders include those of the pieces; 0 if there is none up to a million.
+func totalWeight(pieces []evaluator.Range) uint64 {
+	fits := func(total uint64) bool {
+		return !slices.ContainsFunc(pieces, func(p evaluator.Range) bool { return p.To*total%bridge.HashSpace >= total })
+	}
+	if fits(100) { // the oldest providers take only percentages
+		return 100
+	}
+	for total := uint64(1); total <= 1_000_000; total++ {
+		if fits(total) {
+			return total
+		}
+	}
+	return 0
+}

@@ -1,0 +1,180 @@
+package flagd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+
+	"connectrpc.com/connect"
+	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/hoistflags/hoist/evaluator"
+	flagdv1 "github.com/hoistflags/hoist/transport/api/hoist/flagd/v1"
+	"github.com/hoistflags/hoist/transport/bridge"
+	"github.com/hoistflags/hoist/transport/metrics"
+	"github.com/hoistflags/hoist/transport/source"
+	"github.com/hoistflags/hoist/transport/wire"
+)
+
+// resolved is an answer in flagd's terms. Without a variant the default in code is meant.
+type resolved struct {
+	value           evaluator.Value
+	reason, variant string
+	metadata        *structpb.Struct
+}
+
+// resolvedOf never says STATIC. Providers cache such answers until an event names the flag, and a kill must not depend on an event.
+func resolvedOf(a source.Answer) resolved {
+	r := resolved{value: a.Value, reason: string(source.ClientReason(a.Reason)), metadata: structOf(evaluator.Object(a.Metadata))}
+	if a.HasValue {
+		r.variant = cmp.Or(a.Variant, bridge.ConfigVariant)
+	}
+	if a.Reason == evaluator.ReasonStatic || !a.HasValue && a.Reason != evaluator.ReasonDisabled {
+		r.reason = string(evaluator.ReasonDefault)
+	}
+	return r
+}
+
+func structOf(v evaluator.Value) *structpb.Struct { return wire.EncodeValue(v).GetStructValue() }
+
+// served is the value of a response: v, or none.
+func served[T any](r resolved, v T) *T {
+	if r.variant == "" {
+		return nil
+	}
+	return &v
+}
+
+// undecidable is the error for a context. Its usual code, INVALID_ARGUMENT, means TYPE_MISMATCH to providers.
+func undecidable(err error) error { return connect.NewError(connect.CodeFailedPrecondition, err) }
+
+func mismatch(key, asked string) error {
+	return connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("flag %q serves no %s; ask for its own type", key, asked))
+}
+
+func readContext(m *structpb.Struct) (*evaluator.Context, error) {
+	if _, null := m.GetFields()["targetingKey"].GetKind().(*structpb.Value_NullValue); null { // as Python's provider says "none"
+		delete(m.Fields, "targetingKey")
+	}
+	about := new(evaluator.Context)
+	if err := wire.DecodeContext(m, about); err != nil {
+		return nil, undecidable(err)
+	}
+	return about, nil
+}
+
+func (c *call) evaluate(ctx context.Context, key string, about *evaluator.Context) (source.Answer, error) {
+	if other := c.others.Of(key); other != nil {
+		return other.Evaluate(ctx, c.view, key, about)
+	}
+	s := c.place.Live.Snapshot()
+	flag, revision, ok := s.Flag(key)
+	if !ok || !c.view.Sees(flag) {
+		c.place.Counts[metrics.Flagd].Count("", evaluator.ErrorFlagNotFound)
+		return source.NotFound(key), nil
+	}
+	result := s.Outcome(flag, about)
+	if !c.who.Person() {
+		c.place.Use.Named(flag)
+		c.Places.Exposed(c.place, key, result, about)
+	}
+	c.Places.Traces.Done(c.header, c.place.Scope, key, revision, result)
+	return c.counted(flag, result), nil
+}
+
+func (c *call) counted(flag *evaluator.Compiled, result *evaluator.Result) source.Answer {
+	c.place.Count(metrics.Flagd, flag.Key(), result)
+	return source.Answer{Key: flag.Key(), Result: c.view.Shown(*result), Metadata: flag.Metadata()}
+}
+
+func (c *call) resolve(ctx context.Context, in *flagdv1.ResolveRequest, kind evaluator.ValueKind, word string) (resolved, error) {
+	about, err := readContext(in.GetContext())
+	if err != nil {
+		return resolved{}, err
+	}
+	a, err := c.evaluate(ctx, in.GetFlagKey(), about)
+	switch {
+	case err != nil:
+		return resolved{}, err
+	case a.ErrorCode == evaluator.ErrorFlagNotFound:
+		return resolved{}, source.EvaluationError(a.Key, a.Result)
+	case a.ErrorCode != "":
+		return resolved{}, undecidable(errors.New(source.EvaluationDetail(a.Result)))
+	case a.HasValue && a.Value.Kind() != kind:
+		return resolved{}, mismatch(a.Key, word)
+	}
+	return resolvedOf(a), nil
+}
+
+func (c *call) resolveBoolean(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.BooleanResponse, error) {
+	r, err := c.resolve(ctx, in, evaluator.KindBool, "boolean")
+	return &flagdv1.BooleanResponse{Value: served(r, r.value.AsBool()), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+}
+
+func (c *call) resolveString(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.StringResponse, error) {
+	r, err := c.resolve(ctx, in, evaluator.KindString, "string")
+	return &flagdv1.StringResponse{Value: served(r, r.value.AsString()), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+}
+
+func (c *call) resolveFloat(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.FloatResponse, error) {
+	r, err := c.resolve(ctx, in, evaluator.KindNumber, "number")
+	return &flagdv1.FloatResponse{Value: served(r, r.value.AsNumber()), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+}
+
+func (c *call) resolveInt(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.IntResponse, error) {
+	r, err := c.resolve(ctx, in, evaluator.KindNumber, "integer")
+	n := r.value.AsNumber()
+	if n != math.Trunc(n) || math.Abs(n) >= 1<<63 {
+		return nil, mismatch(in.GetFlagKey(), "integer")
+	}
+	return &flagdv1.IntResponse{Value: served(r, int64(n)), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+}
+
+func (c *call) resolveObject(ctx context.Context, in *flagdv1.ResolveRequest) (*flagdv1.ObjectResponse, error) {
+	r, err := c.resolve(ctx, in, evaluator.KindObject, "object")
+	return &flagdv1.ObjectResponse{Value: structOf(r.value), Reason: r.reason, Variant: r.variant, Metadata: r.metadata}, err
+}
+
+// resolveAll leaves out the flags without a value: the protocol has no place for their errors.
+func (c *call) resolveAll(ctx context.Context, in *flagdv1.ResolveAllRequest) (*flagdv1.ResolveAllResponse, error) {
+	about, err := readContext(in.GetContext())
+	if err != nil {
+		return nil, err
+	}
+	c.usesAll()
+	answers, _ := c.others.EvaluateAll(ctx, c.view, about)
+	s := c.place.Live.Snapshot()
+	for _, flag := range s.Flags() {
+		if c.view.Sees(flag) && c.others.Of(flag.Key()) == nil {
+			answers = append(answers, c.counted(flag, s.Outcome(flag, about)))
+		}
+	}
+	out := &flagdv1.ResolveAllResponse{Flags: map[string]*flagdv1.AnyFlag{}}
+	for _, a := range answers {
+		r := resolvedOf(a)
+		one := &flagdv1.AnyFlag{Reason: r.reason, Variant: r.variant, Metadata: r.metadata}
+		switch r.value.Kind() {
+		case evaluator.KindBool:
+			one.Value = &flagdv1.AnyFlag_BoolValue{BoolValue: r.value.AsBool()}
+		case evaluator.KindString:
+			one.Value = &flagdv1.AnyFlag_StringValue{StringValue: r.value.AsString()}
+		case evaluator.KindNumber:
+			one.Value = &flagdv1.AnyFlag_DoubleValue{DoubleValue: r.value.AsNumber()}
+		case evaluator.KindObject:
+			one.Value = &flagdv1.AnyFlag_ObjectValue{ObjectValue: structOf(r.value)}
+		default:
+			continue
+		}
+		out.Flags[a.Key] = one
+	}
+	return out, nil
+}
+
+// usesAll notes that a program may evaluate any flag without naming it.
+func (c *call) usesAll() {
+	if !c.who.Person() {
+		c.place.Use.Whole()
+	}
+}

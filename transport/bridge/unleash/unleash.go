@@ -1,0 +1,142 @@
+// Package unleash serves the client API of Unleash, from which its server-side SDKs fetch flags to evaluate them by themselves.
+package unleash
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/bridge"
+	"github.com/hoistflags/hoist/transport/limit"
+	"github.com/hoistflags/hoist/transport/ofrep"
+	"github.com/hoistflags/hoist/transport/source"
+)
+
+// Prefix begins every path.
+const Prefix = "/api/client/"
+
+type handler struct {
+	bridge.Config
+	catalog *bridge.Catalog
+}
+
+// call is a request that was let in.
+type call struct {
+	*http.Request
+	who   auth.Caller
+	place *source.Place
+}
+
+var routes = map[string]struct {
+	method, verb string
+	serve        func(*handler, http.ResponseWriter, call) error
+}{
+	"features": {http.MethodGet, fsm.VerbFollowConfig, (*handler).features},
+	"register": {http.MethodPost, fsm.VerbFollowConfig, (*handler).register},
+	"metrics":  {http.MethodPost, fsm.VerbReportUse, (*handler).metrics},
+}
+
+// New makes the handler of all paths that begin with Prefix. fail answers with an error.
+func New(cfg bridge.Config, fail func(http.ResponseWriter, *http.Request, *fsm.Error)) http.Handler {
+	h := &handler{Config: cfg, catalog: bridge.NewCatalog(cfg, Protocol)}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := h.serve(w, r); err != nil {
+			fail(w, r, apierror.From(err))
+		}
+	})
+}
+
+func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
+	route, known := routes[strings.TrimPrefix(r.URL.Path, Prefix)]
+	if !known {
+		return &fsm.Error{Kind: fsm.KindNotFound, Detail: "of Unleash's client API there are features, register and metrics; let the SDK poll"}
+	}
+	if r.Method != route.method {
+		w.Header().Set("Allow", route.method)
+		return &fsm.Error{Kind: apierror.KindMethod, Detail: r.Method + " is not possible here; send " + route.method}
+	}
+	if token := r.Header["Authorization"]; len(token) == 1 && !strings.Contains(token[0], " ") { // its SDKs send the token alone
+		r.Header.Set("Authorization", "Bearer "+token[0])
+	}
+	who, err := h.Auth.Authorize(r.Header, auth.Right{Verb: route.verb}, "")
+	if err != nil {
+		return err
+	}
+	if err := who.Meter(); err != nil {
+		return err
+	}
+	place, err := h.Places.Get(who.Scope(""))
+	if err != nil {
+		return err
+	}
+	return route.serve(h, w, call{r, who, place})
+}
+
+// features answers with all flags of the environment. Filters in the query only save bytes, and are not applied.
+func (h *handler) features(w http.ResponseWriter, c call) error {
+	d, err := h.catalog.Of(c.place)
+	if err != nil {
+		return err
+	}
+	if !c.who.Person() {
+		c.place.Use.Whole() // an SDK may have its metrics switched off
+	}
+	w.Header().Set("ETag", d.ETag)
+	w.Header().Set("Cache-Control", "no-store")
+	if ofrep.Matches(c.Header["If-None-Match"], d.ETag) {
+		w.WriteHeader(http.StatusNotModified)
+		return nil
+	}
+	w.Header().Set("Content-Type", "application/json")
+	io.WriteString(w, d.Text) //nolint:errcheck // the client is gone; nobody is left to tell
+	return nil
+}
+
+// register logs which programs still use an SDK of Unleash.
+func (h *handler) register(w http.ResponseWriter, c call) error {
+	var body struct{ AppName, SDKVersion string }
+	if err := c.read(&body); err != nil {
+		return err
+	}
+	if body.AppName == "" || !auth.Presentable(body.AppName+body.SDKVersion, 512) {
+		return &fsm.Error{Kind: fsm.KindMalformed, Op: "read", Target: "appName", Detail: "name the program in printable text; with sdkVersion at most 512 bytes"}
+	}
+	h.Logger.Info("a client of Unleash has started", "app", body.AppName, "sdk", body.SDKVersion,
+		"tenant", c.place.Scope.Tenant, "environment", c.place.Scope.Environment)
+	w.WriteHeader(http.StatusAccepted)
+	return nil
+}
+
+// metrics notes which flags are in use.
+func (h *handler) metrics(w http.ResponseWriter, c call) error {
+	var body struct {
+		Bucket struct{ Toggles map[string]struct{} }
+	}
+	if err := c.read(&body); err != nil {
+		return err
+	}
+	s := c.place.Live.Snapshot()
+	for key := range body.Bucket.Toggles {
+		if flag, _, ok := s.Flag(key); ok {
+			c.place.Use.Named(flag)
+		}
+	}
+	w.WriteHeader(http.StatusAccepted)
+	return nil
+}
+
+func (c call) read(into any) error {
+	body, err := limit.ReadInto(nil, c.Body, limit.MaxManagementBody)
+	if errors.Is(err, limit.ErrTooLarge) {
+		return &fsm.Error{Kind: apierror.KindTooLarge, Detail: "the body is larger than 1 MiB"}
+	}
+	if err != nil || json.Unmarshal(body, into) != nil {
+		return &fsm.Error{Kind: fsm.KindMalformed, Op: "read", Target: "body", Detail: "it is not the JSON that Unleash's SDKs send"}
+	}
+	return nil
+}

@@ -1,0 +1,159 @@
+package unleash
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/bridge"
+)
+
+// noVariant is what getVariant calls the answer for those who get none.
+const noVariant = "disabled"
+
+// usualWeight is the sum of weights unless the name of the hash has another.
+const usualWeight = 1000
+
+type variant struct {
+	Name       string   `json:"name"`
+	Weight     int      `json:"weight"`
+	Stickiness string   `json:"stickiness"`
+	Payload    *payload `json:"payload,omitempty"`
+}
+
+type payload struct {
+	Type  string `json:"type"`
+	Value string `json:"value"`
+}
+
+// choice is how a rule chooses among variants.
+type choice struct {
+	where    string
+	when     []evaluator.Clause
+	variants []variant // empty: the caller gets none
+	group    string    // empty: nothing is drawn
+}
+
+// addVariants divides the strategies of a feature by the rules of d. In both systems the first that holds chooses the variant.
+func (t *translator) addVariants(f *feature, d *definition) {
+	choices := t.choices(d)
+	rest, enabled := choices[len(choices)-1], f.Strategies
+	if f.Strategies = nil; rest.group == "" || rest.group == f.Name {
+		f.Variants = rest.variants
+	}
+	for _, c := range choices {
+		t.Where = c.where
+		inherits := reflect.DeepEqual(c.variants, f.Variants) && (c.group == "" || c.group == f.Name)
+		for _, s := range t.within(t.clause(allOf(c.when), true), enabled) {
+			if !inherits {
+				s = t.choosing(s, c)
+			}
+			if !slices.ContainsFunc(f.Strategies, s.implies) || len(s.needs) != len(f.Dependencies) { // else an earlier one takes all its people
+				f.Strategies = append(f.Strategies, s)
+			}
+		}
+	}
+}
+
+// within is and, but a strategy that lies within one of enabled is not multiplied with the others.
+func (t *translator) within(when, enabled audience) (both audience) {
+	for _, s := range when {
+		around := enabled
+		if i := slices.IndexFunc(enabled, s.implies); i >= 0 {
+			around = enabled[i : i+1]
+		}
+		both = append(both, t.and(audience{s}, around)...)
+	}
+	return both
+}
+
+// choosing gives a strategy variants of its own.
+func (t *translator) choosing(s strategy, c choice) strategy {
+	if len(c.variants) == 0 {
+		t.Refuse("a strategy of Unleash cannot take away the variant that the default gives")
+	}
+	if s.Variants = c.variants; s.Parameters.GroupID == nil {
+		s.Parameters.GroupID = &c.group
+	} else if c.group != "" && c.group != *s.Parameters.GroupID {
+		t.Refuse("a strategy of Unleash has one salt for its share and its variants")
+	}
+	return s
+}
+
+// choices has the rules and then the default.
+func (t *translator) choices(d *definition) (all []choice) {
+	if d.constant != nil {
+		return []choice{{variants: d.variant(d.constant.Variant, usualWeight, "default")}}
+	}
+	for rules := append(slices.Clip(d.Rules), evaluator.Rule{Then: *d.Default}); len(rules) > 0; rules = rules[1:] {
+		stickiness := ""
+		if drawsByDefault(rules) {
+			stickiness, rules = "default", rules[2:]
+		}
+		r := rules[0]
+		if t.Where = fmt.Sprintf("rule %q", r.ID); r.ID == "" {
+			t.Where = "the default"
+		}
+		c := choice{where: t.Where, when: r.If}
+		if split := r.Then.Split; split == nil {
+			c.variants = d.variant(r.Then.Variant, usualWeight, "default")
+		} else {
+			c.variants, c.group = t.drawn(d, split, cmp.Or(stickiness, t.field(split.By)))
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// drawsByDefault recognizes three rules that differ only in what they split by: the attributes of Unleash's default stickiness.
+func drawsByDefault(rules []evaluator.Rule) bool {
+	for i, by := range []string{bridge.TargetingKey, "sessionId", "remoteAddress"} {
+		if i == len(rules) || rules[i].Then.Split == nil || !allOf(rules[i].If).Equal(allOf(rules[0].If)) {
+			return false
+		}
+		s, first := rules[i].Then.Split, rules[0].Then.Split
+		if cmp.Or(s.By, bridge.TargetingKey) != by || i < 2 && s.Missing != "" || s.Hash != first.Hash || s.Salt != first.Salt || !slices.Equal(s.Ranges, first.Ranges) {
+			return false
+		}
+	}
+	return true
+}
+
+func (t *translator) drawn(d *definition, split *evaluator.Split, stickiness string) (all []variant, group string) {
+	hash, count, _ := strings.Cut(split.Hash, "/")
+	total, err := strconv.Atoi(count)
+	if err != nil { // there is none
+		total = usualWeight
+	}
+	group = t.group(hash, evaluator.HashUnleashVariants, split.Salt)
+	for _, p := range bridge.Pieces(split) {
+		one := d.variant(p.Variant, bucketsBelow(p.To, total)-bucketsBelow(p.From, total), stickiness)
+		if all = append(all, one...); one == nil || group == "" {
+			t.Refuse("in Unleash a split needs a group, and a value for each share")
+		}
+	}
+	return all, group
+}
+
+func (d *definition) variantName(key string) string {
+	return cmp.Or(d.Metadata[metadataName+"."+key].AsString(), key, bridge.ConfigVariant)
+}
+
+var payloadTypes = map[evaluator.Type]string{evaluator.TypeString: "string", evaluator.TypeNumber: "number", evaluator.TypeObject: "json"}
+
+// variant is a list of that one variant, or empty if it stands for none. An imported one that serves its own name had no payload.
+func (d *definition) variant(key string, weight int, stickiness string) []variant {
+	value, imported := d.value(key), strings.HasSuffix(d.Key, variantSuffix)
+	if value == nil || imported && key == noVariant {
+		return nil
+	}
+	v := variant{Name: d.variantName(key), Weight: weight, Stickiness: stickiness}
+	if kind := d.Metadata[metadataPayload+key].AsString(); kind != "" || !imported || bridge.Text(*value) != v.Name {
+		v.Payload = &payload{Type: cmp.Or(kind, payloadTypes[d.Type]), Value: bridge.Text(*value)}
+	}
+	return []variant{v}
+}

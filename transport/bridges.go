@@ -1,0 +1,52 @@
+package transport
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/bridge"
+	"github.com/hoistflags/hoist/transport/bridge/flagd"
+	"github.com/hoistflags/hoist/transport/bridge/unleash"
+	"github.com/hoistflags/hoist/transport/ofrep"
+)
+
+// newBridges makes the handlers for other systems' clients that are switched on, by the prefix of their paths. Like OFREP they check
+// tokens by themselves, as each protocol has its own place for one.
+func (s *Server) newBridges() map[string]http.Handler {
+	cfg := bridge.Config{Auth: s.auth, Places: s.places, Streams: s.streams, LeftOut: s.meters.LeftOut, Logger: s.logger}
+	bridges := map[string]http.Handler{}
+	if !s.cfg.NoFlagd {
+		bridges[flagd.Prefix] = flagd.New(flagd.Config{Config: cfg, Paced: paced, Done: s.bridgeDone,
+			Options: []connect.HandlerOption{connect.WithReadMaxBytes(ofrep.MaxBulkBody), compression()}})
+	}
+	if !s.cfg.NoUnleash {
+		bridges[unleash.Prefix] = unleash.New(cfg, s.writeProblem)
+	}
+	return bridges
+}
+
+// handlerOf is the bridge that a path belongs to, or else the mux.
+func (s *Server) handlerOf(path string) http.Handler {
+	for prefix, h := range s.bridges {
+		if strings.HasPrefix(path, prefix) {
+			return h
+		}
+	}
+	return s.mux
+}
+
+// bridgeDone ends a call as the interceptor ends those of hoist.v1.
+func (s *Server) bridgeDone(ctx context.Context, procedure string, who auth.Caller, began time.Time, err error) error {
+	if err == nil {
+		interceptor{s}.finish(ctx, procedure, who, nil, nil, nil, time.Since(began))
+		return nil
+	}
+	failed := s.connectError(err)
+	interceptor{s}.finish(ctx, procedure, who, nil, err, failed, time.Since(began))
+	return failed
+}

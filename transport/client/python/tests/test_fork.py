@@ -13,8 +13,8 @@ from support import PATIENCE, ROOT, Hoist, fetch, until
 @pytest.mark.parametrize("runner", [[], ["-m", "gevent.monkey"]], ids=["threads", "gevent"])
 def test_children_follow_by_themselves_and_repeat_no_event(hoist: Hoist, runner: list[str]) -> None:
     hoist.start_experiment()
-    program = [sys.executable, "-Wignore:This process", *runner, str(Path(__file__).with_name("forking.py"))]
-    with Popen([*program, hoist.addr, hoist.token, hoist.home / "flags"], stdout=PIPE, stderr=PIPE, text=True) as parent:
+    command = [sys.executable, "-Wignore:This process", *runner, "forking.py", hoist.addr, hoist.token, str(hoist.home / "flags")]
+    with Popen(command, cwd=Path(__file__).parent, stdout=PIPE, stderr=PIPE, text=True) as parent:
         assert parent.stdout
         parent.stdout.readline()
         hoist.run("flag kill new-checkout")

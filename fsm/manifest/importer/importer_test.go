@@ -47,6 +47,9 @@ func TestWhatCannotBeSaidExactlyIsNamed(t *testing.T) {
 		{"unleash", `features: [{name: f, strategies: [{name: gradualRolloutRandom, parameters: {percentage: 5}}]}]`, importer.Different, "anew at each call"},
 		{"launchdarkly", `{segments: {s: {unbounded: true}}, flags: {f: {variations: [1], fallthrough: {variation: 0},
 		  rules: [{variation: 0, clauses: [{op: segmentMatch, values: [s]}]}]}}}`, importer.LeftOut, "segment s, which is left out"},
+		{"launchdarkly", flagdWith(`{}`), importer.LeftOut, "no variations"},
+		{"unleash", `features: [{name: f, environments: [{name: live, enabled: true}]}]`, importer.LeftOut, "admin API"},
+		{"growthbook", `features: {f: {rules: [{force: 1, condition: '{"x": 1}'}]}}`, importer.LeftOut, "is a text"},
 		{"goff", goffQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
 		{"goff", goffWith(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
 	} {

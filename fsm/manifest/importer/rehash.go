@@ -2,6 +2,7 @@ package importer
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -49,7 +50,7 @@ func Rehash(content fsm.Content, sources map[string]bool) (changed fsm.Content, 
 			changed.Segments, moves = append(changed.Segments, s), append(moves, r.moves...)
 		}
 	}
-	return changed, moves
+	return changed, slices.Compact(moves) // a rollout may be drawn by several attributes in turn
 }
 
 // rehasher changes one definition.

@@ -15,6 +15,9 @@ type (
 
 // condition translates a query about the context, or with a base about the element of a list.
 func (t *translator) condition(base string, query value) condition {
+	if query.AsString() != "" {
+		t.Refuse("a condition is a text, not an object; import the payload of an SDK connection")
+	}
 	var all []condition
 	for _, m := range query.Members() {
 		switch m.Name {

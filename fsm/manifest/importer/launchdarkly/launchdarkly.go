@@ -92,6 +92,9 @@ func translate(b *importer.Builder, data []byte) error {
 		}
 	}
 	for _, f := range d.flags {
+		if len(f.Variations) == 0 && f.out.Status != importer.LeftOut {
+			f.out.Refuse("it has no variations; import what /sdk/latest-all answers")
+		}
 		for _, value := range f.Variations {
 			f.variants = append(f.variants, f.out.Variant(value))
 		}

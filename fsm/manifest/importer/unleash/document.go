@@ -35,6 +35,7 @@ type feature struct {
 	Strategies                 []strategy
 	Variants                   []variant
 	Dependencies               []dependency
+	Environments               []importer.Raw // only in the admin API
 }
 
 type strategy struct {

@@ -72,6 +72,9 @@ func segmentName(id int) string { return fmt.Sprint("segment-", id) }
 
 func (t *translator) feature(f *feature) {
 	out := t.Flag(f.Name)
+	if f.Environments != nil && !t.export {
+		out.Refuse("this is the form of the admin API; import /api/client/features")
+	}
 	on, off := out.Serve(evaluator.Bool(true)), out.Serve(evaluator.Bool(false))
 	out.Def.Enabled, out.Def.Off, out.Def.Description = f.Enabled, off.Variant, f.Description
 	for _, d := range f.Dependencies {

@@ -47,6 +47,9 @@ func (c StartRollout) since() int {
 	if c.Plan != nil && slices.ContainsFunc(c.Plan.Metrics(), func(m *Metric) bool { return m.Outcomes != nil }) {
 		return sinceExperiments
 	}
+	if c.Plan != nil && slices.ContainsFunc(c.Plan.Metrics(), func(m *Metric) bool { return m.Traffic != nil }) {
+		return sinceRoutes
+	}
 	return OldestStateVersion
 }
 

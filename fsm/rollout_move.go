@@ -36,6 +36,9 @@ func (d rollouts) start(c StartRollout) error {
 	if err := d.clear(c, c.Plan.Flag, place); err != nil {
 		return err
 	}
+	if err := d.routes().canCount(c, stable); err != nil {
+		return err
+	}
 	compared, err := d.compares(c)
 	if err != nil {
 		return err

@@ -173,6 +173,29 @@ func (d routes) fits(c PutRoute) error {
 	return nil
 }
 
+// canCount refuses a rollout with a traffic metric whose route cannot tell the new variant from the stable one.
+func (d routes) canCount(c StartRollout, stable string) error {
+	for at, m := range c.Plan.MetricsAt() {
+		if m.Traffic == nil {
+			continue
+		}
+		var why string
+		switch r, ok := d.env.Route(m.Traffic.Route); {
+		case !ok:
+			why = fmt.Sprintf("there is no route %q; `hoist route list` shows them", m.Traffic.Route)
+		case r.Flag != c.Plan.Flag:
+			why = fmt.Sprintf("route %q follows flag %q; name a route of flag %q", r.Key, r.Flag, c.Plan.Flag)
+		case r.Target(c.Plan.Target.Variant) == r.Target(stable):
+			why = fmt.Sprintf("route %q sends both variants to %s; give %q a target of its own", r.Key, r.Target(stable), c.Plan.Target.Variant)
+		default:
+			continue
+		}
+		return &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(), Detail: "the traffic cannot be counted; correct the named field",
+			Problems: problem(at+"/traffic/route", "plan.traffic", why)}
+	}
+	return nil
+}
+
 func (d routes) remove(c DeleteRoute) error {
 	at, exists := d.env.routeAt(c.Key)
 	if !exists {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // shop sends people of the flag button to three versions of the shop.
@@ -167,4 +168,20 @@ func TestRoutesOfProtectedEnvironments(t *testing.T) {
 	n.as("ann", moved(production, first, fsm.ChangeMoveApply))
 	e := n.refuseProposal(fsm.KindConflict, n.by(user("bob"), moved(production, second, fsm.ChangeMoveApply)))
 	require.Contains(t, e.Problems.Error(), `route "shop" was changed by ann`)
+}
+
+func TestMatchesOfARouteCountOnlyWhileItsFlagIsOn(t *testing.T) {
+	for _, off := range []fsm.Command{fsm.Kill{Scope: dev, Key: "button"}, fsm.SetEnabled{Scope: dev, Key: "button"}} {
+		n, plan := routed(t), shop()
+		plan.Matches = []model.RouteMatch{{On: "X-Canary", Value: "always", Variant: "blue"}}
+		n.do(fsm.PutRoute{Scope: dev, Plan: plan})
+		matches := func() []model.TargetMatch {
+			split, err := n.route().Split(n.env().Snapshot())
+			require.NoError(t, err)
+			return split.Matches
+		}
+		require.Equal(t, []model.TargetMatch{{On: "X-Canary", Value: "always", Target: "v2"}}, matches())
+		n.do(off)
+		require.Empty(t, matches(), off.Verb())
+	}
 }

@@ -91,6 +91,8 @@ func (s Sources) ask(ctx context.Context, args *strings.Replacer, m *fsm.Metric)
 	if p := m.Prometheus; p != nil {
 		q = Query{Address: args.Replace(p.Address), Text: strings.TrimSpace(args.Replace(p.Query))}
 		timeout = orElse(p.Timeout, timeout)
+	} else if m.Web == nil {
+		source = nil // only a Controller has the state that it is read from
 	} else {
 		q = Query{Address: args.Replace(m.Web.URL), JSONPath: m.Web.JSONPath, StatusOnly: m.SuccessCondition+m.FailureCondition == ""}
 		source, timeout = s.Web, orElse(m.Web.Timeout, webTimeout)

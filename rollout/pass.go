@@ -231,7 +231,7 @@ func (s *session) ask(q question, r *fsm.Rollout, run *fsm.Run, m *fsm.MetricSta
 	s.working.Add(1)
 	go func() {
 		defer s.working.Done()
-		measured := s.controller.Sources.Measure(s.ctx, q.environment, r, run, m)
+		measured := s.measure(q, r, run, m)
 		if s.ctx.Err() != nil {
 			return
 		}
@@ -256,6 +256,8 @@ func provider(m *fsm.Metric) string {
 	switch {
 	case m.Prometheus != nil:
 		return "prometheus"
+	case m.Traffic != nil:
+		return "traffic"
 	case m.Web != nil:
 		return "web"
 	case m.Outcomes != nil:

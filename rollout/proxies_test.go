@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout"
 )
 
 // A step counts once every proxy sends people where the flag says. One that fails holds the rollout, and never keeps it from going back.
@@ -32,5 +34,81 @@ func TestARolloutWaitsForItsProxies(t *testing.T) {
 		report(1, "the socket is not there")
 		w.move(id, fsm.MoveAbort)
 		require.Equal(t, fsm.PhaseAborted, w.get(id).Phase)
+	})
+}
+
+const byTraffic = `kind: RolloutPlan
+name: p
+flag: f
+target: {variant: "on"}
+steps: [{setWeight: 10}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]
+analysis:
+  background:
+    metrics: [{name: errors, interval: 5s, failureCondition: result > 0.05 + stable, traffic: {route: shop}}]
+`
+
+func routeTo(flag, canary string) fsm.PutRoute {
+	return fsm.PutRoute{Scope: dev, Plan: &fsm.RoutePlan{Key: "shop", Flag: flag, User: "cookie:uid",
+		Targets: []fsm.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: canary}}}}
+}
+
+func TestARolloutIsJudgedByWhatItsProxiesCount(t *testing.T) {
+	counted := func(requests, errors uint64) *model.RouteTraffic {
+		return &model.RouteTraffic{Counts: []model.RouteCount{{Target: "v1", Requests: 1000}, {Target: "v2", Requests: requests, Errors: errors}}}
+	}
+	broken := &model.RouteTraffic{Problem: "no socket"}
+	for name, c := range map[string]struct {
+		one, two *model.RouteTraffic
+		behind   bool // they counted an earlier step
+		later    time.Duration
+		verdict  fsm.Verdict
+		detail   string
+	}{
+		"healthy":               {one: counted(100, 1), two: counted(100, 2), verdict: fsm.VerdictSuccessful, detail: "3 of 200 requests to v2 failed"},
+		"poisoned":              {one: counted(15, 0), two: counted(15, 9), verdict: fsm.VerdictFailed, detail: "9 of 30"},
+		"too few":               {one: counted(5, 5), verdict: fsm.VerdictNoData, detail: "1 of 2 proxies counted; it takes 20 requests"},
+		"a part is no success":  {one: counted(100, 0), two: broken, verdict: fsm.VerdictNoData, detail: "two: no socket"},
+		"a part can fail":       {one: counted(100, 50), two: broken, verdict: fsm.VerdictFailed, detail: "two: no socket"},
+		"of an earlier step":    {one: counted(100, 0), behind: true, verdict: fsm.VerdictNoData, detail: "one has no recent counts"},
+		"of an edge that ended": {one: counted(100, 0), later: time.Minute, verdict: fsm.VerdictNoData, detail: "one has no recent counts"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			within(t, func(w *world) {
+				w.flag("f")
+				w.do(routeTo("f", "v2"))
+				id := w.start(byTraffic)
+				w.after(3 * time.Second)
+				require.Nil(w.t, w.get(id).Runs[0].Metrics[0].Newest(), "it waits for the first counts")
+				revision := w.get(id).Revision
+				if c.behind {
+					revision = 1
+				}
+				w.do(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{
+					{Route: "shop", RouteOutput: fsm.RouteOutput{Name: "one", Kind: "haproxy", Revision: revision, Traffic: c.one}},
+					{Route: "shop", RouteOutput: fsm.RouteOutput{Name: "two", Kind: "haproxy", Revision: revision, Traffic: c.two}}}})
+				w.after(20*time.Second + c.later)
+				last := w.get(id).Runs[0].Metrics[0].Newest()
+				require.Equal(w.t, c.verdict, last.Verdict, last.Detail)
+				require.Contains(w.t, last.Detail, c.detail)
+			})
+		})
+	}
+}
+
+func TestATrafficMetricNeedsARouteThatTellsTheVariantsApart(t *testing.T) {
+	within(t, func(w *world) {
+		w.flag("f")
+		w.flag("g")
+		plan, err := rollout.ParsePlan([]byte(byTraffic))
+		require.NoError(w.t, err)
+		refused := func(why string) {
+			_, err := w.try(fsm.StartRollout{Scope: dev, Plan: plan})
+			require.ErrorContains(w.t, err, why)
+		}
+		refused(`there is no route "shop"`)
+		w.do(routeTo("g", "v2"))
+		refused(`follows flag "g"`)
+		w.do(routeTo("f", "v1"))
+		refused("sends both variants to v1")
 	})
 }

@@ -193,6 +193,7 @@ type Metric struct {
 	Web                     *Web        `json:"web,omitzero"`
 	BurnRate                *BurnRate   `json:"burnRate,omitzero"`
 	Outcomes                *Outcomes   `json:"outcomes,omitzero"`
+	Traffic                 *Traffic    `json:"traffic,omitzero"`
 }
 
 // What a measurement without data counts as.

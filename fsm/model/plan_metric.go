@@ -77,6 +77,10 @@ func (c *planCheck) provider(at string, m *Metric) {
 		c.address(at+"/prometheus/address", m.Prometheus.Address)
 		c.text(at+"/prometheus/query", m.Prometheus.Query)
 	}
+	if m.Traffic != nil {
+		set++
+		c.traffic(at, m)
+	}
 	if m.Web != nil {
 		set++
 		scoped = m.Web.URL
@@ -97,10 +101,10 @@ func (c *planCheck) provider(at string, m *Metric) {
 		c.outcomes(at, m)
 	}
 	if set != 1 {
-		c.add(at, "plan.provider", "a metric is asked of exactly one of prometheus, web, burnRate and outcomes")
+		c.add(at, "plan.provider", "a metric is asked of exactly one of prometheus, web, burnRate, traffic and outcomes")
 		return
 	}
-	if m.Outcomes == nil && m.Scope != ScopeGlobal && !strings.Contains(scoped, "{{args.cohort}}") && !strings.Contains(scoped, "{{args.candidate}}") {
+	if m.Outcomes == nil && m.Traffic == nil && m.Scope != ScopeGlobal && !strings.Contains(scoped, "{{args.cohort}}") && !strings.Contains(scoped, "{{args.candidate}}") {
 		c.add(at, "plan.scope", "the query covers everybody, so a bad canary would be diluted: select the cohort with {{args.cohort}}, or write `scope: global`")
 	}
 }

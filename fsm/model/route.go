@@ -15,8 +15,16 @@ const ObjectRoute ObjectKind = "route"
 type RoutePlan struct {
 	Key     string        `json:"key"`
 	Flag    string        `json:"flag"`
-	User    string        `json:"user"`    // where a request says whose it is: a header such as X-User, or cookie:NAME
-	Targets []RouteTarget `json:"targets"` // the first is also for variants that are not named, and for requests of nobody
+	User    string        `json:"user"`              // where a request says whose it is: a header such as X-User, or cookie:NAME
+	Targets []RouteTarget `json:"targets"`           // the first is also for variants that are not named, and for requests of nobody
+	Matches []RouteMatch  `json:"matches,omitempty"` // come before the shares while the flag is on; the first that fits decides
+}
+
+// RouteMatch gives a variant to the requests whose header or cookie has a value, whatever the shares say.
+type RouteMatch struct {
+	On      string `json:"on"`      // a header such as X-Canary, or cookie:NAME
+	Value   string `json:"value"`   // compared exactly
+	Variant string `json:"variant"` // one that has a target
 }
 
 // RouteTarget is where the people of a variant are sent, as the proxy calls it: a backend of HAProxy, an upstream of nginx.
@@ -43,7 +51,17 @@ type RouteOutput struct {
 	Problem  string       `json:"problem,omitempty"` // why something newer is not in effect
 	Note     string       `json:"note,omitempty"`    // who is not sent where the flag says
 	At       int64        `json:"at,omitzero"`       // when it was reported
+
+	Keeps   string        `json:"keeps,omitempty"`  // KeepsPeople, KeepsSessions or KeepsShare; empty: hoist cannot know
+	Traffic *RouteTraffic `json:"traffic,omitzero"` // only while a rollout reads it, and of proxies that count
 }
+
+// What an output keeps of a split.
+const (
+	KeepsPeople   = "people"   // everybody is on the same side as in the SDKs
+	KeepsSessions = "sessions" // the proxy draws a side for each session and remembers it
+	KeepsShare    = "share"    // the shares are right, but not who is in them
+)
 
 // RouteShare is how much of the people a target gets.
 type RouteShare struct {
@@ -54,6 +72,7 @@ type RouteShare struct {
 const (
 	userCookie     = "cookie:"
 	maxTargets     = 20
+	maxMatches     = 20
 	maxRouteReport = 512 // bytes of a problem
 )
 
@@ -74,6 +93,29 @@ func (p *RoutePlan) Check() evaluator.Problems {
 			problems = append(problems, ProblemAt(at+"/variant", "route.twice", fmt.Sprintf("variant %q is named twice", t.Variant))...)
 		}
 	}
+	return append(problems, p.checkMatches()...)
+}
+
+// checkMatches allows only characters that mean the same in the configuration of every proxy.
+func (p *RoutePlan) checkMatches() (problems evaluator.Problems) {
+	if len(p.Matches) > maxMatches {
+		return ProblemAt("/matches", "route.matches", fmt.Sprintf("a route has at most %d matches", maxMatches))
+	}
+	for i, m := range p.Matches {
+		refuse := func(field, words string) {
+			problems = append(problems, ProblemAt(fmt.Sprintf("/matches/%d/%s", i, field), "route.match", words)...)
+		}
+		switch {
+		case !ValidKey(strings.TrimPrefix(m.On, userCookie)):
+			refuse("on", "name a header such as X-Canary, or a cookie such as cookie:beta")
+		case !ValidKey(m.Value):
+			refuse("value", "a value has 1 to 128 letters, digits, dots, hyphens and underscores, the first a letter or digit")
+		case !slices.ContainsFunc(p.Targets, func(t RouteTarget) bool { return t.Variant == m.Variant }):
+			refuse("variant", fmt.Sprintf("the route has no target for variant %q; give it one", m.Variant))
+		case slices.ContainsFunc(p.Matches[:i], func(o RouteMatch) bool { return o.On == m.On && o.Value == m.Value }):
+			refuse("value", fmt.Sprintf("%s=%s is matched twice; remove one", m.On, m.Value))
+		}
+	}
 	return problems
 }
 
@@ -85,6 +127,12 @@ func (o *RouteOutput) Check(at string) evaluator.Problems {
 	}
 	for i, s := range o.Shares {
 		problems = append(problems, CheckKey(fmt.Sprintf("%s/shares/%d/target", at, i), s.Target)...)
+	}
+	if o.Keeps != "" {
+		problems = append(problems, CheckKey(at+"/keeps", o.Keeps)...)
+	}
+	if o.Traffic != nil {
+		problems = append(problems, o.Traffic.check(at+"/traffic")...)
 	}
 	return problems
 }
@@ -112,7 +160,8 @@ func (o *RouteOutput) Lacks(since uint64) string {
 
 // Same tells whether an output says the same at another time.
 func (o *RouteOutput) Same(other RouteOutput) bool {
-	return o.Name == other.Name && o.Kind == other.Kind && o.Revision == other.Revision && o.Problem == other.Problem && o.Note == other.Note && slices.Equal(o.Shares, other.Shares)
+	return o.Name == other.Name && o.Kind == other.Kind && o.Revision == other.Revision && o.Problem == other.Problem && o.Note == other.Note &&
+		o.Keeps == other.Keeps && slices.Equal(o.Shares, other.Shares) && o.Traffic.same(other.Traffic)
 }
 
 // Output finds the place of an output by its name; false: it has not reported, and belongs there.

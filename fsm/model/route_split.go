@@ -12,17 +12,26 @@ import (
 // RouteSplit is what a proxy needs to know to send everybody where the flag says, without asking. It computes evaluator.Bucket of salt and
 // user and takes the piece with the greatest From that is not above it.
 type RouteSplit struct {
-	User   string       // as in RoutePlan
-	Salt   string       // of the hash
-	Nobody string       // target of requests that name no user
-	Pieces []RoutePiece // rising; the first begins at 0
-	Note   string       // who is not sent where the flag says; empty: nobody
+	User      string        `json:"user"`               // as in RoutePlan
+	Salt      string        `json:"salt"`               // of the hash
+	Nobody    string        `json:"anonymous"`          // target of requests that name no user
+	Pieces    []RoutePiece  `json:"ranges"`             // rising; the first begins at 0
+	Matches   []TargetMatch `json:"matches,omitempty"`  // come before the pieces
+	ShareOnly bool          `json:"shareOnly,omitzero"` // the flag has another hash, so the pieces have the right sizes but other people
+	Note      string        `json:"-"`                  // who is not sent where the flag says; empty: nobody
 }
 
 // RoutePiece is a part of the hash space, up to the next one.
 type RoutePiece struct {
-	From   uint32
-	Target string
+	From   uint32 `json:"from"`
+	Target string `json:"target"`
+}
+
+// TargetMatch is a RouteMatch with the target of its variant.
+type TargetMatch struct {
+	On     string `json:"on"`
+	Value  string `json:"value"`
+	Target string `json:"target"`
 }
 
 // hashSpace is how many hashes there are.
@@ -59,7 +68,13 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 	out := &RouteSplit{User: p.User}
 	// Somebody of whom nothing is known tells whether the flag is the same for all, or lacks a prerequisite: then all get its off variant.
 	one := now.EvaluateCompiled(flag, evaluator.NewContext(""))
-	if flag.Constant() != nil || one.Reason == evaluator.ReasonPrerequisiteFailed {
+	if one.Label == evaluator.LabelKill || one.Reason == evaluator.ReasonDisabled || one.Reason == evaluator.ReasonPrerequisiteFailed {
+		return out.all(p.Target(one.Variant)), nil // without matches: a kill is for everybody
+	}
+	for _, m := range p.Matches {
+		out.Matches = append(out.Matches, TargetMatch{m.On, m.Value, p.Target(m.Variant)})
+	}
+	if flag.Constant() != nil {
 		return out.all(p.Target(one.Variant)), nil
 	}
 	definition, err := evaluator.FlagOf(flag.Record())
@@ -82,6 +97,7 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 		out.all(p.Target(variant))
 	} else {
 		if serve.Split.Hash != "" && serve.Split.Hash != evaluator.HashMurmur3 {
+			out.ShareOnly = true
 			notes = append(notes, "the shares are right, but not who is in them, because the flag uses the hash "+serve.Split.Hash)
 		}
 		if by := cmp.Or(serve.Split.By, "targetingKey"); by != "targetingKey" {

@@ -127,7 +127,7 @@ func (c *converter) metric(f field, args, hashes map[string]string) fsm.Metric {
 
 // scope says that a metric covers everybody when its query does not select the cohort.
 func (c *converter) scope(m *fsm.Metric) {
-	if m.Outcomes != nil { // compares people of both variants by itself
+	if m.Outcomes != nil || m.Traffic != nil { // both tell the variants apart by themselves
 		return
 	}
 	text := ""

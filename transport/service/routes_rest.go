@@ -49,6 +49,7 @@ type routeOutput struct {
 	Revision   uint64           `json:"appliedRevision"`
 	Problem    string           `json:"problem,omitempty"` // why what is wanted is not in effect
 	Note       string           `json:"note,omitempty"`    // who is not sent where the flag says
+	Keeps      string           `json:"keeps,omitempty"`   // people, sessions or share
 	ReportedAt string           `json:"reportedAt"`
 }
 
@@ -69,7 +70,7 @@ func routeStatusOf(env *fsm.Environment, r *fsm.Route, at *rest.Place) routeBody
 	for i := range r.Outputs {
 		o := &r.Outputs[i]
 		out.Outputs = append(out.Outputs, routeOutput{Name: o.Name, Kind: o.Kind, Applied: append([]fsm.RouteShare{}, o.Shares...), Revision: o.Revision,
-			Problem: o.Lacks(out.WantedSince), Note: o.Note, ReportedAt: time.UnixMilli(o.At).UTC().Format(time.RFC3339)})
+			Problem: o.Lacks(out.WantedSince), Note: o.Note, Keeps: o.Keeps, ReportedAt: time.UnixMilli(o.At).UTC().Format(time.RFC3339)})
 	}
 	return out
 }

@@ -1,7 +1,10 @@
 package wire
 
 import (
+	"google.golang.org/protobuf/types/known/durationpb"
+
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -10,6 +13,9 @@ func EncodeRoute(env *fsm.Environment, r *fsm.Route) *hoistv1.Route {
 	m := &hoistv1.Route{Key: r.Key, Flag: r.Flag, User: r.User, Environment: env.Key(), UpdatedBy: EncodeActor(r.UpdatedBy), UpdatedAt: millis(r.UpdatedAt), Revision: r.Revision}
 	for _, t := range r.Targets {
 		m.Targets = append(m.Targets, &hoistv1.RouteTarget{Variant: t.Variant, Target: t.Target})
+	}
+	for _, x := range r.Matches {
+		m.Matches = append(m.Matches, &hoistv1.RouteMatch{On: x.On, Value: x.Value, Variant: x.Variant})
 	}
 	return m
 }
@@ -23,10 +29,13 @@ func EncodeRouteStatus(env *fsm.Environment, r *fsm.Route) *hoistv1.Route {
 	} else {
 		m.Wanted, m.WantedSince = encodeShares(split.Shares()), since
 	}
+	if every := r.CountEvery(env.LiveRollouts()); every > 0 {
+		m.CountEvery = durationpb.New(every.Of())
+	}
 	for i := range r.Outputs {
 		o := &r.Outputs[i]
 		m.Outputs = append(m.Outputs, &hoistv1.RouteOutput{Name: o.Name, Kind: o.Kind, Revision: o.Revision, Applied: encodeShares(o.Shares),
-			Problem: o.Lacks(m.GetWantedSince()), Note: o.Note, ReportedAt: known(o.At)})
+			Problem: o.Lacks(m.GetWantedSince()), Note: o.Note, ReportedAt: known(o.At), Keeps: o.Keeps, Traffic: encodeTraffic(o.Traffic)})
 	}
 	return m
 }
@@ -44,19 +53,23 @@ func DecodeRoute(m *hoistv1.Route) *fsm.RoutePlan {
 	for _, t := range m.GetTargets() {
 		p.Targets = append(p.Targets, fsm.RouteTarget{Variant: t.GetVariant(), Target: t.GetTarget()})
 	}
+	for _, x := range m.GetMatches() {
+		p.Matches = append(p.Matches, model.RouteMatch{On: x.GetOn(), Value: x.GetValue(), Variant: x.GetVariant()})
+	}
 	return p
 }
 
 // EncodeRouteReport says what a proxy has made of a route.
 func EncodeRouteReport(r fsm.RouteReport) *hoistv1.RouteReport {
 	return &hoistv1.RouteReport{Route: r.Route, Output: &hoistv1.RouteOutput{Name: r.Name, Kind: r.Kind, Revision: r.Revision, Applied: encodeShares(r.Shares),
-		Problem: r.Problem, Note: r.Note}}
+		Problem: r.Problem, Note: r.Note, Keeps: r.Keeps, Traffic: encodeTraffic(r.Traffic)}}
 }
 
 // DecodeRouteReport reads what an edge says about a proxy.
 func DecodeRouteReport(m *hoistv1.RouteReport) (fsm.RouteReport, error) {
 	o := m.GetOutput()
-	r := fsm.RouteReport{Route: m.GetRoute(), RouteOutput: fsm.RouteOutput{Name: o.GetName(), Kind: o.GetKind(), Revision: o.GetRevision(), Problem: o.GetProblem(), Note: o.GetNote()}}
+	r := fsm.RouteReport{Route: m.GetRoute(), RouteOutput: fsm.RouteOutput{Name: o.GetName(), Kind: o.GetKind(), Revision: o.GetRevision(), Problem: o.GetProblem(),
+		Note: o.GetNote(), Keeps: o.GetKeeps(), Traffic: decodeTraffic(o.GetTraffic())}}
 	for _, s := range o.GetApplied() {
 		share, err := decodePercent("/output/applied", s.GetPercent())
 		if err != nil {
@@ -65,4 +78,26 @@ func DecodeRouteReport(m *hoistv1.RouteReport) (fsm.RouteReport, error) {
 		r.Shares = append(r.Shares, fsm.RouteShare{Target: s.GetTarget(), Share: share})
 	}
 	return r, nil
+}
+
+func encodeTraffic(t *model.RouteTraffic) *hoistv1.RouteTraffic {
+	if t == nil {
+		return nil
+	}
+	m := &hoistv1.RouteTraffic{Until: millis(t.Until), Problem: t.Problem}
+	for _, c := range t.Counts {
+		m.Counts = append(m.Counts, &hoistv1.RouteCount{Target: c.Target, Requests: c.Requests, Errors: c.Errors})
+	}
+	return m
+}
+
+func decodeTraffic(m *hoistv1.RouteTraffic) *model.RouteTraffic {
+	if m == nil {
+		return nil
+	}
+	t := &model.RouteTraffic{Until: m.GetUntil().AsTime().UnixMilli(), Problem: m.GetProblem()}
+	for _, c := range m.GetCounts() {
+		t.Counts = append(t.Counts, model.RouteCount{Target: c.GetTarget(), Requests: c.GetRequests(), Errors: c.GetErrors()})
+	}
+	return t
 }

@@ -124,15 +124,19 @@ func (d *definition) applyServe(cmd *cobra.Command, flag *hoistv1.Flag) error {
 		if err != nil {
 			return failure.Usage(cmd, "--split: %s", err)
 		}
-		split := flag.GetDefault().GetSplit()
-		if split == nil {
-			split = &hoistv1.Split{}
-		}
-		// The salt stays; without ranges the server moves as few keys as the new weights allow.
-		split.Weights, split.Ranges = weights, nil
-		flag.Default = &hoistv1.Serve{Split: split}
+		setWeights(flag, weights)
 	}
 	return nil
+}
+
+// setWeights makes the default of a flag a split. The salt stays; without ranges the server moves as few keys as the new weights allow.
+func setWeights(flag *hoistv1.Flag, weights []*hoistv1.Weight) {
+	split := flag.GetDefault().GetSplit()
+	if split == nil {
+		split = &hoistv1.Split{}
+	}
+	split.Weights, split.Ranges = weights, nil
+	flag.Default = &hoistv1.Serve{Split: split}
 }
 
 // parseWeights reads on=10%,off=90% (or shares of one, on=0.1) into thousandths of a percent: 10% is 10,000.

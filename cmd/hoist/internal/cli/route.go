@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,29 +19,42 @@ import (
 // Route is "hoist route".
 func Route(a *command.App) *cobra.Command {
 	return command.Noun("route", "Let proxies send people to the version of a service that a flag gives them", "  hoist route status shop", []string{"routes"},
-		routeCreateCommand(a), routeListCommand(a), routeGetCommand(a), routeStatusCommand(a), routeDeleteCommand(a))
+		routeCreateCommand(a), routeListCommand(a), routeGetCommand(a), routeSetSplitCommand(a), routeStatusCommand(a), routeDeleteCommand(a))
 }
 
 func routeCreateCommand(a *command.App) *cobra.Command {
 	r := &hoistv1.Route{}
 	var to string
+	var matches []string
 	var w *command.Writing
 	c := &cobra.Command{
 		Use: "create KEY", Aliases: []string{"set"}, Short: "Create a route, or change where it sends people",
 		Long: `Create a route: proxies send the people of each variant of a flag to a target of their own. The shares are those of the flag, so whatever
 moves the flag moves the traffic: a rollout, an experiment, the kill switch.
 
-The first target is also for variants that are not named, and for requests that name no user.`,
+The first target is also for variants that are not named, and for requests that name no user.
+
+--match gives a variant to requests with a certain header or cookie, whatever the shares say. The first that fits decides. None counts while
+the flag is killed or disabled.`,
 		Example: `  hoist route create shop --flag checkout --user cookie:uid --to stable=shop-v1,canary=shop-v2
-  hoist route create shop --flag checkout --user X-User --to off=shop-v1,on=shop-v2`,
+  hoist route create shop --flag checkout --user X-User --to off=shop-v1,on=shop-v2 --match X-Canary=always:on --match cookie:beta=no:off`,
 		Args: command.Takes("KEY"),
 	}
 	f := c.Flags()
 	f.StringVar(&r.Flag, "flag", "", "the flag that decides")
 	f.StringVar(&r.User, "user", "", "where a request says whose it is: a header such as X-User, or a cookie such as cookie:uid")
 	f.StringVar(&to, "to", "", "a target for each variant, as the proxy calls it: stable=shop-v1,canary=shop-v2")
+	f.StringArrayVar(&matches, "match", nil, "HEADER=VALUE:VARIANT or cookie:NAME=VALUE:VARIANT; repeat for more")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		r.Key, r.Targets = args[0], nil
+		r.Key, r.Targets, r.Matches = args[0], nil, nil
+		for _, match := range matches {
+			on, rest, _ := strings.Cut(match, "=")
+			value, variant, ok := strings.Cut(rest, ":")
+			if !ok {
+				return failure.Usage(cmd, "--match: %q is not HEADER=VALUE:VARIANT, such as X-Canary=always:canary", match)
+			}
+			r.Matches = append(r.Matches, &hoistv1.RouteMatch{On: on, Value: value, Variant: variant})
+		}
 		for part := range strings.SplitSeq(to, ",") {
 			variant, target, ok := strings.Cut(part, "=")
 			if !ok {
@@ -57,6 +72,61 @@ The first target is also for variants that are not named, and for requests that 
 	}
 	c, w = a.Changing(command.Required(command.Required(command.Required(c, "to"), "user"), "flag"))
 	return c
+}
+
+// routeSetSplitCommand writes to the flag, because a route has no shares of its own. So approvals, freezes and rollouts guard it alike.
+func routeSetSplitCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	c := &cobra.Command{
+		Use: "set-split KEY SHARES", Short: "Set the shares of a route by hand", Args: command.Takes("KEY", "SHARES"),
+		Long: `Set the shares by variant or by target. They become the default of the route's flag, so SDKs and other routes of that flag follow too.
+As few people as possible change sides.`,
+		Example: "  hoist route set-split shop stable=90%,canary=10%\n  hoist route set-split shop shop-v2=100%",
+	}
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		weights, err := parseWeights(args[1])
+		if err != nil {
+			return failure.Usage(c, "SHARES: %s", err)
+		}
+		got, err := n.Routes.Get(ctx, &hoistv1.GetRouteRequest{Environment: n.Environment, Key: args[0]})
+		if err != nil {
+			return err
+		}
+		flag, err := flagToChange(a, c, n, &definition{}, w, got.GetRoute().GetFlag())
+		if err != nil {
+			return err
+		}
+		for _, weight := range weights {
+			if weight.Variant, err = variantOf(got.GetRoute(), flag, weight.GetVariant()); err != nil {
+				return failure.Usage(c, "SHARES: %s", err)
+			}
+		}
+		setWeights(flag, weights)
+		return writeFlag(ctx, a, n, w, flag.GetKey(), put(flag, "changed; route "+args[0]+" follows it"))
+	})
+	c, w = a.Changing(c)
+	return c
+}
+
+// variantOf reads a name as a variant of the flag, or else as the target of exactly one.
+func variantOf(r *hoistv1.Route, flag *hoistv1.Flag, name string) (string, error) {
+	if slices.ContainsFunc(flag.GetVariants(), func(v *hoistv1.Variant) bool { return v.GetKey() == name }) {
+		return name, nil
+	}
+	var variants, known []string
+	for _, t := range r.GetTargets() {
+		known = append(known, t.GetVariant()+"="+t.GetTarget())
+		if t.GetTarget() == name {
+			variants = append(variants, t.GetVariant())
+		}
+	}
+	switch len(variants) {
+	case 0:
+		return "", fmt.Errorf("%q is neither a variant nor a target; the route has %s", name, strings.Join(known, ", "))
+	case 1:
+		return variants[0], nil
+	}
+	return "", fmt.Errorf("target %q serves the variants %s; name those", name, strings.Join(variants, ", "))
 }
 
 func routeListCommand(a *command.App) *cobra.Command {
@@ -106,9 +176,15 @@ func routeGetCommand(a *command.App) *cobra.Command {
 				return err
 			}
 			r := got.GetRoute()
-			v := output.View{Message: r, Header: []string{"VARIANT OF " + r.GetFlag(), "TARGET"}}
+			v := output.View{Message: r, Header: []string{"VARIANT OF " + r.GetFlag(), "TARGET", "MATCHES"}}
 			for _, t := range r.GetTargets() {
-				v.Rows = append(v.Rows, []string{t.GetVariant(), t.GetTarget()})
+				var matches []string
+				for _, m := range r.GetMatches() {
+					if m.GetVariant() == t.GetVariant() {
+						matches = append(matches, m.GetOn()+"="+m.GetValue())
+					}
+				}
+				v.Rows = append(v.Rows, []string{t.GetVariant(), t.GetTarget(), strings.Join(matches, ", ")})
 			}
 			return a.Show(v)
 		}),
@@ -119,14 +195,17 @@ func routeGetCommand(a *command.App) *cobra.Command {
 func routeStatusCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "status KEY", Short: "Show what each proxy makes of a route", Args: command.Takes("KEY"), Example: "  hoist route status shop",
-		Long: `Show who is to go where, and what each proxy does: the split as it was read back from it, and what is the matter if that is another one.`,
+		Long: `Show who is to go where, and what each proxy does: the split as it was read back from it, and what is the matter if that is another one.
+
+KEEPS is "people" where everybody is on the same side as in the SDKs, "sessions" where the proxy remembers a side of its own choice, and "share"
+where only the shares are right.`,
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
 			got, err := n.Routes.Get(ctx, &hoistv1.GetRouteRequest{Environment: n.Environment, Key: args[0]})
 			if err != nil {
 				return err
 			}
 			r := got.GetRoute()
-			v := output.View{Message: r, Header: []string{"PROXY", "KIND", "APPLIED", "STATE"}}
+			v := output.View{Message: r, Header: []string{"PROXY", "KIND", "KEEPS", "APPLIED", "STATE"}}
 			for _, o := range r.GetOutputs() {
 				state := "in effect"
 				if o.GetProblem() != "" {
@@ -135,7 +214,7 @@ func routeStatusCommand(a *command.App) *cobra.Command {
 				if o.GetNote() != "" {
 					state += " (" + o.GetNote() + ")"
 				}
-				v.Rows = append(v.Rows, []string{o.GetName(), o.GetKind(), sharesText(o.GetApplied()), state})
+				v.Rows = append(v.Rows, []string{o.GetName(), o.GetKind(), cmp.Or(o.GetKeeps(), "unknown"), sharesText(o.GetApplied()), state})
 			}
 			if a.Output == "table" {
 				switch {

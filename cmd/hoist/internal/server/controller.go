@@ -41,7 +41,7 @@ func (p plans) Parse(document []byte) (*fsm.Plan, []string, error) {
 		}
 	}
 	for _, m := range plan.Metrics() {
-		if m.Outcomes != nil {
+		if m.Outcomes != nil || m.Traffic != nil {
 			continue // the servers count them
 		}
 		if err := p.now.Load().providers.Covers(addressOf(m)); err != nil {

@@ -9,6 +9,7 @@ package hoistv1
 import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
@@ -31,6 +32,8 @@ type Route struct {
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// The first is also for variants that are not named, and for requests of nobody.
 	Targets []*RouteTarget `protobuf:"bytes,4,rep,name=targets,proto3" json:"targets,omitempty"`
+	// Come before the shares while the flag is on; the first that fits decides.
+	Matches []*RouteMatch `protobuf:"bytes,13,rep,name=matches,proto3" json:"matches,omitempty"`
 	// Set by the server, like everything below.
 	Environment string                 `protobuf:"bytes,5,opt,name=environment,proto3" json:"environment,omitempty"`
 	UpdatedBy   *Actor                 `protobuf:"bytes,6,opt,name=updated_by,json=updatedBy,proto3" json:"updated_by,omitempty"`
@@ -42,8 +45,10 @@ type Route struct {
 	// The revision since which that is wanted.
 	WantedSince uint64 `protobuf:"varint,10,opt,name=wanted_since,json=wantedSince,proto3" json:"wanted_since,omitempty"`
 	// Why nothing can be wanted.
-	Problem       string         `protobuf:"bytes,11,opt,name=problem,proto3" json:"problem,omitempty"`
-	Outputs       []*RouteOutput `protobuf:"bytes,12,rep,name=outputs,proto3" json:"outputs,omitempty"`
+	Problem string         `protobuf:"bytes,11,opt,name=problem,proto3" json:"problem,omitempty"`
+	Outputs []*RouteOutput `protobuf:"bytes,12,rep,name=outputs,proto3" json:"outputs,omitempty"`
+	// How often edges are to report what proxies count. Not set while no rollout reads that.
+	CountEvery    *durationpb.Duration `protobuf:"bytes,14,opt,name=count_every,json=countEvery,proto3" json:"count_every,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -106,6 +111,13 @@ func (x *Route) GetTargets() []*RouteTarget {
 	return nil
 }
 
+func (x *Route) GetMatches() []*RouteMatch {
+	if x != nil {
+		return x.Matches
+	}
+	return nil
+}
+
 func (x *Route) GetEnvironment() string {
 	if x != nil {
 		return x.Environment
@@ -162,6 +174,75 @@ func (x *Route) GetOutputs() []*RouteOutput {
 	return nil
 }
 
+func (x *Route) GetCountEvery() *durationpb.Duration {
+	if x != nil {
+		return x.CountEvery
+	}
+	return nil
+}
+
+// RouteMatch gives a variant to the requests whose header or cookie has a value.
+type RouteMatch struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A header such as X-Canary, or cookie:NAME.
+	On            string `protobuf:"bytes,1,opt,name=on,proto3" json:"on,omitempty"`
+	Value         string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
+	Variant       string `protobuf:"bytes,3,opt,name=variant,proto3" json:"variant,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RouteMatch) Reset() {
+	*x = RouteMatch{}
+	mi := &file_hoist_v1_route_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RouteMatch) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RouteMatch) ProtoMessage() {}
+
+func (x *RouteMatch) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_route_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RouteMatch.ProtoReflect.Descriptor instead.
+func (*RouteMatch) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *RouteMatch) GetOn() string {
+	if x != nil {
+		return x.On
+	}
+	return ""
+}
+
+func (x *RouteMatch) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *RouteMatch) GetVariant() string {
+	if x != nil {
+		return x.Variant
+	}
+	return ""
+}
+
 type RouteTarget struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Variant string                 `protobuf:"bytes,1,opt,name=variant,proto3" json:"variant,omitempty"`
@@ -173,7 +254,7 @@ type RouteTarget struct {
 
 func (x *RouteTarget) Reset() {
 	*x = RouteTarget{}
-	mi := &file_hoist_v1_route_proto_msgTypes[1]
+	mi := &file_hoist_v1_route_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -185,7 +266,7 @@ func (x *RouteTarget) String() string {
 func (*RouteTarget) ProtoMessage() {}
 
 func (x *RouteTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[1]
+	mi := &file_hoist_v1_route_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -198,7 +279,7 @@ func (x *RouteTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteTarget.ProtoReflect.Descriptor instead.
 func (*RouteTarget) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *RouteTarget) GetVariant() string {
@@ -226,7 +307,7 @@ type RouteShare struct {
 
 func (x *RouteShare) Reset() {
 	*x = RouteShare{}
-	mi := &file_hoist_v1_route_proto_msgTypes[2]
+	mi := &file_hoist_v1_route_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -238,7 +319,7 @@ func (x *RouteShare) String() string {
 func (*RouteShare) ProtoMessage() {}
 
 func (x *RouteShare) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[2]
+	mi := &file_hoist_v1_route_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -251,7 +332,7 @@ func (x *RouteShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteShare.ProtoReflect.Descriptor instead.
 func (*RouteShare) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RouteShare) GetTarget() string {
@@ -281,15 +362,19 @@ type RouteOutput struct {
 	// Why what is wanted is not in effect; empty: it is.
 	Problem string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
 	// Who is not sent where the flag says.
-	Note          string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
-	ReportedAt    *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=reported_at,json=reportedAt,proto3" json:"reported_at,omitempty"`
+	Note       string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
+	ReportedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=reported_at,json=reportedAt,proto3" json:"reported_at,omitempty"`
+	// people: the same ones as in the SDKs; sessions; share; empty: hoist cannot know.
+	Keeps string `protobuf:"bytes,8,opt,name=keeps,proto3" json:"keeps,omitempty"`
+	// Only while a rollout reads it, and of proxies that count.
+	Traffic       *RouteTraffic `protobuf:"bytes,9,opt,name=traffic,proto3" json:"traffic,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RouteOutput) Reset() {
 	*x = RouteOutput{}
-	mi := &file_hoist_v1_route_proto_msgTypes[3]
+	mi := &file_hoist_v1_route_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -301,7 +386,7 @@ func (x *RouteOutput) String() string {
 func (*RouteOutput) ProtoMessage() {}
 
 func (x *RouteOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[3]
+	mi := &file_hoist_v1_route_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -314,7 +399,7 @@ func (x *RouteOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteOutput.ProtoReflect.Descriptor instead.
 func (*RouteOutput) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *RouteOutput) GetName() string {
@@ -366,6 +451,144 @@ func (x *RouteOutput) GetReportedAt() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *RouteOutput) GetKeeps() string {
+	if x != nil {
+		return x.Keeps
+	}
+	return ""
+}
+
+func (x *RouteOutput) GetTraffic() *RouteTraffic {
+	if x != nil {
+		return x.Traffic
+	}
+	return nil
+}
+
+// RouteTraffic is what a proxy counted in the last minute, or since its split changed if that is less.
+type RouteTraffic struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// By the clock of the edge.
+	Until  *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=until,proto3" json:"until,omitempty"`
+	Counts []*RouteCount          `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`
+	// Why there are no counts.
+	Problem       string `protobuf:"bytes,3,opt,name=problem,proto3" json:"problem,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RouteTraffic) Reset() {
+	*x = RouteTraffic{}
+	mi := &file_hoist_v1_route_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RouteTraffic) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RouteTraffic) ProtoMessage() {}
+
+func (x *RouteTraffic) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_route_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RouteTraffic.ProtoReflect.Descriptor instead.
+func (*RouteTraffic) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RouteTraffic) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *RouteTraffic) GetCounts() []*RouteCount {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
+func (x *RouteTraffic) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
+}
+
+type RouteCount struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Target   string                 `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"`
+	Requests uint64                 `protobuf:"varint,2,opt,name=requests,proto3" json:"requests,omitempty"`
+	// Those of the requests that failed.
+	Errors        uint64 `protobuf:"varint,3,opt,name=errors,proto3" json:"errors,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RouteCount) Reset() {
+	*x = RouteCount{}
+	mi := &file_hoist_v1_route_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RouteCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RouteCount) ProtoMessage() {}
+
+func (x *RouteCount) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_route_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RouteCount.ProtoReflect.Descriptor instead.
+func (*RouteCount) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *RouteCount) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *RouteCount) GetRequests() uint64 {
+	if x != nil {
+		return x.Requests
+	}
+	return 0
+}
+
+func (x *RouteCount) GetErrors() uint64 {
+	if x != nil {
+		return x.Errors
+	}
+	return 0
+}
+
 type PutRouteRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -377,7 +600,7 @@ type PutRouteRequest struct {
 
 func (x *PutRouteRequest) Reset() {
 	*x = PutRouteRequest{}
-	mi := &file_hoist_v1_route_proto_msgTypes[4]
+	mi := &file_hoist_v1_route_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -389,7 +612,7 @@ func (x *PutRouteRequest) String() string {
 func (*PutRouteRequest) ProtoMessage() {}
 
 func (x *PutRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[4]
+	mi := &file_hoist_v1_route_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -402,7 +625,7 @@ func (x *PutRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRouteRequest.ProtoReflect.Descriptor instead.
 func (*PutRouteRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PutRouteRequest) GetEnvironment() string {
@@ -437,7 +660,7 @@ type RouteReceipt struct {
 
 func (x *RouteReceipt) Reset() {
 	*x = RouteReceipt{}
-	mi := &file_hoist_v1_route_proto_msgTypes[5]
+	mi := &file_hoist_v1_route_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +672,7 @@ func (x *RouteReceipt) String() string {
 func (*RouteReceipt) ProtoMessage() {}
 
 func (x *RouteReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[5]
+	mi := &file_hoist_v1_route_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +685,7 @@ func (x *RouteReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteReceipt.ProtoReflect.Descriptor instead.
 func (*RouteReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RouteReceipt) GetRoute() *Route {
@@ -490,7 +713,7 @@ type GetRouteRequest struct {
 
 func (x *GetRouteRequest) Reset() {
 	*x = GetRouteRequest{}
-	mi := &file_hoist_v1_route_proto_msgTypes[6]
+	mi := &file_hoist_v1_route_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -502,7 +725,7 @@ func (x *GetRouteRequest) String() string {
 func (*GetRouteRequest) ProtoMessage() {}
 
 func (x *GetRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[6]
+	mi := &file_hoist_v1_route_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -515,7 +738,7 @@ func (x *GetRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRouteRequest.ProtoReflect.Descriptor instead.
 func (*GetRouteRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetRouteRequest) GetEnvironment() string {
@@ -549,7 +772,7 @@ type GetRouteResponse struct {
 
 func (x *GetRouteResponse) Reset() {
 	*x = GetRouteResponse{}
-	mi := &file_hoist_v1_route_proto_msgTypes[7]
+	mi := &file_hoist_v1_route_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -561,7 +784,7 @@ func (x *GetRouteResponse) String() string {
 func (*GetRouteResponse) ProtoMessage() {}
 
 func (x *GetRouteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[7]
+	mi := &file_hoist_v1_route_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -574,7 +797,7 @@ func (x *GetRouteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetRouteResponse.ProtoReflect.Descriptor instead.
 func (*GetRouteResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetRouteResponse) GetRoute() *Route {
@@ -601,7 +824,7 @@ type ListRoutesRequest struct {
 
 func (x *ListRoutesRequest) Reset() {
 	*x = ListRoutesRequest{}
-	mi := &file_hoist_v1_route_proto_msgTypes[8]
+	mi := &file_hoist_v1_route_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -613,7 +836,7 @@ func (x *ListRoutesRequest) String() string {
 func (*ListRoutesRequest) ProtoMessage() {}
 
 func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[8]
+	mi := &file_hoist_v1_route_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -626,7 +849,7 @@ func (x *ListRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ListRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListRoutesRequest) GetEnvironment() string {
@@ -653,7 +876,7 @@ type ListRoutesResponse struct {
 
 func (x *ListRoutesResponse) Reset() {
 	*x = ListRoutesResponse{}
-	mi := &file_hoist_v1_route_proto_msgTypes[9]
+	mi := &file_hoist_v1_route_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -665,7 +888,7 @@ func (x *ListRoutesResponse) String() string {
 func (*ListRoutesResponse) ProtoMessage() {}
 
 func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[9]
+	mi := &file_hoist_v1_route_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -678,7 +901,7 @@ func (x *ListRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ListRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRoutesResponse) GetRoutes() []*Route {
@@ -708,7 +931,7 @@ type DeleteRouteRequest struct {
 
 func (x *DeleteRouteRequest) Reset() {
 	*x = DeleteRouteRequest{}
-	mi := &file_hoist_v1_route_proto_msgTypes[10]
+	mi := &file_hoist_v1_route_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +943,7 @@ func (x *DeleteRouteRequest) String() string {
 func (*DeleteRouteRequest) ProtoMessage() {}
 
 func (x *DeleteRouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[10]
+	mi := &file_hoist_v1_route_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +956,7 @@ func (x *DeleteRouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteRouteRequest.ProtoReflect.Descriptor instead.
 func (*DeleteRouteRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteRouteRequest) GetEnvironment() string {
@@ -774,7 +997,7 @@ type ReportRoutesRequest struct {
 
 func (x *ReportRoutesRequest) Reset() {
 	*x = ReportRoutesRequest{}
-	mi := &file_hoist_v1_route_proto_msgTypes[11]
+	mi := &file_hoist_v1_route_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -786,7 +1009,7 @@ func (x *ReportRoutesRequest) String() string {
 func (*ReportRoutesRequest) ProtoMessage() {}
 
 func (x *ReportRoutesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[11]
+	mi := &file_hoist_v1_route_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -799,7 +1022,7 @@ func (x *ReportRoutesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRoutesRequest.ProtoReflect.Descriptor instead.
 func (*ReportRoutesRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReportRoutesRequest) GetEnvironment() string {
@@ -826,7 +1049,7 @@ type RouteReport struct {
 
 func (x *RouteReport) Reset() {
 	*x = RouteReport{}
-	mi := &file_hoist_v1_route_proto_msgTypes[12]
+	mi := &file_hoist_v1_route_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +1061,7 @@ func (x *RouteReport) String() string {
 func (*RouteReport) ProtoMessage() {}
 
 func (x *RouteReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[12]
+	mi := &file_hoist_v1_route_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +1074,7 @@ func (x *RouteReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteReport.ProtoReflect.Descriptor instead.
 func (*RouteReport) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RouteReport) GetRoute() string {
@@ -878,7 +1101,7 @@ type ReportRoutesResponse struct {
 
 func (x *ReportRoutesResponse) Reset() {
 	*x = ReportRoutesResponse{}
-	mi := &file_hoist_v1_route_proto_msgTypes[13]
+	mi := &file_hoist_v1_route_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -890,7 +1113,7 @@ func (x *ReportRoutesResponse) String() string {
 func (*ReportRoutesResponse) ProtoMessage() {}
 
 func (x *ReportRoutesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_route_proto_msgTypes[13]
+	mi := &file_hoist_v1_route_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -903,7 +1126,7 @@ func (x *ReportRoutesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportRoutesResponse.ProtoReflect.Descriptor instead.
 func (*ReportRoutesResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_route_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_route_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ReportRoutesResponse) GetRoutes() []*Route {
@@ -924,12 +1147,13 @@ var File_hoist_v1_route_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_route_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xb7\x03\n" +
+	"\x14hoist/v1/route.proto\x12\bhoist.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xa3\x04\n" +
 	"\x05Route\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04flag\x18\x02 \x01(\tR\x04flag\x12\x12\n" +
 	"\x04user\x18\x03 \x01(\tR\x04user\x12/\n" +
-	"\atargets\x18\x04 \x03(\v2\x15.hoist.v1.RouteTargetR\atargets\x12 \n" +
+	"\atargets\x18\x04 \x03(\v2\x15.hoist.v1.RouteTargetR\atargets\x12.\n" +
+	"\amatches\x18\r \x03(\v2\x14.hoist.v1.RouteMatchR\amatches\x12 \n" +
 	"\venvironment\x18\x05 \x01(\tR\venvironment\x12.\n" +
 	"\n" +
 	"updated_by\x18\x06 \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\x129\n" +
@@ -940,14 +1164,21 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\fwanted_since\x18\n" +
 	" \x01(\x04R\vwantedSince\x12\x18\n" +
 	"\aproblem\x18\v \x01(\tR\aproblem\x12/\n" +
-	"\aoutputs\x18\f \x03(\v2\x15.hoist.v1.RouteOutputR\aoutputs\"?\n" +
+	"\aoutputs\x18\f \x03(\v2\x15.hoist.v1.RouteOutputR\aoutputs\x12:\n" +
+	"\vcount_every\x18\x0e \x01(\v2\x19.google.protobuf.DurationR\n" +
+	"countEvery\"L\n" +
+	"\n" +
+	"RouteMatch\x12\x0e\n" +
+	"\x02on\x18\x01 \x01(\tR\x02on\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x18\n" +
+	"\avariant\x18\x03 \x01(\tR\avariant\"?\n" +
 	"\vRouteTarget\x12\x18\n" +
 	"\avariant\x18\x01 \x01(\tR\avariant\x12\x16\n" +
 	"\x06target\x18\x02 \x01(\tR\x06target\">\n" +
 	"\n" +
 	"RouteShare\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x18\n" +
-	"\apercent\x18\x02 \x01(\x01R\apercent\"\xec\x01\n" +
+	"\apercent\x18\x02 \x01(\x01R\apercent\"\xb4\x02\n" +
 	"\vRouteOutput\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1a\n" +
@@ -956,7 +1187,18 @@ const file_hoist_v1_route_proto_rawDesc = "" +
 	"\aproblem\x18\x05 \x01(\tR\aproblem\x12\x12\n" +
 	"\x04note\x18\x06 \x01(\tR\x04note\x12;\n" +
 	"\vreported_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"reportedAt\"\x88\x01\n" +
+	"reportedAt\x12\x14\n" +
+	"\x05keeps\x18\b \x01(\tR\x05keeps\x120\n" +
+	"\atraffic\x18\t \x01(\v2\x16.hoist.v1.RouteTrafficR\atraffic\"\x88\x01\n" +
+	"\fRouteTraffic\x120\n" +
+	"\x05until\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12,\n" +
+	"\x06counts\x18\x02 \x03(\v2\x14.hoist.v1.RouteCountR\x06counts\x12\x18\n" +
+	"\aproblem\x18\x03 \x01(\tR\aproblem\"X\n" +
+	"\n" +
+	"RouteCount\x12\x16\n" +
+	"\x06target\x18\x01 \x01(\tR\x06target\x12\x1a\n" +
+	"\brequests\x18\x02 \x01(\x04R\brequests\x12\x16\n" +
+	"\x06errors\x18\x03 \x01(\x04R\x06errors\"\x88\x01\n" +
 	"\x0fPutRouteRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12%\n" +
 	"\x05route\x18\x02 \x01(\v2\x0f.hoist.v1.RouteR\x05route\x12,\n" +
@@ -1010,67 +1252,76 @@ func file_hoist_v1_route_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_route_proto_rawDescData
 }
 
-var file_hoist_v1_route_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_hoist_v1_route_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_hoist_v1_route_proto_goTypes = []any{
 	(*Route)(nil),                 // 0: hoist.v1.Route
-	(*RouteTarget)(nil),           // 1: hoist.v1.RouteTarget
-	(*RouteShare)(nil),            // 2: hoist.v1.RouteShare
-	(*RouteOutput)(nil),           // 3: hoist.v1.RouteOutput
-	(*PutRouteRequest)(nil),       // 4: hoist.v1.PutRouteRequest
-	(*RouteReceipt)(nil),          // 5: hoist.v1.RouteReceipt
-	(*GetRouteRequest)(nil),       // 6: hoist.v1.GetRouteRequest
-	(*GetRouteResponse)(nil),      // 7: hoist.v1.GetRouteResponse
-	(*ListRoutesRequest)(nil),     // 8: hoist.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),    // 9: hoist.v1.ListRoutesResponse
-	(*DeleteRouteRequest)(nil),    // 10: hoist.v1.DeleteRouteRequest
-	(*ReportRoutesRequest)(nil),   // 11: hoist.v1.ReportRoutesRequest
-	(*RouteReport)(nil),           // 12: hoist.v1.RouteReport
-	(*ReportRoutesResponse)(nil),  // 13: hoist.v1.ReportRoutesResponse
-	(*Actor)(nil),                 // 14: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil), // 15: google.protobuf.Timestamp
-	(*WriteOptions)(nil),          // 16: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 17: hoist.v1.Receipt
-	(*ReadOptions)(nil),           // 18: hoist.v1.ReadOptions
-	(*Position)(nil),              // 19: hoist.v1.Position
+	(*RouteMatch)(nil),            // 1: hoist.v1.RouteMatch
+	(*RouteTarget)(nil),           // 2: hoist.v1.RouteTarget
+	(*RouteShare)(nil),            // 3: hoist.v1.RouteShare
+	(*RouteOutput)(nil),           // 4: hoist.v1.RouteOutput
+	(*RouteTraffic)(nil),          // 5: hoist.v1.RouteTraffic
+	(*RouteCount)(nil),            // 6: hoist.v1.RouteCount
+	(*PutRouteRequest)(nil),       // 7: hoist.v1.PutRouteRequest
+	(*RouteReceipt)(nil),          // 8: hoist.v1.RouteReceipt
+	(*GetRouteRequest)(nil),       // 9: hoist.v1.GetRouteRequest
+	(*GetRouteResponse)(nil),      // 10: hoist.v1.GetRouteResponse
+	(*ListRoutesRequest)(nil),     // 11: hoist.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),    // 12: hoist.v1.ListRoutesResponse
+	(*DeleteRouteRequest)(nil),    // 13: hoist.v1.DeleteRouteRequest
+	(*ReportRoutesRequest)(nil),   // 14: hoist.v1.ReportRoutesRequest
+	(*RouteReport)(nil),           // 15: hoist.v1.RouteReport
+	(*ReportRoutesResponse)(nil),  // 16: hoist.v1.ReportRoutesResponse
+	(*Actor)(nil),                 // 17: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),   // 19: google.protobuf.Duration
+	(*WriteOptions)(nil),          // 20: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 21: hoist.v1.Receipt
+	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
+	(*Position)(nil),              // 23: hoist.v1.Position
 }
 var file_hoist_v1_route_proto_depIdxs = []int32{
-	1,  // 0: hoist.v1.Route.targets:type_name -> hoist.v1.RouteTarget
-	14, // 1: hoist.v1.Route.updated_by:type_name -> hoist.v1.Actor
-	15, // 2: hoist.v1.Route.updated_at:type_name -> google.protobuf.Timestamp
-	2,  // 3: hoist.v1.Route.wanted:type_name -> hoist.v1.RouteShare
-	3,  // 4: hoist.v1.Route.outputs:type_name -> hoist.v1.RouteOutput
-	2,  // 5: hoist.v1.RouteOutput.applied:type_name -> hoist.v1.RouteShare
-	15, // 6: hoist.v1.RouteOutput.reported_at:type_name -> google.protobuf.Timestamp
-	0,  // 7: hoist.v1.PutRouteRequest.route:type_name -> hoist.v1.Route
-	16, // 8: hoist.v1.PutRouteRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 9: hoist.v1.RouteReceipt.route:type_name -> hoist.v1.Route
-	17, // 10: hoist.v1.RouteReceipt.receipt:type_name -> hoist.v1.Receipt
-	18, // 11: hoist.v1.GetRouteRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 12: hoist.v1.GetRouteResponse.route:type_name -> hoist.v1.Route
-	19, // 13: hoist.v1.GetRouteResponse.position:type_name -> hoist.v1.Position
-	18, // 14: hoist.v1.ListRoutesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 15: hoist.v1.ListRoutesResponse.routes:type_name -> hoist.v1.Route
-	19, // 16: hoist.v1.ListRoutesResponse.position:type_name -> hoist.v1.Position
-	16, // 17: hoist.v1.DeleteRouteRequest.write:type_name -> hoist.v1.WriteOptions
-	12, // 18: hoist.v1.ReportRoutesRequest.reports:type_name -> hoist.v1.RouteReport
-	3,  // 19: hoist.v1.RouteReport.output:type_name -> hoist.v1.RouteOutput
-	0,  // 20: hoist.v1.ReportRoutesResponse.routes:type_name -> hoist.v1.Route
-	19, // 21: hoist.v1.ReportRoutesResponse.position:type_name -> hoist.v1.Position
-	4,  // 22: hoist.v1.RouteService.Put:input_type -> hoist.v1.PutRouteRequest
-	6,  // 23: hoist.v1.RouteService.Get:input_type -> hoist.v1.GetRouteRequest
-	8,  // 24: hoist.v1.RouteService.List:input_type -> hoist.v1.ListRoutesRequest
-	10, // 25: hoist.v1.RouteService.Delete:input_type -> hoist.v1.DeleteRouteRequest
-	11, // 26: hoist.v1.RouteService.Report:input_type -> hoist.v1.ReportRoutesRequest
-	5,  // 27: hoist.v1.RouteService.Put:output_type -> hoist.v1.RouteReceipt
-	7,  // 28: hoist.v1.RouteService.Get:output_type -> hoist.v1.GetRouteResponse
-	9,  // 29: hoist.v1.RouteService.List:output_type -> hoist.v1.ListRoutesResponse
-	5,  // 30: hoist.v1.RouteService.Delete:output_type -> hoist.v1.RouteReceipt
-	13, // 31: hoist.v1.RouteService.Report:output_type -> hoist.v1.ReportRoutesResponse
-	27, // [27:32] is the sub-list for method output_type
-	22, // [22:27] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	2,  // 0: hoist.v1.Route.targets:type_name -> hoist.v1.RouteTarget
+	1,  // 1: hoist.v1.Route.matches:type_name -> hoist.v1.RouteMatch
+	17, // 2: hoist.v1.Route.updated_by:type_name -> hoist.v1.Actor
+	18, // 3: hoist.v1.Route.updated_at:type_name -> google.protobuf.Timestamp
+	3,  // 4: hoist.v1.Route.wanted:type_name -> hoist.v1.RouteShare
+	4,  // 5: hoist.v1.Route.outputs:type_name -> hoist.v1.RouteOutput
+	19, // 6: hoist.v1.Route.count_every:type_name -> google.protobuf.Duration
+	3,  // 7: hoist.v1.RouteOutput.applied:type_name -> hoist.v1.RouteShare
+	18, // 8: hoist.v1.RouteOutput.reported_at:type_name -> google.protobuf.Timestamp
+	5,  // 9: hoist.v1.RouteOutput.traffic:type_name -> hoist.v1.RouteTraffic
+	18, // 10: hoist.v1.RouteTraffic.until:type_name -> google.protobuf.Timestamp
+	6,  // 11: hoist.v1.RouteTraffic.counts:type_name -> hoist.v1.RouteCount
+	0,  // 12: hoist.v1.PutRouteRequest.route:type_name -> hoist.v1.Route
+	20, // 13: hoist.v1.PutRouteRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 14: hoist.v1.RouteReceipt.route:type_name -> hoist.v1.Route
+	21, // 15: hoist.v1.RouteReceipt.receipt:type_name -> hoist.v1.Receipt
+	22, // 16: hoist.v1.GetRouteRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 17: hoist.v1.GetRouteResponse.route:type_name -> hoist.v1.Route
+	23, // 18: hoist.v1.GetRouteResponse.position:type_name -> hoist.v1.Position
+	22, // 19: hoist.v1.ListRoutesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 20: hoist.v1.ListRoutesResponse.routes:type_name -> hoist.v1.Route
+	23, // 21: hoist.v1.ListRoutesResponse.position:type_name -> hoist.v1.Position
+	20, // 22: hoist.v1.DeleteRouteRequest.write:type_name -> hoist.v1.WriteOptions
+	15, // 23: hoist.v1.ReportRoutesRequest.reports:type_name -> hoist.v1.RouteReport
+	4,  // 24: hoist.v1.RouteReport.output:type_name -> hoist.v1.RouteOutput
+	0,  // 25: hoist.v1.ReportRoutesResponse.routes:type_name -> hoist.v1.Route
+	23, // 26: hoist.v1.ReportRoutesResponse.position:type_name -> hoist.v1.Position
+	7,  // 27: hoist.v1.RouteService.Put:input_type -> hoist.v1.PutRouteRequest
+	9,  // 28: hoist.v1.RouteService.Get:input_type -> hoist.v1.GetRouteRequest
+	11, // 29: hoist.v1.RouteService.List:input_type -> hoist.v1.ListRoutesRequest
+	13, // 30: hoist.v1.RouteService.Delete:input_type -> hoist.v1.DeleteRouteRequest
+	14, // 31: hoist.v1.RouteService.Report:input_type -> hoist.v1.ReportRoutesRequest
+	8,  // 32: hoist.v1.RouteService.Put:output_type -> hoist.v1.RouteReceipt
+	10, // 33: hoist.v1.RouteService.Get:output_type -> hoist.v1.GetRouteResponse
+	12, // 34: hoist.v1.RouteService.List:output_type -> hoist.v1.ListRoutesResponse
+	8,  // 35: hoist.v1.RouteService.Delete:output_type -> hoist.v1.RouteReceipt
+	16, // 36: hoist.v1.RouteService.Report:output_type -> hoist.v1.ReportRoutesResponse
+	32, // [32:37] is the sub-list for method output_type
+	27, // [27:32] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_route_proto_init() }
@@ -1085,7 +1336,7 @@ func file_hoist_v1_route_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_route_proto_rawDesc), len(file_hoist_v1_route_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

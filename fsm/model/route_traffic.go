@@ -1,0 +1,85 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+)
+
+// Traffic is the source of a metric that needs no metrics server: the share of a variant's requests that failed, as proxies count them.
+type Traffic struct {
+	Route       string `json:"route"`
+	MinRequests int    `json:"minRequests,omitzero"` // fewer count as no data; 0: 20
+}
+
+// RouteTraffic is what one proxy counted in the last minute, or since its split changed if that is less.
+type RouteTraffic struct {
+	Until   int64        `json:"until"`             // unix ms by the clock of the edge; it only tells one count from the next
+	Counts  []RouteCount `json:"counts,omitempty"`  // by target
+	Problem string       `json:"problem,omitempty"` // why there are none
+}
+
+// RouteCount is how many requests to a target ended, and how many of them failed.
+type RouteCount struct {
+	Target   string `json:"target"`
+	Requests uint64 `json:"requests"`
+	Errors   uint64 `json:"errors"`
+}
+
+func (t *RouteTraffic) check(at string) evaluator.Problems {
+	if len(t.Counts) > maxTargets {
+		return ProblemAt(at+"/counts", "route.targets", fmt.Sprintf("at most %d", maxTargets))
+	}
+	problems := CheckText(at+"/problem", t.Problem, maxRouteReport)
+	for i, c := range t.Counts {
+		problems = append(problems, CheckKey(fmt.Sprintf("%s/counts/%d/target", at, i), c.Target)...)
+	}
+	return problems
+}
+
+func (t *RouteTraffic) same(other *RouteTraffic) bool {
+	if t == nil || other == nil {
+		return t == other
+	}
+	return t.Until == other.Until && t.Problem == other.Problem && slices.Equal(t.Counts, other.Counts)
+}
+
+// SlowestCount is the longest time between two counts of a route that a rollout reads.
+const SlowestCount Duration = 10_000
+
+// CountEvery is how often these rollouts need the counts of the route; 0: none reads them. Each count is a log entry, so proxies report
+// them only on demand.
+func (p *RoutePlan) CountEvery(live []*Rollout) (every Duration) {
+	for _, r := range live {
+		if r.Flag != p.Flag || !r.Phase.Live() {
+			continue
+		}
+		for _, m := range r.Plan().Metrics() {
+			if m.Traffic == nil || m.Traffic.Route != p.Key {
+				continue
+			}
+			if every == 0 {
+				every = SlowestCount
+			}
+			if m.Interval > 0 {
+				every = min(every, m.Interval)
+			}
+		}
+	}
+	return every
+}
+
+// traffic: proxies follow the default of a flag and count by variant.
+func (c *planCheck) traffic(at string, m *Metric) {
+	c.key(at+"/traffic/route", m.Traffic.Route)
+	if m.Traffic.MinRequests < 0 {
+		c.add(at+"/traffic/minRequests", "plan.count", "1 or more, or nothing for 20")
+	}
+	if m.Scope != "" {
+		c.add(at+"/scope", "plan.scope", "traffic is always counted by variant; leave scope out")
+	}
+	if c.plan.Seat != "" && c.plan.Seat != PlaceDefault {
+		c.add(at+"/traffic", "plan.traffic", "proxies follow the default of a flag, and this plan controls a rule; take another source")
+	}
+}

@@ -1,184 +1,289 @@
 package conformance
 
 import (
-	"bufio"
+	"context"
+	"flag"
 	"fmt"
-	"io"
+	"net"
 	"net/http"
-	"net/http/httptest"
-	"os"
-	"os/exec"
+	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
-// routed is a real proxy with the files of examples/proxies, beside an edge that keeps it at what the route wants.
-type routed struct {
-	t              *testing.T
-	folder, listen string
-	command        []string
-	running        *exec.Cmd
-	out            strings.Builder
+// people visit each proxy at each share.
+const people = 10_000
+
+var routeFlips = flag.Int("route-flips", 30, "how often everybody moves to the canary and back")
+
+// visitor is the id of a person, in one of the forms that ids have.
+func visitor(i int) string {
+	return fmt.Sprintf([]string{"user-%d", "%08x-7f3a-4c1e-9b52-0d6e8a41c7f9", "ann+%d@example.com", "Zoë, 100%% 李 %d"}[i%4], i)
 }
 
-// start starts the proxy.
-func (r *routed) start() {
-	r.t.Helper()
-	r.running = exec.Command(r.command[0], r.command[1:]...)
-	r.running.Dir, r.running.Stdout, r.running.Stderr = r.folder, &r.out, &r.out
-	require.NoError(r.t, r.running.Start())
-}
+func cookieOf(i int) string { return "Cookie: theme=dark; uid=" + url.PathEscape(visitor(i)) }
 
-func (r *routed) stop() {
-	_ = r.running.Process.Kill() // it may have ended
-	_ = r.running.Wait()         // how it ends is known
-}
-
-// version is where a request with these cookies arrives; empty while the proxy starts.
-func (r *routed) version(cookies ...string) string {
-	r.t.Helper()
-	request, err := http.NewRequest(http.MethodGet, "http://"+r.listen+"/cart?item=1", nil)
-	require.NoError(r.t, err)
-	request.Header.Set("Cookie", strings.Join(cookies, "; "))
-	answer, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return ""
+// sidesInSDK is the variant of each visitor, by the Go SDK.
+func (s server) sidesInSDK(t *testing.T) []string {
+	flags, err := client.Open(t.Context(), client.Config{Addr: s.url, Token: s.backend})
+	require.NoError(t, err)
+	defer flags.Close()
+	require.NoError(t, flags.Ready(t.Context()))
+	sides := make([]string, people)
+	for i := range sides {
+		sides[i] = flags.String("checkout", "none", evaluator.NewContext(visitor(i)))
 	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
-	require.NoError(r.t, err)
-	return string(body)
+	return sides
 }
 
-// edge runs `hoist edge` in the folder of the proxy until stop is called.
-func (s server) edge(t *testing.T, folder string) (stop func()) {
-	t.Helper()
-	path, err := binary()
-	require.NoError(t, err)
-	process := exec.Command(path, "edge", "--upstream", s.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", "proxies.yaml")
-	process.Dir = folder
-	process.Env = append(os.Environ(), "HOIST_TOKEN="+s.hoist(t, "token", "create", "--kind", "edge", "-e", "dev", "--name", "edge"))
-	stdin, err := process.StdinPipe()
-	require.NoError(t, err)
-	stdout, err := process.StdoutPipe()
-	require.NoError(t, err)
-	var log strings.Builder
-	process.Stderr = &log
-	require.NoError(t, process.Start())
-	require.True(t, bufio.NewScanner(stdout).Scan(), "hoist edge printed no address")
-	stopped := false
-	stop = func() {
-		if stopped {
-			return
-		}
-		stopped = true
-		require.NoError(t, stdin.Close())
-		require.NoError(t, process.Wait(), "hoist edge: %s", &log)
-		if t.Failed() {
-			t.Log(log.String())
-		}
-	}
-	t.Cleanup(stop)
-	return stop
-}
-
-// Proxies that decide by themselves put people where every SDK does, follow a kill at once, and keep their last split while hoist is away.
-func TestRoutesMoveRealTraffic(t *testing.T) {
-	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(shopFlags), 0o600))
-	for _, proxy := range []struct {
-		name, file, state string // state is the file that a restarted proxy reads
-		needs             string // a file besides the program
-		proxies           func(example string) string
-		command           []string
-	}{
-		{"haproxy", "haproxy.cfg", "haproxy/routes.map", "/", func(s string) string { return s }, []string{"-db", "-f", "haproxy.cfg"}},
-		{"nginx", "nginx-route.conf", "nginx/shop.route", "/usr/lib/nginx/modules/ngx_http_js_module.so", func(s string) string {
-			_, own, _ := strings.Cut(s, "\n\n")
-			return strings.ReplaceAll(own, "# ", "")
-		}, []string{"-p", ".", "-c", "nginx-route.conf", "-e", "error.log", "-g", "daemon off; pid pid; master_process off;"}},
-	} {
-		t.Run(proxy.name, func(t *testing.T) {
-			path, err := exec.LookPath(proxy.name)
-			if err == nil {
-				_, err = os.Stat(proxy.needs)
-			}
-			if err != nil {
-				t.Skipf("%s is not installed: %v", proxy.name, err)
-			}
-			hoist, stopHoist := startUntil(t, manifest)
-			version := func(name string) string {
-				backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, name) }))
-				t.Cleanup(backend.Close)
-				return backend.Listener.Addr().String()
-			}
-			r := &routed{t: t, folder: t.TempDir(), listen: ports(t, 1)[0], command: append([]string{path}, proxy.command...)}
-			places := strings.NewReplacer("127.0.0.1:8000", r.listen, "127.0.0.1:8001", version("stable"), "127.0.0.1:8002", version("canary"))
-			for _, name := range []string{proxy.file, "proxies.yaml"} {
-				text, err := os.ReadFile(filepath.Join("..", "examples", "proxies", name))
-				require.NoError(t, err)
-				if name == "proxies.yaml" {
-					text = []byte(proxy.proxies(string(text)))
-				}
-				require.NoError(t, os.WriteFile(filepath.Join(r.folder, name), []byte(places.Replace(string(text))), 0o600))
-			}
-			hoist.hoist(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "stable=shop-v1,canary=shop-v2")
-			stopEdge := hoist.edge(t, r.folder)
-			r.start()
-			t.Cleanup(func() {
-				r.stop()
-				if t.Failed() {
-					t.Log(r.out.String())
-				}
-			})
-			inEffect := func() bool { return strings.Contains(hoist.hoist(t, "route", "status", "shop"), "in effect") }
-			eventually(t, "the proxy has the split", inEffect)
-
-			canaries := []string{}
-			for i := range 300 {
-				user := fmt.Sprint("user-", i)
-				want := hoist.variant(t, "checkout", user)
-				require.Equal(t, want, r.version("uid="+user), user)
-				if want == "canary" {
-					canaries = append(canaries, "uid="+user)
-				}
-			}
-			require.InDelta(t, 60, len(canaries), 25)
-			require.Equal(t, hoist.variant(t, "checkout", "Zoë @ home"), r.version("uid=Zo%C3%AB%20%40%20home"), "escaped")
-			require.Equal(t, "stable", r.version(), "nobody")
-			require.Equal(t, "stable", r.version(canaries[0], canaries[1]), "a cookie that is there twice")
-
-			old, err := os.ReadFile(filepath.Join(r.folder, proxy.state))
-			require.NoError(t, err)
-			hoist.hoist(t, "flag", "kill", "checkout")
-			began := time.Now()
-			eventually(t, "a kill reaches the proxy", func() bool { return r.version(canaries[0]) == "stable" })
-			t.Logf("%s after the answer to the kill", time.Since(began))
-			for _, user := range canaries {
-				require.Equal(t, "stable", r.version(user))
-			}
-
-			r.stop()
-			require.NoError(t, os.WriteFile(filepath.Join(r.folder, proxy.state), old, 0o600))
-			r.start()
-			eventually(t, "a proxy that came back with an old split is put right", func() bool { return r.version(canaries[0]) == "stable" })
-
-			hoist.hoist(t, "flag", "unkill", "checkout")
-			eventually(t, "the flag is back", func() bool { return r.version(canaries[0]) == "canary" })
-			eventually(t, "and the servers know", inEffect)
-			stopHoist()
-			require.Equal(t, "canary", r.version(canaries[0]), "while no server is there")
-			stopEdge()
-			r.stop()
-			r.start()
-			eventually(t, "the proxy is back", func() bool { return r.version() == "stable" })
-			for _, user := range canaries {
-				require.Equal(t, "canary", r.version(user), "while hoist is gone, after a restart of the proxy")
+// sides is the version at which each visitor arrives.
+func (r *routed) sides() []string {
+	sides := make([]string, people)
+	var visitors sync.WaitGroup
+	for first := range 16 {
+		visitors.Go(func() {
+			for i := first; i < len(sides); i += 16 {
+				sides[i] = r.version(cookieOf(i))
 			}
 		})
+	}
+	visitors.Wait()
+	return sides
+}
+
+// load sends 1,000 requests a second, or what the machine allows, until stop is called. That returns how many reached no version.
+func (r *routed) load() (stop func() (sent, failed int64)) {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	var sent, failed atomic.Int64
+	var visitors sync.WaitGroup
+	for range 20 {
+		visitors.Go(func() {
+			for pace := time.Tick(20 * time.Millisecond); ctx.Err() == nil; <-pace {
+				if got := r.version(cookieOf(int(sent.Add(1)))); got != "stable" && got != "canary" {
+					failed.Add(1)
+				}
+			}
+		})
+	}
+	return func() (int64, int64) { cancel(); visitors.Wait(); return sent.Load(), failed.Load() }
+}
+
+// Shares are right, people are where the SDK puts them, a share that grows loses nobody, and all that stays while hoist is gone.
+func TestRoutesKeepPeople(t *testing.T) {
+	behind(t, []realProxy{haproxy, envoy, nginx, splitClients}, func(t *testing.T, r *routed) {
+		r.up()
+		before := make([]string, people)
+		for _, step := range []struct{ percent, within float64 }{{1, 0.4}, {10, 1.2}, {50, 2}} {
+			r.split(int(step.percent))
+			want, canaries := r.server.sidesInSDK(t), 0.0
+			if step.percent == 50 {
+				r.stopServer()
+				r.stopEdge()
+			}
+			got := r.sides()
+			for i, side := range got {
+				if r.name != splitClients.name {
+					require.Equal(t, want[i], side, visitor(i))
+				}
+				if before[i] == "canary" || side != "stable" {
+					require.Equal(t, "canary", side, visitor(i))
+					canaries++
+				}
+			}
+			t.Logf("%g %% wanted, %g %% seen", step.percent, 100*canaries/float64(len(got)))
+			require.InDelta(t, step.percent, 100*canaries/float64(len(got)), step.within)
+			before = got
+		}
+		r.stop()
+		if r.name == envoy.name { // it keeps nothing on disk; the edge does
+			r.startEdge()
+		}
+		r.start()
+		eventually(t, "a proxy starts while no server is there", func() bool { return r.version(cookieOf(slices.Index(before, "canary"))) == "canary" })
+	})
+}
+
+func TestRoutesHaveTheSidesOfOFREPAndTheDecisionEndpoint(t *testing.T) {
+	s := start(t, "../examples/proxies/flags.yaml")
+	s.hoist(t, "flag", "set", "checkout", "--split", "stable=50%,canary=50%")
+	for i, want := range s.sidesInSDK(t) {
+		require.Equal(t, want, s.variant(t, "checkout", visitor(i)), visitor(i))
+		question, _ := http.NewRequest(http.MethodGet, s.url+"/decision/checkout", nil)
+		question.Header = http.Header{"Authorization": {"Bearer " + s.backend}, "Hoist-Attributes": {"targetingKey=cookie:uid"},
+			"Cookie": {strings.TrimPrefix(cookieOf(i), "Cookie: ")}}
+		answer, err := http.DefaultClient.Do(question)
+		require.NoError(t, err)
+		answer.Body.Close()
+		require.Equal(t, want, answer.Header.Get("Hoist-Variant"), visitor(i))
+	}
+}
+
+func TestRoutesFollowMatchesUntilAKill(t *testing.T) {
+	behind(t, []realProxy{haproxy, envoy, nginx, splitClients}, func(t *testing.T, r *routed) {
+		r.route("stable=shop-v1,canary=shop-v2", "--user", "X-User", "--match", "cookie:beta=no:stable", "--match", "X-Canary=always:canary")
+		r.up()
+		r.split(99)
+		require.Equal(t, "canary", r.version("X-User: ann"))
+		require.Equal(t, "stable", r.version(), "nobody")
+		require.Equal(t, "stable", r.version("X-Hoist-Target: shop-v2"), "visitors do not choose")
+		require.Equal(t, "canary", r.version("X-Canary: always"))
+		require.Equal(t, "stable", r.version("X-Canary: always2"))
+		require.Equal(t, "stable", r.version("X-User: ann", "X-Canary: always", "Cookie: a=b; beta=no"), "the first match decides")
+		require.Equal(t, "canary", r.version("X-User: ann", "Cookie: nobeta=no"))
+		if r.name != splitClients.name {
+			require.Equal(t, "stable", r.version("X-User: ann", "X-User: ann"), "a header that is there twice")
+			require.Equal(t, "canary", r.version("X-User: ann", "Cookie: beta=no; beta=no"), "a cookie that is there twice")
+			require.Contains(t, r.says("in effect"), " people ")
+			r.edit("flags.yaml", "{variant: stable}", "{split: {hash: rox-md5, weights: [{variant: stable, weight: 70000}, {variant: canary, weight: 30000}]}}")
+			r.hoist("apply", filepath.Join(r.folder, "flags.yaml"))
+		}
+		require.Contains(t, r.says("in effect"), " share ")
+		r.hoist("flag", "kill", "checkout")
+		eventually(t, "a kill is for everybody", func() bool { return r.version("X-User: ann", "X-Canary: always") == "stable" })
+	})
+}
+
+// With -v it prints the time from sending a write to the first request that follows it, which includes the commit.
+func TestRoutesFlipWithoutAFailedRequest(t *testing.T) {
+	behind(t, []realProxy{haproxy, envoy, nginx}, func(t *testing.T, r *routed) {
+		r.up()
+		r.split(0)
+		stop, began := r.load(), time.Now()
+		var took []time.Duration
+		for i, pace := 0, time.Tick(40*time.Millisecond); i < 2**routeFlips; i++ {
+			<-pace
+			to := []string{"canary", "stable"}[i%2]
+			write, _ := http.NewRequest(http.MethodPut, r.server.url+"/api/v1/splits/checkout?environment=dev", strings.NewReader(`{"weights": {"`+to+`": 100}}`))
+			write.Header = http.Header{"Authorization": {"Bearer " + r.server.admin}, "Content-Type": {"application/json"}}
+			sent := time.Now()
+			answer, err := r.client.Do(write)
+			require.NoError(t, err)
+			answer.Body.Close()
+			require.Equal(t, http.StatusOK, answer.StatusCode)
+			for r.version(cookieOf(0)) != to {
+				require.Less(t, time.Since(sent), time.Minute)
+			}
+			took = append(took, time.Since(sent))
+		}
+		sent, failed := stop()
+		require.Zero(t, failed)
+		slices.Sort(took)
+		t.Logf("%.0f requests/s; in effect after p50 %s, p99 %s", float64(sent)/time.Since(began).Seconds(), took[len(took)/2], took[len(took)*99/100])
+	})
+}
+
+func TestRoutesTakeABadVersionBackByTheirOwnCounts(t *testing.T) {
+	behind(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *routed) {
+		r.up()
+		r.says("in effect")
+		defer r.load()()
+		for i, harm := range []func(){func() { r.poisoned.Store(true) }, r.canary.Close} {
+			harm()
+			r.hoist("rollout", "start", "-f", filepath.Join(r.folder, "plan.yaml"))
+			eventually(t, "it is rolled back", func() bool { return strings.Count(r.hoist("rollout", "list"), "rolled") > i })
+			require.NotContains(t, r.says("in effect"), "shop-v2")
+		}
+	})
+}
+
+func TestRoutesNameATargetThatDoesNotExist(t *testing.T) {
+	behind(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *routed) {
+		r.up()
+		r.split(100)
+		r.route("stable=shop-v1,canary=shop-v3")
+		require.Contains(t, r.says(map[string]string{"haproxy": "no backend shop-v3", "envoy": "no target shop-v3"}[r.name]), "shop-v2 100%")
+		require.Equal(t, "canary", r.version(cookieOf(0)))
+		r.hoist("flag", "kill", "checkout")
+		eventually(t, "a kill does not need it", func() bool { return r.version(cookieOf(0)) == "stable" })
+	})
+}
+
+func TestRoutesCorrectAProxyThatRestartsWithAnOldSplit(t *testing.T) {
+	behind(t, []realProxy{haproxy, nginx, splitClients}, func(t *testing.T, r *routed) {
+		file := map[string]string{"haproxy": "haproxy/routes.map", "nginx": "nginx/shop.route", "split_clients": "nginx/hoist.conf"}[r.name]
+		r.up()
+		r.split(100)
+		old := r.read(file)
+		r.split(0)
+		r.stop()
+		r.write(file, old)
+		r.start()
+		r.says("corrected after a restart")
+		eventually(t, "it has the new split", func() bool { return r.version(cookieOf(0)) == "stable" })
+	})
+}
+
+func TestRoutesNameAReloadThatFails(t *testing.T) {
+	r := prepareRouted(t, splitClients)
+	r.up()
+	r.split(100)
+	r.edit("nginx-split-clients.conf", "events", "evnets")
+	r.hoist("flag", "kill", "checkout")
+	require.Contains(t, r.says(`unknown directive "evnets"`), "shop-v2 100%")
+	r.edit("nginx-split-clients.conf", "evnets", "events")
+	r.says("in effect")
+}
+
+func TestRoutesNameWhatEnvoyRefuses(t *testing.T) {
+	r := prepareRouted(t, envoy)
+	r.edit(r.proxies, "targets:", "targets:\n    own: []")
+	taken, err := net.Listen("tcp", r.listen)
+	require.NoError(t, err)
+	r.up()
+	require.Contains(t, r.says("NACK"), "already in use")
+	taken.Close()
+	r.stop()
+	r.says("no xDS client")
+	r.start()
+	r.split(100)
+	r.route("stable=shop-v1,canary=own")
+	require.Regexp(t, `shop-v2 100% +Envoy client "envoy-1" refuses .*'own'`, r.says("NACK"))
+	require.Equal(t, "canary", r.version(cookieOf(0)))
+	r.hoist("flag", "kill", "checkout")
+	r.says("in effect")
+}
+
+func TestRoutesReachAnEnvoyWithItsOwnListenerOverMutualTLS(t *testing.T) {
+	r := prepareRouted(t, envoy)
+	_, err := certificate.Make(r.folder, certificate.Holder{Names: []string{"edge"}}, certificate.Holder{Names: []string{"envoy"}, Client: true})
+	require.NoError(t, err)
+	r.edit(r.proxies, "listeners:\n    shop: "+r.listen, "tls_cert_file: edge.pem\n  tls_key_file: edge.key\n  tls_client_ca_file: ca.pem")
+	r.edit(r.proxies, `shop-v2: ["127.0.0.1`, `shop-v2: ["localhost`)
+	r.write("envoy.yaml", r.read("envoy.yaml")+`      transport_socket:
+        name: tls
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+          common_tls_context:
+            tls_params: {tls_maximum_protocol_version: TLSv1_3}
+            tls_certificates: [{certificate_chain: {filename: envoy.pem}, private_key: {filename: envoy.key}}]
+            validation_context: {trusted_ca: {filename: ca.pem}}
+  listeners:
+    - address: {socket_address: {address: `+strings.Replace(r.listen, ":", ", port_value: ", 1)+`}}
+      filter_chains:
+        - filters:
+            - name: http
+              typed_config:
+                "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+                stat_prefix: own
+                rds: {route_config_name: shop, config_source: {ads: {}}}
+                http_filters:
+                  - {name: hoist, typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua}}
+                  - {name: router, typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}}
+`)
+	r.up()
+	r.split(50)
+	for i, want := range r.server.sidesInSDK(t)[:100] {
+		require.Equal(t, want, r.version(cookieOf(i)), visitor(i))
 	}
 }

@@ -75,7 +75,10 @@ var architecture = []rule{
 	{folder: "rollout/experiment", imports: []string{"fsm", "rollout/statistics", "rollout/outcomes"}},
 	{folder: "rollout/access", imports: []string{"fsm/manifest"}}, // reads files as people save them
 	{folder: "rollout/webhook", imports: []string{"rollout", "fsm", "evaluator"}, modules: []string{yaml}},
-	{folder: "rollout/proxy", imports: []string{"fsm", "evaluator"}},
+	{folder: "rollout/proxy", imports: []string{"fsm", "evaluator", "rollout/webhook"}},
+	{folder: "rollout/proxy/xds", imports: []string{"fsm", "rollout/proxy"}, modules: []string{
+		"github.com/envoyproxy/go-control-plane", "github.com/envoyproxy/go-control-plane/envoy", "google.golang.org/grpc", protobuf}},
+	{folder: "rollout/proxy/gateway", imports: []string{"fsm", "rollout/proxy"}, modules: []string{"k8s.io/client-go", "k8s.io/apimachinery"}},
 	{folder: "rollout/argo", imports: []string{"rollout", "fsm"}, modules: []string{yaml}},
 	{folder: "transport", imports: []string{"fsm", "evaluator", "transport"}, modules: []string{
 		connect, "connectrpc.com/grpchealth", "connectrpc.com/grpcreflect", "connectrpc.com/otelconnect", protobuf, prometheus,

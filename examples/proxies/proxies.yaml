@@ -4,7 +4,3 @@ web-1:
   kind: haproxy
   socket: haproxy.sock
   folder: haproxy
-
-# web-2:
-#   kind: nginx
-#   folder: nginx

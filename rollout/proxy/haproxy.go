@@ -3,13 +3,19 @@ package proxy
 import (
 	"context"
 	_ "embed"
+	"encoding/csv"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // haproxy changes a map of HAProxy over its runtime socket. The map is in a file too, because a restarted HAProxy reads that.
@@ -20,19 +26,42 @@ var haproxyScript string
 
 func (h haproxy) mapFile() string { return filepath.Join(h.folder, "routes.map") }
 
-// Prepare writes the script that HAProxy loads, and an empty map for the first start.
-func (h haproxy) Prepare() error {
+// maxLine is less than HAProxy takes for a value. Longer ones it cuts off or never answers.
+const maxLine = 15 << 10
+
+// openHAProxy writes the script that HAProxy loads, and an empty map for the first start.
+func openHAProxy(s Settings) (Output, error) {
+	h := haproxy{s.Folder, s.Socket}
 	if err := replace(filepath.Join(h.folder, "hoist.lua"), strings.ReplaceAll(haproxyScript, "ROUTES_MAP", h.mapFile())); err != nil {
-		return err
+		return nil, err
 	}
 	if _, err := os.Stat(h.mapFile()); os.IsNotExist(err) {
-		return replace(h.mapFile(), "")
+		return h, replace(h.mapFile(), "")
 	}
-	return nil
+	return h, nil
 }
 
-// Read asks for the map as HAProxy has it in memory: a line each, "ADDRESS KEY VALUE".
-func (h haproxy) Read(ctx context.Context) (map[string]string, error) {
+// Read also looks at the backends, which a reload may have taken away, and at the file, which the next one will read.
+func (h haproxy) Read(ctx context.Context) (map[string]State, error) {
+	lines, err := h.lines(ctx)
+	if err != nil {
+		return nil, err
+	}
+	backends, err := h.ask(ctx, "show backend")
+	if err != nil {
+		return nil, err
+	}
+	file, _ := os.ReadFile(h.mapFile()) // one that cannot be read is written again
+	states, stored := statesOf(lines, model.KeepsPeople), linesOf(string(file), "")
+	for route, state := range states {
+		state.Problem, state.Rewrite = missingBackend(backends, state.Split), stored[route] != lines[route]
+		states[route] = state
+	}
+	return states, nil
+}
+
+// lines asks for the map as HAProxy has it in memory: a line each, "ADDRESS KEY VALUE".
+func (h haproxy) lines(ctx context.Context) (map[string]string, error) {
 	answer, err := h.ask(ctx, "show map "+h.mapFile())
 	if err != nil {
 		return nil, err
@@ -49,20 +78,31 @@ func (h haproxy) Read(ctx context.Context) (map[string]string, error) {
 	return lines, nil
 }
 
-// Write changes the map in memory first, since that is what counts now, and then the file.
-func (h haproxy) Write(ctx context.Context, route, line string, targets []string) error {
-	backends, err := h.ask(ctx, "show backend")
-	if err != nil {
-		return err
-	}
-	for _, target := range targets {
+func missingBackend(backends string, split *Split) error {
+	for _, target := range split.Used() {
 		if !strings.Contains("\n"+backends, "\n"+target+"\n") {
 			return fmt.Errorf("HAProxy has no backend %s", target)
 		}
 	}
-	answer, err := h.ask(ctx, "set map "+h.mapFile()+" "+route+" "+line)
+	return nil
+}
+
+// Write changes the map in memory first, since that is what counts now, and then the file.
+func (h haproxy) Write(ctx context.Context, split *Split) error {
+	entry := h.mapFile() + " " + split.Route + " " + split.Line()
+	if len(entry) > maxLine {
+		return fmt.Errorf("the split has %d pieces, more than HAProxy takes; give the flag a new split", len(split.Pieces))
+	}
+	backends, err := h.ask(ctx, "show backend")
+	if err != nil {
+		return err
+	}
+	if err := missingBackend(backends, split); err != nil {
+		return err
+	}
+	answer, err := h.ask(ctx, "set map "+entry)
 	if err == nil && strings.Contains(answer, "not found") {
-		answer, err = h.ask(ctx, "add map "+h.mapFile()+" "+route+" "+line)
+		answer, err = h.ask(ctx, "add map "+entry)
 	}
 	if err != nil {
 		return err
@@ -70,7 +110,7 @@ func (h haproxy) Write(ctx context.Context, route, line string, targets []string
 	if answer = strings.TrimSpace(answer); answer != "" { // success is silent
 		return fmt.Errorf("HAProxy refuses it: %s", answer)
 	}
-	lines, err := h.Read(ctx)
+	lines, err := h.lines(ctx)
 	if err != nil {
 		return err
 	}
@@ -79,6 +119,32 @@ func (h haproxy) Write(ctx context.Context, route, line string, targets []string
 		file.WriteString(key + " " + value + "\n")
 	}
 	return replace(h.mapFile(), file.String())
+}
+
+// Count reads the responses of each backend by class. 5xx include those that HAProxy sends when no server answers.
+func (h haproxy) Count(ctx context.Context) (map[string]Count, error) {
+	answer, err := h.ask(ctx, "show stat -1 2 -1") // 2: backends only
+	if err != nil {
+		return nil, err
+	}
+	rows, err := csv.NewReader(strings.NewReader(answer)).ReadAll()
+	if err != nil || len(rows) == 0 || !slices.Contains(rows[0], "hrsp_5xx") {
+		return nil, errors.Join(errors.New("HAProxy's statistics cannot be read"), err)
+	}
+	totals := map[string]Count{}
+	for _, row := range rows[1:] {
+		var total Count
+		for i, column := range rows[0] {
+			if n, err := strconv.ParseUint(row[i], 10, 64); err == nil && strings.HasPrefix(column, "hrsp_") { // empty in mode tcp
+				total.Requests += n
+				if column == "hrsp_5xx" {
+					total.Errors = n
+				}
+			}
+		}
+		totals[row[0]] = total
+	}
+	return totals, nil
 }
 
 // ask sends one command to the socket and returns the answer, at which HAProxy closes it.
@@ -103,23 +169,4 @@ func (h haproxy) ask(ctx context.Context, command string) (string, error) {
 		return "", fmt.Errorf("the socket %s may not change anything; add `level admin` to it in haproxy.cfg", h.socket)
 	}
 	return string(answer), nil
-}
-
-// replace writes a file as a whole: whoever reads it sees the old text or the new one. Proxies read it as another user.
-func replace(path, text string) error {
-	beside, err := os.CreateTemp(filepath.Dir(path), ".hoist-*")
-	if err != nil {
-		return err
-	}
-	_, err = beside.WriteString(text)
-	for _, step := range []func() error{func() error { return beside.Chmod(0o644) }, beside.Sync, beside.Close, func() error { return os.Rename(beside.Name(), path) }} {
-		if err == nil {
-			err = step()
-		}
-	}
-	if err != nil {
-		_ = beside.Close()           // it may be closed
-		_ = os.Remove(beside.Name()) // what matters is told
-	}
-	return err
 }

@@ -10,13 +10,14 @@
 local routes = Map.new("ROUTES_MAP", Map._str)
 local seen = {} -- route to its split as it was read last
 
--- parse reads SINCE|EPOCH|USER|SALT IN HEX|TARGET OF NOBODY|FROM,TARGET,…
+-- parse reads REVISION|EPOCH|USER|SALT IN HEX|TARGET OF NOBODY|FROM,TARGET,…|ON,VALUE,TARGET,…
 local function parse(text)
-  local user, salt, nobody, pieces = text:match("^%d+|[^|]*|([^|]*)|(%x*)|([^|]*)|(.*)$")
+  local user, salt, nobody, pieces, matches = text:match("^%d+|[^|]*|([^|]*)|(%x*)|([^|]*)|([^|]*)|?(.*)$")
   if not user then return nil end
-  local s = {text = text, cookie = user:match("^cookie:(.*)$"), header = user, nobody = nobody}
+  local s = {text = text, user = user, nobody = nobody, matches = {}}
   s.salt = salt:gsub("%x%x", function(x) return string.char(tonumber(x, 16)) end)
   for from, target in pieces:gmatch("(%d+),([^,]+)") do s[#s + 1] = {tonumber(from), target} end
+  for on, value, target in matches:gmatch("([^,]+),([^,]+),([^,]+)") do table.insert(s.matches, {on, value, target}) end
   return s
 end
 
@@ -26,14 +27,15 @@ local function unescape(text)
   return (text:gsub("%%(%x%x)", function(x) return string.char(tonumber(x, 16)) end))
 end
 
--- userOf is whose the request is. A header or cookie that is there twice says nothing.
-local function userOf(txn, s)
-  if s.cookie then
-    if txn.f:req_cook_cnt(s.cookie) ~= 1 then return nil end
-    return unescape(txn.f:req_cook(s.cookie))
+-- valueOf reads a header, or cookie:NAME. One that is there twice says nothing.
+local function valueOf(txn, name)
+  local cookie = name:match("^cookie:(.*)$")
+  if cookie then
+    if txn.f:req_cook_cnt(cookie) ~= 1 then return nil end
+    return unescape(txn.f:req_cook(cookie))
   end
-  if txn.f:req_fhdr_cnt(s.header) ~= 1 then return nil end
-  return txn.f:req_fhdr(s.header)
+  if txn.f:req_fhdr_cnt(name) ~= 1 then return nil end
+  return txn.f:req_fhdr(name)
 end
 
 local function scramble(n)
@@ -65,7 +67,10 @@ core.register_fetches("hoist", function(txn, route)
     if not s then return "" end
     seen[route] = s
   end
-  local user = userOf(txn, s)
+  for _, m in ipairs(s.matches) do
+    if valueOf(txn, m[1]) == m[2] then return m[3] end
+  end
+  local user = valueOf(txn, s.user)
   if not user or user == "" then return s.nobody end
   local hash = bucket(s.salt, user)
   for i = #s, 1, -1 do

@@ -1,13 +1,9 @@
 package proxy
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -15,14 +11,10 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// Output is one kind of proxy. It stores a line for each route and does not know what it says, except for the targets.
-type Output interface {
-	// Prepare writes what the proxy needs before it starts.
-	Prepare() error
-	// Read returns the lines that are in effect, by route.
-	Read(ctx context.Context) (map[string]string, error)
-	// Write puts a line into effect, now and after a restart of the proxy. targets are those that it names.
-	Write(ctx context.Context, route, line string, targets []string) error
+// Route is a route as a server tells it to an edge.
+type Route struct {
+	*fsm.Route
+	CountEvery time.Duration // how often its counts are wanted; 0: never
 }
 
 // How often proxies are looked at without a change, to find one that was restarted, and how often servers are asked for routes.
@@ -38,11 +30,11 @@ type Keeper struct {
 	// Current tells whether Live comes from a server that is there, and not from a file of the past.
 	Current func() bool
 	// Exchange tells a server what the proxies have made of the routes, and returns the routes there are.
-	Exchange func(ctx context.Context, reports []fsm.RouteReport) ([]*fsm.Route, error)
+	Exchange func(ctx context.Context, reports []fsm.RouteReport) ([]Route, error)
 	Logger   *slog.Logger
 
 	mu      sync.Mutex
-	routes  []*fsm.Route
+	routes  []Route
 	changed chan struct{}                 // closes when routes are replaced
 	reports map[[2]string]fsm.RouteReport // by proxy and route
 	news    chan struct{}                 // capacity 1: a report changed
@@ -61,7 +53,7 @@ func (k *Keeper) Run(ctx context.Context) {
 
 // exchange talks with the servers: at once when a proxy has something new to say, else now and then.
 func (k *Keeper) exchange(ctx context.Context) {
-	lost := false
+	lost, first := false, true
 	for ctx.Err() == nil {
 		k.mu.Lock()
 		reports := make([]fsm.RouteReport, 0, len(k.reports))
@@ -72,6 +64,10 @@ func (k *Keeper) exchange(ctx context.Context) {
 		routes, err := k.Exchange(ctx, reports)
 		if err == nil {
 			k.take(routes)
+			if first {
+				k.warnOfUnknown(routes)
+			}
+			first = false
 		} else if !lost && ctx.Err() == nil {
 			k.Logger.Warn("no server tells the routes; proxies keep what they have, and flags go on moving it", "error", err)
 		}
@@ -86,11 +82,24 @@ func (k *Keeper) exchange(ctx context.Context) {
 	}
 }
 
+// warnOfUnknown names the routes that the file lists and the servers do not have. No status could show such a misspelling.
+func (k *Keeper) warnOfUnknown(routes []Route) {
+	for _, p := range k.Proxies {
+		for _, key := range p.Routes {
+			if !slices.ContainsFunc(routes, func(r Route) bool { return r.Key == key }) {
+				k.Logger.Warn("the file of proxies names a route that does not exist; create it, or correct the file", "proxy", p.Name, "route", key)
+			}
+		}
+	}
+}
+
 // take replaces the routes and wakes the proxies if one is another.
-func (k *Keeper) take(routes []*fsm.Route) {
+func (k *Keeper) take(routes []Route) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if slices.EqualFunc(routes, k.routes, func(a, b *fsm.Route) bool { return a.Key == b.Key && a.Revision == b.Revision }) {
+	if slices.EqualFunc(routes, k.routes, func(a, b Route) bool {
+		return a.Key == b.Key && a.Revision == b.Revision && a.CountEvery == b.CountEvery
+	}) {
 		return
 	}
 	k.routes = routes
@@ -100,14 +109,14 @@ func (k *Keeper) take(routes []*fsm.Route) {
 
 // keep keeps one proxy at what is wanted, until ctx ends.
 func (k *Keeper) keep(ctx context.Context, p Proxy) {
-	wrote := map[string]string{} // route to the epoch of what was written to it
+	r := newReconciler(k, p)
 	for ctx.Err() == nil {
 		k.mu.Lock()
 		routes, changed := k.routes, k.changed
 		k.mu.Unlock()
 		now := k.Live.Snapshot()
 		if now.Epoch() != "" {
-			k.pass(ctx, p, routes, now, wrote)
+			r.pass(ctx, routes, now)
 		}
 		k.wait(ctx, now, changed)
 	}
@@ -127,91 +136,6 @@ func (k *Keeper) wait(ctx context.Context, seen *evaluator.Snapshot, changed <-c
 	_, _ = k.Live.Wait(ctx, seen) // an error says that the time is over
 }
 
-// pass looks at every route of a proxy once. Those that send everybody to one place come first: a kill does not wait for others.
-func (k *Keeper) pass(ctx context.Context, p Proxy, routes []*fsm.Route, now *evaluator.Snapshot, wrote map[string]string) {
-	type wanted struct {
-		stored
-		route *fsm.Route
-		err   error
-	}
-	var all []wanted
-	for _, r := range routes {
-		if p.has(r.Key) {
-			split, since, err := r.Wanted(now)
-			all = append(all, wanted{stored{now.Epoch(), since, split}, r, err})
-		}
-	}
-	slices.SortStableFunc(all, func(a, b wanted) int { return cmp.Compare(a.pieces(), b.pieces()) })
-	lines, unread := p.output.Read(ctx)
-	for _, w := range all {
-		o := fsm.RouteOutput{Name: p.Name, Kind: p.Kind}
-		old, err := parse(lines[w.route.Key])
-		known := err == nil
-		switch {
-		case unread != nil:
-			err = unread
-		case w.err != nil:
-			err = w.err
-		default:
-			err = k.apply(ctx, p, w.route.Key, w.stored, old, known, wrote)
-			if err == nil {
-				old, known, o.Revision, o.Note = w.stored, true, w.since, w.split.Note
-			}
-		}
-		if ctx.Err() != nil {
-			return
-		}
-		if known {
-			o.Shares = old.split.Shares()
-		}
-		if err != nil {
-			o.Problem = short(err.Error())
-		}
-		k.report(fsm.RouteReport{Route: w.route.Key, RouteOutput: o})
-	}
-}
-
-// pieces is how finely the split divides people; 0 if nothing is wanted.
-func (s stored) pieces() int {
-	if s.split == nil {
-		return 0
-	}
-	return len(s.split.Pieces)
-}
-
-// apply puts a split into effect if it is newer than the one that is there, and reads it back.
-func (k *Keeper) apply(ctx context.Context, p Proxy, route string, want, old stored, known bool, wrote map[string]string) error {
-	same := known && old.epoch == want.epoch
-	switch line := want.String(); {
-	case same && old.String() == line:
-		wrote[route] = want.epoch
-		return nil
-	case same && old.since > want.since:
-		return fmt.Errorf("it has the split of revision %d already, and this edge knows revision %d so far", old.since, want.since)
-	case known && !same && wrote[route] == want.epoch:
-		return fmt.Errorf("another hoist, of epoch %s, writes to it too; let only one of them", old.epoch)
-	case known && !same && !k.Current():
-		return errors.New("its split is of another epoch, and no server says which is newer")
-	case len(line) > maxText:
-		return fmt.Errorf("the split has %d pieces, more than a proxy takes; give the flag a new split", len(want.split.Pieces))
-	default:
-		began := time.Now()
-		if err := p.output.Write(ctx, route, line, want.targets()); err != nil {
-			return err
-		}
-		lines, err := p.output.Read(ctx)
-		if err != nil {
-			return err
-		}
-		if lines[route] != line {
-			return errors.New("it took the split and shows another one")
-		}
-		wrote[route] = want.epoch
-		k.Logger.Info("proxy changed", "proxy", p.Name, "route", route, "revision", want.since, "split", fmt.Sprint(want.split.Shares()), "took", time.Since(began))
-		return nil
-	}
-}
-
 // report notes what a proxy has made of a route, and wakes the exchange if that is new.
 func (k *Keeper) report(r fsm.RouteReport) {
 	k.mu.Lock()
@@ -229,13 +153,4 @@ func (k *Keeper) report(r fsm.RouteReport) {
 	case k.news <- struct{}{}:
 	default: // the exchange is awake already
 	}
-}
-
-// short cuts a message to what a report may hold.
-func short(text string) string {
-	const most = 500
-	if len(text) <= most {
-		return text
-	}
-	return strings.ToValidUTF8(text[:most], "") // the cut may go through a character
 }

@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"strings"
 	"sync"
 	"testing"
 	"time"
-	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // shelf is a proxy in memory.
@@ -24,19 +23,17 @@ type shelf struct {
 	broken error
 }
 
-func (*shelf) Prepare() error { return nil }
-
-func (s *shelf) Read(context.Context) (map[string]string, error) {
+func (s *shelf) Read(context.Context) (map[string]State, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return maps.Clone(s.lines), nil
+	return statesOf(s.lines, model.KeepsPeople), nil
 }
 
-func (s *shelf) Write(_ context.Context, route, line string, _ []string) error {
+func (s *shelf) Write(_ context.Context, split *Split) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.broken == nil {
-		s.lines[route] = line
+		s.lines[split.Route] = split.Line()
 	}
 	return s.broken
 }
@@ -79,13 +76,13 @@ func TestAProxyOnlyGetsWhatIsNewer(t *testing.T) {
 			}
 			var got fsm.RouteReport
 			k := &Keeper{Proxies: []Proxy{{Name: "web-1", output: at}}, Live: evaluator.NewLive(c.serves), Current: func() bool { return !c.stale }, Logger: slog.New(slog.DiscardHandler),
-				Exchange: func(_ context.Context, reports []fsm.RouteReport) ([]*fsm.Route, error) {
+				Exchange: func(_ context.Context, reports []fsm.RouteReport) ([]Route, error) {
 					for _, r := range reports {
 						got = r
 						cancel()
 					}
-					return []*fsm.Route{{RoutePlan: fsm.RoutePlan{Key: "shop", Flag: "checkout", User: "cookie:uid",
-						Targets: []fsm.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}}, Revision: 2}}, nil
+					return []Route{{Route: &fsm.Route{RoutePlan: fsm.RoutePlan{Key: "shop", Flag: "checkout", User: "cookie:uid",
+						Targets: []fsm.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}}, Revision: 2}}}, nil
 				}}
 			k.Run(ctx)
 			require.Equal(t, "shop", got.Route, "it was reported")
@@ -95,49 +92,78 @@ func TestAProxyOnlyGetsWhatIsNewer(t *testing.T) {
 	}
 }
 
-// Two clusters on one proxy do not take it from each other in turns: the one that came first says so and lets go.
+func line(t *testing.T, text string) *Split {
+	t.Helper()
+	split, err := ParseLine("shop", text)
+	require.NoError(t, err)
+	return split
+}
+
+func reconciling(output Output) *reconciler {
+	return newReconciler(&Keeper{Current: func() bool { return true }, Logger: slog.New(slog.DiscardHandler)}, Proxy{output: output})
+}
+
+// bring is one look at a proxy, and what is reported of it.
+func (r *reconciler) bring(t *testing.T, want *Split) fsm.RouteOutput {
+	t.Helper()
+	states, err := r.read(t.Context())
+	require.NoError(t, err)
+	state, err := r.apply(t.Context(), want, states["shop"])
+	return r.describe(t.Context(), wanted{Route: Route{Route: &fsm.Route{RoutePlan: fsm.RoutePlan{Key: "shop"}}}, split: want}, state, err)
+}
+
+// Two clusters on one proxy do not take it from each other in turns: the one that came first lets go, and both say so.
 func TestAnotherClusterOnTheSameProxyIsNamed(t *testing.T) {
-	k := &Keeper{Current: func() bool { return true }, Logger: slog.New(slog.DiscardHandler)}
 	at := &shelf{lines: map[string]string{}}
-	want, err := parse("7|one|cookie:uid||v1|0,v1")
-	require.NoError(t, err)
-	wrote := map[string]string{}
-	require.NoError(t, k.apply(t.Context(), Proxy{output: at}, "shop", want, stored{}, false, wrote))
-	other, err := parse("9|two|cookie:uid||v2|0,v2")
-	require.NoError(t, err)
-	require.EqualError(t, k.apply(t.Context(), Proxy{output: at}, "shop", want, other, true, wrote), "another hoist, of epoch two, writes to it too; let only one of them")
+	first, second := reconciling(at), reconciling(at)
+	one, two := line(t, "7|one|cookie:uid||v1|0,v1"), line(t, "9|two|cookie:uid||v2|0,v2")
+	require.Empty(t, first.bring(t, one).Problem)
+	require.Contains(t, second.bring(t, two).Note, "replaced a split of epoch one")
+	require.Equal(t, "another hoist, of epoch two, writes to it too; let only one of them", first.bring(t, one).Problem)
+	require.Equal(t, two.Line(), at.lines["shop"])
+}
+
+func TestACorrectionIsReportedUntilTheNextSplit(t *testing.T) {
+	at := &shelf{lines: map[string]string{}}
+	r, want := reconciling(at), line(t, "7|one|cookie:uid||v1|0,v1")
+	require.Empty(t, r.bring(t, want).Note)
+	at.lines["shop"] = "5|one|cookie:uid||v2|0,v2"
+	for range 2 {
+		require.Equal(t, "corrected after a restart or an edit: it had v2 100%", r.bring(t, want).Note)
+	}
+	want.Revision++
+	require.Empty(t, r.bring(t, want).Note)
 }
 
 func TestTheFileOfProxiesSaysWhatIsWrong(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const nginx = "a: {kind: nginx-split-clients, folder: x, reload: [nginx], "
 	for document, want := range map[string]string{
-		"web-1: {kind: haproxy, folder: x}":             "proxy web-1: socket is missing: name the one of `stats socket` in haproxy.cfg",
-		"web-1: {kind: haproxy, socket: s}":             "proxy web-1: folder is missing: name one that the proxy can read",
-		"web-1: {kind: apache, folder: x}":              `kind is "apache"`,
-		"web 1: {kind: haproxy, folder: x, socket: s}":  "a name has only letters",
-		"web-1: {kind: haproxy, folder: x, sockets: s}": "sockets",
+		"web-1: {kind: haproxy, folder: x}":                        "proxy web-1: socket is missing: name the one of 'stats socket' in haproxy.cfg",
+		"web-1: {kind: haproxy, socket: s}":                        "proxy web-1: folder is missing",
+		"web-1: {kind: apache, folder: x}":                         `kind is "apache"; it can be file, haproxy`,
+		"web 1: {kind: haproxy, folder: x, socket: s}":             "a name has only letters",
+		"web-1: {kind: haproxy, folder: x, sockets: s}":            "sockets",
+		"web-1: {kind: nginx, folder: x, socket: s}":               "socket is not for kind nginx, which takes folder",
+		"a: {kind: webhook, folder: x, url: 'http://127.0.0.1:1'}": "give secret_file or secret_env",
+		nginx + "routes: [a], status: '8009'}":                     "give a free port on loopback",
+		nginx + "routes: [a-b, a.b], status: '127.0.0.1:1'}":       "would both be $hoist_a_b",
 	} {
-		_, err := Parse([]byte(document))
+		f, err := Parse([]byte(document), Builtin())
+		if err == nil {
+			err = f.Open()
+		}
 		require.ErrorContains(t, err, want)
 	}
-	f, err := Parse([]byte("web-1: {kind: nginx, folder: x, environment: stagging}"))
+	f, err := Parse([]byte("web-1: {kind: nginx, folder: x, environment: stagging}"), Builtin())
 	require.NoError(t, err)
 	require.EqualError(t, f.Follows([]string{"dev", "staging"}), `proxy web-1: the edge does not follow environment "stagging"; it follows dev, staging`)
 	require.NoError(t, f.Follows([]string{"stagging"}))
 }
 
-func TestAProblemIsCutBetweenCharacters(t *testing.T) {
-	cut := short("x" + strings.Repeat("ü", 400))
-	require.True(t, utf8.ValidString(cut))
-	require.Less(t, len(cut), 501)
-}
-
-func TestNginxReadsAFileForEachRoute(t *testing.T) {
-	n := nginx{t.TempDir()}
-	require.NoError(t, n.Prepare())
-	for _, line := range []string{"5|one|cookie:uid||v2|0,v2", "7|one|cookie:uid||v1|0,v1"} {
-		require.NoError(t, n.Write(t.Context(), "shop", line, nil))
-		lines, err := n.Read(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, map[string]string{"shop": line}, lines)
+func TestWhateverAProxySaysFitsAReport(t *testing.T) {
+	for _, said := range []string{"x" + strings.Repeat("ü", 400), "a\r\n\x1b[0m\u202e\xff"} {
+		o := fsm.RouteOutput{Name: "web-1", Kind: "xds", Problem: short(said)}
+		require.Empty(t, o.Check(""))
 	}
 }

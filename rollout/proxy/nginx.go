@@ -3,9 +3,10 @@ package proxy
 import (
 	"context"
 	_ "embed"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // nginx has a file for each route, which its script reads at each request. So a file that was renamed into its place is in effect.
@@ -16,28 +17,18 @@ var nginxScript string
 
 const routeFile = ".route"
 
-// Prepare writes the script that nginx imports.
-func (n nginx) Prepare() error {
-	return replace(filepath.Join(n.folder, "hoist.js"), strings.ReplaceAll(nginxScript, "ROUTES_FOLDER", n.folder))
+// openNginx writes the script that nginx imports.
+func openNginx(s Settings) (Output, error) {
+	return nginx{s.Folder}, replace(filepath.Join(s.Folder, "hoist.js"), strings.ReplaceAll(nginxScript, "ROUTES_FOLDER", s.Folder))
 }
 
-func (n nginx) Read(context.Context) (map[string]string, error) {
-	files, err := filepath.Glob(filepath.Join(n.folder, "*"+routeFile))
-	if err != nil {
-		return nil, err
-	}
-	lines := map[string]string{}
-	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		lines[strings.TrimSuffix(filepath.Base(file), routeFile)] = strings.TrimSpace(string(text))
-	}
-	return lines, nil
+// Read reads the files, as the script does.
+func (n nginx) Read(context.Context) (map[string]State, error) {
+	lines, err := readAll(n.folder, routeFile)
+	return statesOf(lines, model.KeepsPeople), err
 }
 
 // Write does not look for the targets: nginx tells nobody which upstreams it has.
-func (n nginx) Write(_ context.Context, route, line string, _ []string) error {
-	return replace(filepath.Join(n.folder, route+routeFile), line+"\n")
+func (n nginx) Write(_ context.Context, split *Split) error {
+	return replace(filepath.Join(n.folder, split.Route+routeFile), split.Line()+"\n")
 }

@@ -16,9 +16,11 @@ function target(r) {
   } catch (e) {
     return '';
   }
-  // SINCE|EPOCH|USER|SALT IN HEX|TARGET OF NOBODY|FROM,TARGET,FROM,TARGET,…
+  // REVISION|EPOCH|USER|SALT IN HEX|TARGET OF NOBODY|FROM,TARGET,FROM,TARGET,…|ON,VALUE,TARGET,…
   const part = line.split('|');
-  const user = userOf(r, part[2]);
+  const matches = part[6] ? part[6].split(',') : [];
+  for (let i = 0; i < matches.length; i += 3) if (sent(r, matches[i]) === matches[i + 1]) return matches[i + 2];
+  const user = sent(r, part[2]);
   if (!user) return part[4];
   const hash = bucket(Buffer.from(part[3], 'hex'), Buffer.from(user));
   const pieces = part[5].split(',');
@@ -26,8 +28,8 @@ function target(r) {
   return pieces[1];
 }
 
-// userOf is whose the request is. A header or cookie that is there twice says nothing.
-function userOf(r, from) {
+// sent reads a header, or cookie:NAME. One that is there twice says nothing.
+function sent(r, from) {
   const cookie = from.startsWith('cookie:') ? from.slice(7) + '=' : null;
   const name = cookie ? 'cookie' : from.toLowerCase();
   let found = r.rawHeadersIn.filter(h => h[0].toLowerCase() === name).map(h => h[1]);

@@ -80,6 +80,11 @@ func (b *Book) Deliver(ctx context.Context, n *fsm.Notice) error {
 	if err != nil {
 		return err
 	}
+	return b.send(ctx, r, n.ID, body)
+}
+
+// send signs a body, if the receiver has a secret, and posts it.
+func (b *Book) send(ctx context.Context, r receiver, id string, body []byte) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(body))
 	if err != nil {
 		return errors.New("its url does not make a request")
@@ -92,9 +97,9 @@ func (b *Book) Deliver(ctx context.Context, n *fsm.Notice) error {
 			return err
 		}
 		sent := strconv.FormatInt(time.Now().Unix(), 10)
-		request.Header.Set(HeaderID, n.ID)
+		request.Header.Set(HeaderID, id)
 		request.Header.Set(HeaderTimestamp, sent)
-		request.Header.Set(HeaderSignature, sign(secrets, n.ID, sent, body))
+		request.Header.Set(HeaderSignature, sign(secrets, id, sent, body))
 	}
 	return b.post(request)
 }

@@ -25,7 +25,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/rollout/proxy"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/client"
@@ -118,16 +117,11 @@ func edge(ctx context.Context, a *command.App, o *edgeOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	proxies, _, err := readIntegration("proxies_file", o.proxiesFile, proxy.Parse)
+	proxies, closeProxies, err := openProxies(o.proxiesFile, o.environments, logger)
 	if err != nil {
 		return err
 	}
-	if err := proxies.Follows(o.environments); err != nil {
-		return failure.New("correct it, or add the environment with --env", "proxies_file: %v", err)
-	}
-	if err := proxies.Prepare(); err != nil {
-		return failure.New("a folder that this user may write to", "proxies_file: %v", err)
-	}
+	defer closeProxies()
 	traced, endTraces := startTraces(ctx, logger)
 	defer endTraces()
 	hangups, stop := hangups()

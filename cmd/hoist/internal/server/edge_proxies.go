@@ -1,20 +1,68 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
+	"net"
 	"sync"
 	"time"
 
 	"connectrpc.com/connect"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/rollout/proxy"
+	"github.com/hoistflags/hoist/rollout/proxy/gateway"
+	"github.com/hoistflags/hoist/rollout/proxy/xds"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/transport/kube"
 	"github.com/hoistflags/hoist/transport/wire"
 )
+
+// openProxies reads the file of proxies and makes them ready for their splits, until stop is called.
+func openProxies(path string, environments []string, logger *slog.Logger) (proxies *proxy.File, stop func(), err error) {
+	proxies, _, err = readIntegration("proxies_file", path, func(document []byte) (*proxy.File, error) {
+		return proxy.Parse(document, proxyKinds(logger))
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := proxies.Follows(environments); err != nil {
+		return nil, nil, failure.New("correct it, or add the environment with --env", "proxies_file: %v", err)
+	}
+	if err := proxies.Open(); err != nil {
+		return nil, nil, failure.New("correct it; docs/proxy-kinds.md has the settings of each kind", "proxies_file: %v", err)
+	}
+	return proxies, func() {
+		if err := proxies.Close(); err != nil {
+			logger.Warn("the output of a proxy did not end cleanly", "error", err)
+		}
+	}, nil
+}
+
+// proxyKinds are all kinds of proxies, with what they need of transport.
+func proxyKinds(logger *slog.Logger) map[string]proxy.Kind {
+	kinds := proxy.Builtin()
+	kinds["xds"] = xds.Kind(func(s proxy.Settings, plain net.Listener) (net.Listener, error) {
+		certified, err := certificate.Open(certificate.Files{Cert: s.TLSCertFile, Key: s.TLSKeyFile, ClientCA: s.TLSClientCAFile}, logger)
+		if err != nil {
+			return nil, err
+		}
+		return certified.Listen(plain), nil
+	})
+	kinds["gateway"] = gateway.Kind(func(s proxy.Settings) (gateway.Namespace, error) {
+		cluster, err := kube.Connect(s.Kubeconfig, s.Context)
+		if err != nil {
+			return gateway.Namespace{}, err
+		}
+		return gateway.Namespace{Client: cluster, Name: cmp.Or(s.Namespace, cluster.Namespace), Manager: kube.FieldManager}, nil
+	})
+	return kinds
+}
 
 // keepProxies keeps the proxies beside an edge at what routes want, until stop is called. They keep their last split then.
 func keepProxies(ctx context.Context, proxies *proxy.File, followed []transport.Followed, logger *slog.Logger) (stop func()) {
@@ -27,7 +75,7 @@ func keepProxies(ctx context.Context, proxies *proxy.File, followed []transport.
 		}
 		keeper := &proxy.Keeper{Proxies: list, Live: f.Replica.Live(), Logger: logger.With("environment", f.Environment),
 			Current: func() bool { return f.Replica.Status().Connected },
-			Exchange: func(ctx context.Context, reports []fsm.RouteReport) ([]*fsm.Route, error) {
+			Exchange: func(ctx context.Context, reports []fsm.RouteReport) ([]proxy.Route, error) {
 				return exchangeRoutes(ctx, f, reports)
 			}}
 		working.Go(func() { keeper.Run(ctx) })
@@ -36,7 +84,7 @@ func keepProxies(ctx context.Context, proxies *proxy.File, followed []transport.
 }
 
 // exchangeRoutes tells the server that is followed what proxies have made of the routes, and hears which routes there are.
-func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.RouteReport) ([]*fsm.Route, error) {
+func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.RouteReport) ([]proxy.Route, error) {
 	server := f.Replica.Upstream()
 	if server == nil {
 		return nil, errors.New("no server has answered yet")
@@ -54,9 +102,10 @@ func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.Rou
 	if err != nil {
 		return nil, err
 	}
-	var routes []*fsm.Route
+	var routes []proxy.Route
 	for _, m := range got.GetRoutes() {
-		routes = append(routes, &fsm.Route{RoutePlan: *wire.DecodeRoute(m), Revision: m.GetRevision()})
+		route := &fsm.Route{RoutePlan: *wire.DecodeRoute(m), Revision: m.GetRevision()}
+		routes = append(routes, proxy.Route{Route: route, CountEvery: m.GetCountEvery().AsDuration()})
 	}
 	return routes, nil
 }

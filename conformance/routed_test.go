@@ -1,0 +1,213 @@
+package conformance
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// realProxy is one of examples/proxies that decides by itself.
+type realProxy struct {
+	name, proxies string // proxies is the file for the edge
+	needs         string // a file besides the program
+	command       []string
+}
+
+var (
+	haproxy = realProxy{"haproxy", "proxies.yaml", "/", []string{"haproxy", "-db", "-f", "haproxy.cfg"}}
+	envoy   = realProxy{"envoy", "proxies-xds.yaml", "/", []string{"envoy", "-c", "envoy.yaml", "--disable-hot-restart", "--concurrency", "2", "-l", "warn"}}
+	nginx   = realProxy{"nginx", "proxies-nginx.yaml", "/usr/lib/nginx/modules/ngx_http_js_module.so",
+		[]string{"nginx", "-p", ".", "-c", "nginx-route.conf", "-e", "stderr", "-g", "daemon off; pid pid; master_process off;"}}
+	splitClients = realProxy{"split_clients", "proxies-split-clients.yaml", "/",
+		[]string{"nginx", "-p", ".", "-c", "nginx-split-clients.conf", "-e", "stderr", "-g", "daemon off;"}}
+)
+
+// routed is a real proxy with the files of examples/proxies, two versions of a shop, a server and an edge.
+type routed struct {
+	realProxy
+	t                    *testing.T
+	server               server
+	folder, listen       string
+	edgeToken            string
+	client               *http.Client
+	canary               *httptest.Server
+	poisoned             atomic.Bool // the canary answers 500
+	running              *exec.Cmd
+	out                  strings.Builder
+	stopServer, stopEdge func()
+}
+
+// behind runs a test with each of the proxies. It may edit the files before it calls up.
+func behind(t *testing.T, proxies []realProxy, test func(*testing.T, *routed)) {
+	for _, proxy := range proxies {
+		t.Run(proxy.name, func(t *testing.T) { test(t, prepareRouted(t, proxy)) })
+	}
+}
+
+func prepareRouted(t *testing.T, proxy realProxy) *routed {
+	_, err := exec.LookPath(proxy.command[0])
+	if err == nil {
+		_, err = os.Stat(proxy.needs)
+	}
+	if err != nil {
+		t.Skipf("%s is not installed: %v", proxy.name, err)
+	}
+	folder, err := os.MkdirTemp("", "routed-") // that of t is too long for the path of a socket
+	require.NoError(t, err)
+	t.Cleanup(func() { os.RemoveAll(folder) })
+	r := &routed{realProxy: proxy, t: t, folder: folder, client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	t.Cleanup(r.client.CloseIdleConnections)
+	version := func(name string) *httptest.Server {
+		backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if name == "canary" && r.poisoned.Load() {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+			fmt.Fprint(w, name)
+		}))
+		t.Cleanup(backend.Close)
+		return backend
+	}
+	r.server, r.stopServer = startUntil(t, "../examples/proxies/flags.yaml")
+	stable := version("stable")
+	r.canary = version("canary")
+	free := ports(t, 2)
+	r.listen = free[0]
+	_, port, _ := strings.Cut(free[1], ":")
+	places := strings.NewReplacer("127.0.0.1:8000", r.listen, "18000", port, "8009", port,
+		"127.0.0.1:8001", stable.Listener.Addr().String(), "127.0.0.1:8002", r.canary.Listener.Addr().String())
+	files, err := os.ReadDir("../examples/proxies")
+	require.NoError(t, err)
+	for _, file := range files {
+		if file.Type().IsRegular() {
+			text, err := os.ReadFile(filepath.Join("../examples/proxies", file.Name()))
+			require.NoError(t, err)
+			r.write(file.Name(), places.Replace(string(text)))
+		}
+	}
+	r.route("stable=shop-v1,canary=shop-v2")
+	return r
+}
+
+func (r *routed) hoist(args ...string) string { return r.server.hoist(r.t, args...) }
+
+func (r *routed) route(to string, options ...string) {
+	r.hoist(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
+}
+
+func (r *routed) read(name string) string {
+	text, err := os.ReadFile(filepath.Join(r.folder, name))
+	require.NoError(r.t, err)
+	return string(text)
+}
+
+func (r *routed) write(name, text string) {
+	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, name), []byte(text), 0o600))
+}
+
+func (r *routed) edit(name, old, with string) {
+	require.Contains(r.t, r.read(name), old)
+	r.write(name, strings.Replace(r.read(name), old, with, 1))
+}
+
+// up starts the edge and the proxy.
+func (r *routed) up() {
+	r.edgeToken = r.hoist("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
+	r.startEdge()
+	r.start()
+	r.t.Cleanup(func() {
+		if r.stop(); r.t.Failed() {
+			r.t.Log(r.out.String())
+		}
+	})
+}
+
+// start starts the proxy.
+func (r *routed) start() {
+	r.running = exec.Command(r.command[0], r.command[1:]...)
+	r.running.Dir, r.running.Stdout, r.running.Stderr = r.folder, &r.out, &r.out
+	require.NoError(r.t, r.running.Start())
+}
+
+func (r *routed) stop() {
+	_ = r.running.Process.Signal(syscall.SIGTERM) // a kill would leave the workers of nginx
+	_ = r.running.Wait()                          // how it ends is known
+}
+
+// says waits until `hoist route status` has these words, and returns all of it.
+func (r *routed) says(words string) string {
+	r.t.Helper()
+	for end := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		if status := r.hoist("route", "status", "shop"); strings.Contains(status, words) || time.Now().After(end) {
+			require.Contains(r.t, status, words)
+			return status
+		}
+	}
+}
+
+// split gives the canary a share, and waits until the proxy has it and serves.
+func (r *routed) split(percent int) {
+	r.t.Helper()
+	r.hoist("route", "set-split", "shop", fmt.Sprintf("stable=%d%%,canary=%d%%", 100-percent, percent))
+	r.says("in effect")
+	eventually(r.t, "the proxy serves", func() bool { return r.version() == "stable" || r.version() == "canary" })
+}
+
+// version is where a request with these lines of headers arrives, or what went wrong.
+func (r *routed) version(headers ...string) string {
+	request, _ := http.NewRequest(http.MethodGet, "http://"+r.listen+"/cart?item=1", nil)
+	for _, header := range headers {
+		name, value, _ := strings.Cut(header, ": ")
+		request.Header.Add(name, value)
+	}
+	answer, err := r.client.Do(request)
+	if err != nil {
+		return err.Error()
+	}
+	defer answer.Body.Close()
+	body, _ := io.ReadAll(answer.Body) // a part is no name of a version
+	return string(body)
+}
+
+// startEdge runs `hoist edge` in the folder of the proxy until stopEdge is called.
+func (r *routed) startEdge() {
+	t := r.t
+	t.Helper()
+	path, err := binary()
+	require.NoError(t, err)
+	process := exec.Command(path, "edge", "--upstream", r.server.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", r.proxies)
+	process.Dir = r.folder
+	process.Env = append(os.Environ(), "HOIST_TOKEN="+r.edgeToken)
+	stdin, err := process.StdinPipe()
+	require.NoError(t, err)
+	stdout, err := process.StdoutPipe()
+	require.NoError(t, err)
+	var log strings.Builder
+	process.Stderr = &log
+	require.NoError(t, process.Start())
+	require.True(t, bufio.NewScanner(stdout).Scan(), "hoist edge printed no address")
+	stopped := false
+	r.stopEdge = func() {
+		if stopped {
+			return
+		}
+		stopped = true
+		require.NoError(t, stdin.Close())
+		require.NoError(t, process.Wait(), "hoist edge: %s", &log)
+		if t.Failed() {
+			t.Log(log.String())
+		}
+	}
+	t.Cleanup(r.stopEdge)
+}

@@ -1,0 +1,206 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/proxy"
+)
+
+const (
+	annotation = "hoistflags.github.io/split" // holds the split that was written last
+	maxWeight  = 1_000_000                    // that the API takes
+)
+
+// httpRoute is what hoist reads of one. The API server has filled in the defaults.
+type httpRoute struct {
+	Metadata metav1.ObjectMeta
+	Spec     struct{ Rules []rule }
+	Status   struct {
+		Parents []struct {
+			ParentRef  struct{ Name string }
+			Conditions []metav1.Condition
+		}
+	}
+}
+
+type rule struct {
+	BackendRefs        []backend
+	SessionPersistence *struct{}
+}
+
+type backend struct {
+	Group, Kind, Namespace, Name string
+	Weight                       int64
+}
+
+// change is the weight that a backend is to have. It may have that already.
+type change struct {
+	backend
+	rule, place int
+	to          int64
+}
+
+// split is the one that was written last; nil: none, or the annotation was damaged.
+func (h *httpRoute) split() *proxy.Split {
+	split, _ := proxy.ParseJSON([]byte(h.Metadata.Annotations[annotation]))
+	return split
+}
+
+// changes covers the rules that name two targets or more. A rule with one, such as for a header of testers, is meant to stay as it is.
+func (h *httpRoute) changes(split *proxy.Split) (all []change, err error) {
+	weights := split.Weights()
+	for i, r := range h.Spec.Rules {
+		var own []change
+		for j, b := range r.BackendRefs {
+			if weight, ok := weights[b.Name]; ok {
+				own = append(own, change{backend: b, rule: i, place: j, to: weight})
+			}
+		}
+		if len(own) < min(2, len(weights)) {
+			continue
+		}
+		if err := r.fit(split, own); err != nil {
+			return nil, fmt.Errorf("HTTPRoute %s, rules[%d]: %w", h.Metadata.Name, i, err)
+		}
+		all = append(all, own...)
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("no rule of HTTPRoute %s has the backendRefs %s; add them", h.Metadata.Name, strings.Join(split.Targets, ", "))
+	}
+	return all, nil
+}
+
+// fit refuses weights that would give the rule other shares than the split. Beside a foreign backend only a rollback is possible: one
+// target gets the weight that all had, which leaves the foreign share alone.
+func (r rule) fit(split *proxy.Split, own []change) error {
+	shares, times, sum := split.Shares(), map[string]int{}, int64(0)
+	for _, c := range own {
+		times[c.Name]++
+		sum += c.Weight
+	}
+	for _, s := range shares {
+		if times[s.Target] != 1 {
+			return fmt.Errorf("backendRefs name %s %d times; name it once", s.Target, times[s.Target])
+		}
+	}
+	foreign := slices.IndexFunc(r.BackendRefs, func(b backend) bool { return b.Weight > 0 && times[b.Name] == 0 })
+	if foreign < 0 {
+		return nil
+	}
+	if len(shares) > 1 {
+		return fmt.Errorf("backend %s is no target of the route; remove it, or give it weight 0", r.BackendRefs[foreign].Name)
+	}
+	for i := range own {
+		if own[i].to > 0 {
+			own[i].to = min(sum, maxWeight)
+		}
+	}
+	return nil
+}
+
+// patch tests everything that it replaces, and that each backend is still at its place.
+func (h *httpRoute) patch(split *proxy.Split, changes []change) ([]byte, error) {
+	document, err := split.JSON()
+	if err != nil {
+		return nil, err
+	}
+	var operations []map[string]any
+	do := func(op, path string, value any) {
+		operations = append(operations, map[string]any{"op": op, "path": path, "value": value})
+	}
+	for _, c := range changes {
+		at := fmt.Sprintf("/spec/rules/%d/backendRefs/%d", c.rule, c.place)
+		do("test", at+"/name", c.Name)
+		do("test", at+"/weight", c.Weight)
+		do("replace", at+"/weight", c.to)
+	}
+	at := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
+	if old, ok := h.Metadata.Annotations[annotation]; ok {
+		do("test", at, old)
+	} else { // a patch cannot test that something is absent
+		do("test", "/metadata/resourceVersion", h.Metadata.ResourceVersion)
+	}
+	if h.Metadata.Annotations == nil {
+		do("add", "/metadata/annotations", struct{}{})
+	}
+	do("add", at, string(document))
+	return json.Marshal(operations)
+}
+
+// state compares the weights with the split that was written last. manager is the name of hoist among the editors.
+func (h *httpRoute) state(manager string) proxy.State {
+	state := proxy.State{Split: h.split(), Keeps: model.KeepsShare}
+	if state.Split == nil {
+		return state
+	}
+	changes, err := h.changes(state.Split)
+	if err != nil {
+		state.Problem = fmt.Errorf("edited by %s: %w", h.editor(manager), err)
+		return state
+	}
+	edited := slices.IndexFunc(changes, func(c change) bool { return c.Weight != c.to })
+	if edited >= 0 {
+		state.Rewrite, state.Editor = true, h.editor(manager)
+	}
+	shown := h.Spec.Rules[changes[max(edited, 0)].rule]
+	state.Shares, state.Problem = shown.shares(), h.unaccepted()
+	if shown.SessionPersistence != nil {
+		state.Keeps = model.KeepsSessions
+	}
+	if len(state.Split.Matches) > 0 {
+		state.Note = "matches are not followed; write them as rules of the HTTPRoute"
+	}
+	return state
+}
+
+// shares are those of the rule's backends, the largest first.
+func (r rule) shares() (shares []model.RouteShare) {
+	sum := int64(0)
+	for _, b := range r.BackendRefs {
+		sum += b.Weight
+	}
+	for _, b := range r.BackendRefs {
+		if b.Weight > 0 && model.ValidKey(b.Name) { // a report holds no other names
+			shares = append(shares, model.RouteShare{Target: b.Name, Share: model.Percent((b.Weight*int64(model.All) + sum/2) / sum)})
+		}
+	}
+	slices.SortStableFunc(shares, func(a, b model.RouteShare) int { return cmp.Compare(b.Share, a.Share) })
+	return shares
+}
+
+// editor names who changed the rules last: that makes them the owner of the whole list.
+func (h *httpRoute) editor(manager string) string {
+	for _, m := range h.Metadata.ManagedFields {
+		if fields, err := json.Marshal(m.FieldsV1); err == nil && m.Manager != manager && bytes.Contains(fields, []byte(`"f:rules"`)) {
+			return m.Manager
+		}
+	}
+	return "somebody else"
+}
+
+// unaccepted says why the weights are not in effect although they are stored; nil: every gateway has taken them.
+func (h *httpRoute) unaccepted() error {
+	if len(h.Status.Parents) == 0 {
+		return fmt.Errorf("no gateway has accepted HTTPRoute %s; check its parentRefs", h.Metadata.Name)
+	}
+	for _, parent := range h.Status.Parents {
+		for _, c := range parent.Conditions {
+			switch {
+			case c.Type != "Accepted" && c.Type != "ResolvedRefs":
+			case c.ObservedGeneration != 0 && c.ObservedGeneration < h.Metadata.Generation:
+				return fmt.Errorf("gateway %s has not taken the new weights yet", parent.ParentRef.Name)
+			case c.Status != metav1.ConditionTrue:
+				return fmt.Errorf("gateway %s says %s: %s", parent.ParentRef.Name, c.Reason, c.Message)
+			}
+		}
+	}
+	return nil
+}

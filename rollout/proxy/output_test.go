@@ -1,0 +1,94 @@
+package proxy
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/webhook"
+)
+
+const (
+	quarter     = "7|one|cookie:uid|6869|v1|0,v1,3221225472,v2|X-Canary,always,v2"
+	quarterJSON = `{"route": "shop", "epoch": "one", "revision": 7, "targets": ["v1", "v2"], "weights": {"v1": 75000, "v2": 25000},
+		"user": "cookie:uid", "salt": "hi", "anonymous": "v1", "ranges": [{"from": 0, "target": "v1"}, {"from": 3221225472, "target": "v2"}],
+		"matches": [{"on": "X-Canary", "value": "always", "target": "v2"}]}`
+)
+
+func TestADamagedLineIsNoSplit(t *testing.T) {
+	require.Equal(t, quarter, line(t, quarter).Line())
+	for _, text := range []string{"", quarter + ",x", quarter + "|x", "7|one|u||v1|5,v1", "7|one|u||v1|0,v1,0,v2", "7|one|u||v1|0,", "7|one|u|z|v1|0,v1"} {
+		_, err := ParseLine("shop", text)
+		require.Error(t, err, text)
+	}
+}
+
+func TestAFileHoldsTheSplitAndIsCorrected(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "shop.json")
+	r := reconciling(Folder(filepath.Dir(path)))
+	for _, corrected := range []bool{false, true} {
+		require.Equal(t, corrected, strings.Contains(r.bring(t, line(t, quarter)).Note, "corrected"))
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		require.JSONEq(t, quarterJSON, string(text))
+		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(text), "25000", "1", 1)), 0o600))
+	}
+}
+
+func TestAWebhookGetsEachSplitSignedUntilItAccepts(t *testing.T) {
+	const secret = "sixteen bytes or more"
+	t.Setenv("SPLIT_SECRET", secret)
+	var calls atomic.Int32
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		assert.NoError(t, webhook.Verify([][]byte{[]byte(secret)}, r.Header, body, time.Now()))
+		assert.JSONEq(t, quarterJSON, string(body))
+		assert.Equal(t, "one-7-shop", r.Header.Get(webhook.HeaderID))
+		if calls.Add(1) == 1 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer receiver.Close()
+	settings := Settings{Folder: t.TempDir(), URL: receiver.URL, SecretEnv: "SPLIT_SECRET"}
+	start := func() *reconciler {
+		output, err := openWebhook(settings)
+		require.NoError(t, err)
+		return reconciling(output)
+	}
+	r := start()
+	require.Equal(t, "the webhook failed: it answers 503", r.bring(t, line(t, quarter)).Problem)
+	for range 2 {
+		require.Equal(t, "v1 75%, v2 25%", sharesText(r.bring(t, line(t, quarter)).Shares))
+		require.EqualValues(t, 2, calls.Load())
+	}
+	r = start()
+	require.Contains(t, r.bring(t, line(t, "6|one|cookie:uid||v1|0,v1")).Problem, "revision 7 already")
+	require.Empty(t, r.bring(t, line(t, quarter)).Problem)
+	require.EqualValues(t, 3, calls.Load(), "once more after a restart, since the receiver may be another one")
+}
+
+func TestCountsCoverAMinuteAndSurviveARestartOfTheProxy(t *testing.T) {
+	w := &window{targets: []string{"v2"}}
+	for _, step := range []struct {
+		second      int64
+		total, want Count
+	}{
+		{0, Count{1000, 500}, Count{}},
+		{30, Count{1100, 510}, Count{100, 10}},
+		{60, Count{40, 1}, Count{140, 11}},
+		{90, Count{50, 1}, Count{50, 1}},
+	} {
+		got := w.add(time.Unix(step.second, 0), map[string]Count{"v2": step.total})
+		require.Equal(t, []model.RouteCount{{Target: "v2", Requests: step.want.Requests, Errors: step.want.Errors}}, got, step.second)
+	}
+}

@@ -1,0 +1,24 @@
+package webhook
+
+import "context"
+
+// Endpoint is a single receiver of signed JSON that is no notice.
+type Endpoint struct {
+	book *Book // empty; it has the client
+	to   receiver
+}
+
+// NewEndpoint checks an address and its secret, which is in a file or in an environment variable.
+func NewEndpoint(url, secretFile, secretEnv string) (*Endpoint, error) {
+	to := receiver{URL: url, SecretFile: secretFile, SecretEnv: secretEnv}
+	if err := to.check(""); err != nil {
+		return nil, err
+	}
+	book, err := Parse(nil)
+	return &Endpoint{book: book, to: to}, err
+}
+
+// Post sends a body once. Only a 2xx answer is a success.
+func (e *Endpoint) Post(ctx context.Context, id string, body []byte) error {
+	return e.book.send(ctx, e.to, id, body)
+}

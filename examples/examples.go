@@ -12,6 +12,7 @@ import (
 )
 
 //go:embed shop cloudbees
+//go:embed proxies/flags.yaml proxies/plan.yaml proxies/proxies.yaml proxies/haproxy.cfg
 var files embed.FS
 
 // Files returns the examples as a file system; its top folders are the examples' names.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"sync"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 // demonstration is one run of `hoist demo`: three real servers, the load on them, and what is checked in the end.
 type demonstration struct {
 	chaos     bool
+	proxied   bool // --traffic
 	duration  time.Duration
 	rate      int
 	killEvery time.Duration
@@ -69,8 +71,12 @@ What is counted, and how:
   share        of the users of a canary who ever saw its candidate; withdrawn: from its first failed request to the last such answer.
 
 The exit code is 0 if both canaries ended as they should, the broken one was seen by no more users than its step allowed (and 0.5 points), no
-evaluation failed, nothing was lost, nothing went backward, and all servers ended with the same state.`,
-		Example: "  hoist demo\n  hoist demo --chaos --duration 20s\n  hoist demo --chaos --duration 20s -o json", Args: command.Takes(),
+evaluation failed, nothing was lost, nothing went backward, and all servers ended with the same state.
+
+--traffic shows another scene, and needs haproxy on the PATH. Two versions of a shop stand behind it, with the files of examples/proxies. The new
+one is broken, and HAProxy's own counts take it back. Then it is repaired and gets everybody. The exit code is 0 if both rollouts ended so, the
+broken version met no more requests than its step allowed (and 0.5 points), and no other request failed.`,
+		Example: "  hoist demo\n  hoist demo --chaos --duration 20s\n  hoist demo --chaos --duration 20s -o json\n  hoist demo --traffic", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.rate < 1 || r.killEvery < time.Second {
 				return failure.Usage(cmd, "--rate must be at least 1 and --kill-every at least 1s")
@@ -78,13 +84,20 @@ evaluation failed, nothing was lost, nothing went backward, and all servers ende
 			if r.log != string(cluster.LogBolt) && r.log != string(cluster.LogWAL) {
 				return failure.Usage(cmd, "--log-store must be bolt or wal")
 			}
+			if said := cmd.Flags().Changed; r.proxied && (r.chaos || said("duration") || said("kill-every")) {
+				return failure.Usage(cmd, "--traffic ends by itself and kills nobody; leave out --chaos, --kill-every and --duration")
+			}
+			if _, err := exec.LookPath("haproxy"); r.proxied && err != nil {
+				return failure.New("apt install haproxy, or brew install haproxy", "--traffic needs HAProxy: %v", err)
+			}
 			return runDemo(cmd.Context(), a, r)
 		},
 	}
 	f := c.Flags()
 	f.BoolVar(&r.chaos, "chaos", false, "kill the leader every few seconds")
+	f.BoolVar(&r.proxied, "traffic", false, "move real requests between two versions behind HAProxy instead")
 	f.DurationVar(&r.duration, "duration", 3*time.Minute, "end after this long; 0: with Ctrl-C")
-	f.IntVar(&r.rate, "rate", 2000, "evaluations per second")
+	f.IntVar(&r.rate, "rate", 2000, "evaluations per second; requests with --traffic")
 	f.DurationVar(&r.killEvery, "kill-every", 4*time.Second, "time between a recovery and the next kill")
 	f.StringVar(&r.log, "log-store", string(cluster.LogBolt), "how the servers store their logs: bolt or wal")
 	return a.Printing(c, "table", "json")
@@ -114,6 +127,9 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	}
 	for _, c := range r.children {
 		defer remote.SaveToken(c.HTTP, r.tokens.Admin)() // saved now; what it returns removes the file in the end
+	}
+	if r.proxied {
+		return runProxied(ctx, a, r, dir)
 	}
 	welcome(ctx, a, r)
 	broken := runLoad(ctx, a, r)

@@ -1,0 +1,170 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/examples"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// proxiedResult is what `hoist demo --traffic` came to.
+type proxiedResult struct {
+	Broken   release `json:"broken"`
+	Repaired release `json:"repaired"`
+}
+
+// release is a rollout as visitors saw it, from its start to a second after the proxy had its end.
+type release struct {
+	Phase    string  `json:"phase"`
+	StepPct  float64 `json:"stepPercent"` // the largest weight it had
+	Requests int64   `json:"requests"`
+	MetNew   int64   `json:"metNewVersion"` // requests that the new version answered, well or not
+	Lost     int64   `json:"lost"`          // requests that no version answered
+}
+
+func (r release) sharePct() float64 { return 100 * float64(r.MetNew) / float64(max(r.Requests, 1)) }
+
+// runProxied rolls a broken version out behind a real proxy, and then a repaired one.
+func runProxied(ctx context.Context, a *command.App, r *demonstration, dir string) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	s := &site{app: a, node: r.children[0].Node, dir: dir, fail: fail}
+	defer s.running.Wait()
+	defer fail(nil)
+	ctx, stop := context.WithTimeoutCause(ctx, 3*time.Minute, errors.New("the rollouts have not ended after three minutes"))
+	defer stop()
+	var result proxiedResult
+	err := s.open(ctx, r.tokens.Admin)
+	if err == nil {
+		a.Talk("\nshop-v2 fails every third request")
+		s.broken.Store(true)
+		result.Broken, err = s.release(ctx, r.rate)
+	}
+	if err == nil {
+		a.Talk("\nshop-v2 is repaired")
+		s.broken.Store(false)
+		result.Repaired, err = s.release(ctx, r.rate)
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return result.show(a)
+}
+
+// release runs the plan of the example to its end, while visitors come.
+func (s *site) release(ctx context.Context, rate int) (out release, err error) {
+	plan, err := fs.ReadFile(examples.Files(), "proxies/plan.yaml")
+	if err != nil {
+		return out, err
+	}
+	started, err := command.Send(ctx, s.app, &command.Writing{}, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
+		return s.node.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: s.node.Environment, Plan: string(plan), Write: o})
+	})
+	if err != nil {
+		return out, err
+	}
+	stop, told := s.visit(ctx, rate), uint64(0)
+	err = s.app.FollowRollout(ctx, s.node, started.GetRollout().GetId(), false, func(r *hoistv1.Rollout) bool {
+		out.Phase = r.GetPhase()
+		for _, e := range r.GetEvents() {
+			if e.GetSeq() > told {
+				told, out.StepPct = e.GetSeq(), max(out.StepPct, e.GetWeight())
+				s.app.Talk("  %s: %s at %s%s", r.GetId(), e.GetKind(), output.Percent(e.GetWeight()), because(e))
+			}
+		}
+		return true
+	})
+	err = errors.Join(err, s.awaitProxy(ctx))
+	timing.SleepUntil(ctx, time.Now().Add(time.Second))
+	out.Requests, out.MetNew, out.Lost = stop()
+	return out, err
+}
+
+// visit sends requests of different people through the proxy until stop is called.
+func (s *site) visit(ctx context.Context, rate int) (stop func() (requests, metNew, lost int64)) {
+	visiting, cancel := context.WithCancel(ctx)
+	client := &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: canaryWorkers}}
+	var requests, metNew, lost atomic.Int64
+	var visitors sync.WaitGroup
+	for range canaryWorkers {
+		visitors.Go(func() {
+			for next := time.Now(); visiting.Err() == nil && timing.SleepUntil(visiting, next); next = next.Add(canaryWorkers * time.Second / time.Duration(rate)) {
+				switch version, err := s.get(ctx, client, requests.Add(1)%canaryUsers); {
+				case version == newVersion:
+					metNew.Add(1)
+				case err != nil || version != oldVersion:
+					lost.Add(1)
+				}
+			}
+		})
+	}
+	return func() (int64, int64, int64) {
+		cancel()
+		visitors.Wait()
+		client.CloseIdleConnections()
+		return requests.Load(), metNew.Load(), lost.Load()
+	}
+}
+
+// get returns the name of the version that answers a user.
+func (s *site) get(ctx context.Context, client *http.Client, user int64) (string, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.front, nil)
+	if err != nil {
+		return "", err
+	}
+	request.Header.Set("Cookie", fmt.Sprint("uid=customer-", user))
+	response, err := client.Do(request)
+	if err != nil {
+		return "", err
+	}
+	body, err := io.ReadAll(response.Body)
+	return string(body), errors.Join(err, response.Body.Close())
+}
+
+// verdict says what went wrong; "" when nothing did.
+func (r proxiedResult) verdict() string {
+	var wrong []string
+	if r.Broken.Phase != "rolled_back" {
+		wrong = append(wrong, "the broken version is "+r.Broken.Phase+" instead of rolled back")
+	}
+	if r.Repaired.Phase != "completed" {
+		wrong = append(wrong, "the repaired version is "+r.Repaired.Phase+" instead of completed")
+	}
+	if r.Broken.sharePct() > r.Broken.StepPct+canaryRoom {
+		wrong = append(wrong, fmt.Sprintf("%.1f %% of the requests met the broken version, which had %g %%", r.Broken.sharePct(), r.Broken.StepPct))
+	}
+	if lost := r.Broken.Lost + r.Repaired.Lost; lost > 0 {
+		wrong = append(wrong, fmt.Sprintf("%d request(s) reached no version", lost))
+	}
+	return strings.Join(wrong, "; ")
+}
+
+// show prints the result and turns it into an exit code.
+func (r proxiedResult) show(a *command.App) error {
+	if a.Output != "json" {
+		a.Print("\nbroken    %s at %g %%; %d of %d requests met it (%.1f %%), counted until a second after\nrepaired  %s, %d requests\nlost      %d\n",
+			r.Broken.Phase, r.Broken.StepPct, r.Broken.MetNew, r.Broken.Requests, r.Broken.sharePct(),
+			r.Repaired.Phase, r.Repaired.Requests, r.Broken.Lost+r.Repaired.Lost)
+	} else if err := a.ShowJSON(r); err != nil {
+		return err
+	}
+	if wrong := r.verdict(); wrong != "" {
+		return failure.New("the servers' logs in the folder named below", "%s", wrong)
+	}
+	return nil
+}

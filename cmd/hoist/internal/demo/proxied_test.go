@@ -1,0 +1,29 @@
+package demo
+
+import (
+	"encoding/json"
+	"os/exec"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDemoMovesRealTraffic(t *testing.T) {
+	if _, err := exec.LookPath("haproxy"); err != nil || testing.Short() {
+		t.Skip("starts a cluster and HAProxy")
+	}
+	alone(t)
+	t.Setenv("BE_HOIST", "1")
+	var r proxiedResult
+	require.NoError(t, json.Unmarshal([]byte(does(t, "demo", "--traffic", "--rate", "500", "-o", "json")), &r))
+	require.Empty(t, r.verdict())
+	require.Positive(t, r.Broken.MetNew)
+	require.EqualValues(t, 10, r.Broken.StepPct)
+}
+
+func TestTheVerdictOnTrafficNamesEveryBreach(t *testing.T) {
+	bad := proxiedResult{release{Phase: "completed", StepPct: 10, Requests: 100, MetNew: 11}, release{Phase: "paused", Lost: 1}}
+	for _, words := range []string{"instead of rolled back", "instead of completed", "11.0 % of the requests", "1 request(s) reached no version"} {
+		require.Contains(t, bad.verdict(), words)
+	}
+}

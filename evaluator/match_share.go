@@ -59,22 +59,34 @@ func (m *shareMatcher) place(v *Value) (uint32, bool) {
 }
 
 // Drawn is how many of all people meet the shares among clauses, in thousandths of a percent: what is asked of them besides is left out.
-func Drawn(clauses []Clause) int {
-	all := gridUnits
-	for i := range clauses {
-		if clauses[i].Operator != OpShare {
-			continue
-		}
+// Of the alternatives in a group the largest counts, because they usually draw the same people by different attributes.
+func Drawn(clauses []Clause) int { return drawnBy(&Clause{Operator: OpAll, Clauses: clauses}, false) }
+
+// drawnBy is Drawn of one clause, or of its opposite.
+func drawnBy(c *Clause, opposite bool) int {
+	opposite = opposite != c.Negate
+	switch c.Operator {
+	case OpShare:
 		held := 0
-		for _, r := range newShareMatcher(&clauses[i]).(*shareMatcher).ranges {
+		for _, r := range newShareMatcher(c).(*shareMatcher).ranges {
 			held += int(r.to*gridUnits/hashSpace - r.from*gridUnits/hashSpace) // both are the first hashes of their units
 		}
-		if clauses[i].Negate {
-			held = gridUnits - held
+		if opposite {
+			return gridUnits - held
 		}
-		all = all * held / gridUnits
+		return held
+	case OpAll, OpAny:
+		all, largest := gridUnits, 0
+		for i := range c.Clauses {
+			held := drawnBy(&c.Clauses[i], opposite)
+			all, largest = all*held/gridUnits, max(largest, held)
+		}
+		if (c.Operator == OpAll) != opposite {
+			return all
+		}
+		return largest
 	}
-	return all
+	return gridUnits
 }
 
 // parseShare reads a part of all people, such as 20% or 20-45.5%, as units of the grid [from, to).

@@ -379,6 +379,15 @@ func TestPoliciesOfFlags(t *testing.T) {
 	e = n.refuse(fsm.KindInvalid, drawn("100%"))
 	require.Contains(t, e.Problems.Error(), "would rise by 85%")
 	n.do(drawn("5-30%"))
+	grouped := func(id, share, beside string) fsm.Command {
+		f := dark("b")
+		return put(t, f[:len(f)-1]+`,"rules":[{"id":"`+id+`","if":[{"operator":"any","clauses":[`+beside+
+			`{"attribute":"targetingKey","operator":"share","values":["`+share+`"],"salt":"s"}]}],"then":{"variant":"on"}}]}`)
+	}
+	const anybody = `{"attribute":"targetingKey","operator":"exists"},`
+	n.do(grouped("some", "30%", ""))
+	require.Contains(t, n.refuse(fsm.KindInvalid, grouped("some", "100%", "")).Problems.Error(), "would rise by 70%")
+	require.Contains(t, n.refuse(fsm.KindInvalid, grouped("new", "1%", anybody)).Problems.Error(), "would rise by 100%")
 	n.do(fsm.SetEnabled{Scope: dev, Key: "a"})
 	n.refuse(fsm.KindInvalid, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
 }

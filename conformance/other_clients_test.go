@@ -121,7 +121,8 @@ func translatable(mode, hash string) (flags []string) {
 		comparisons = append(comparisons, `matches, values: ["^p.o$"]`, `ends-with, values: [RO], ignoreCase: true`, `cidr, values: [127.0.0.0/8]`,
 			`semver-gt, values: ["1.2"], as: full-version`)
 	} else {
-		comparisons = append(comparisons, `in, values: [1, false]`, `lt, values: [5]`, `lt, values: [5], scalar: true`, `modulo, values: [3, 2]`,
+		comparisons = append(comparisons, `in, values: [1, false]`, `in, values: [0], as: size`, `in, values: [a, b, c, d, pro, 1, 2, 3, 4, 5]`,
+			`lt, values: [5]`, `lt, values: [5], scalar: true`, `modulo, values: [3, 2]`,
 			`starts-with, values: [pr], scalar: true`, `gt, values: [p], as: text`, `in, values: [2], as: size`, `type, values: [object, number]`,
 			`type, values: [list, boolean]`, `semver-gt, values: ["1.2"], as: tagged-version, scalar: true`,
 			`some, clauses: [{attribute: /item/n, operator: gt, values: [1]}]`)

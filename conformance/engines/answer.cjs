@@ -28,7 +28,7 @@ const engines = {
     return (context) =>
       document.features.flatMap((f) => {
         const answers = [[f.name, { value: client.isEnabled(f.name, context, () => false) }]];
-        if ([f, ...f.strategies].some((holder) => holder.variants.length > 0)) {
+        if ([f, ...f.strategies].some((holder) => holder.variants?.length > 0)) {
           const variant = client.getVariant(f.name, context);
           answers.push([`${f.name}.variant`, { value: variant.payload?.value ?? variant.name, variant: variant.name }]);
         }

@@ -75,6 +75,9 @@ func TestImportedFlagsAnswerAsTheOfficialEngines(t *testing.T) {
 			imported, err := c.system.Import(encode(t, q.Document), importer.Options{Dialect: c.dialect, Now: time.Now()})
 			require.NoError(t, err)
 			compare(t, c.system, imported, q, answers)
+			if p, served := protocols[c.system]; served {
+				t.Run("way back", func(t *testing.T) { wayBack(t, p, imported, c.engine, q, answers) })
+			}
 			if *record != "" {
 				write(t, *record+"/"+name+".jsonl", q, answers)
 			}

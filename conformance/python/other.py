@@ -16,7 +16,7 @@ from openfeature import api
 from openfeature.contrib.provider.flagd import FlagdProvider
 from openfeature.contrib.provider.flagd.config import ResolverType
 from openfeature.evaluation_context import EvaluationContext
-from UnleashClient import UnleashClient
+from UnleashClient import UnleashClient  # type: ignore[attr-defined]  # the package has no __all__
 
 Ask = Callable[[str, Any, str | None, dict[str, Any]], Any]
 TYPES = {bool: "boolean", str: "string", int: "integer", float: "float", dict: "object"}

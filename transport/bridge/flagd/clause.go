@@ -60,6 +60,9 @@ func (t *translator) test(c evaluator.Clause) (hit, usable logic) {
 		return anyValue(c, func(v evaluator.Value) logic { return types[v.AsString()](x) }), isThere(x)
 	case c.Operator == evaluator.OpBefore && c.Attribute == bridge.CurrentTime:
 		return anyValue(c, t.before), true
+	case c.As == evaluator.AsSize && c.Operator == evaluator.OpIn && len(c.Values) == 1 && c.Values[0].AsNumber() == 0:
+		// Every imported test of truth has this one, and may be about an object, on which isList fails in Go.
+		return and(isThere(x), not(op("some", op("merge", x), is(0, 0)))), isList(x)
 	case c.As == evaluator.AsSize:
 		size := op("reduce", x, op("+", variable("accumulator"), 1), 0)
 		return and(isList(x), arithmetic(c, size)), isList(x)
@@ -126,7 +129,7 @@ func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
 	case version && (t.inList || c.As != evaluator.AsTaggedVersion):
 		t.Refuse("flagd compares versions only like scalar: true with as: tagged-version")
 	case version:
-		single := and(isThere(x), not(isList(x)))
+		single := and(isThere(x), is(x, x), isSingle(x))
 		return and(single, anyValue(c, func(v evaluator.Value) logic { return op("sem_ver", x, sign, v) })), and(single, op("sem_ver", x, ">=", "0.0.0-0"))
 	case c.Operator == evaluator.OpShare:
 		usable = t.hasKey(c.Attribute)
@@ -135,8 +138,7 @@ func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
 		return and(isText(x), anyValue(c, func(v evaluator.Value) logic { return op(sign, x, v) })), isText(x)
 	case c.As == evaluator.AsNumber:
 		n := op("or", x, 0) // to Python the empty text is no number
-		// The first character keeps words from the comparison, at which JavaScript's provider would fail.
-		usable = or(isBool(x), and(isThere(x), not(isList(x)), beginsWithOneOf(x, " +-.0123456789"), or(op("<", n, 0), op(">=", n, 0))))
+		usable = and(looksNumeric(x), or(op("<", n, 1), op(">", n, 0)))
 		return and(usable, arithmetic(c, n)), usable
 	case (sign != "" || c.Operator == evaluator.OpModulo) && !c.Coerce:
 		return and(isNumber(x), arithmetic(c, x)), isNumber(x)
@@ -145,7 +147,8 @@ func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
 	case c.Coerce:
 		t.Refuse("flagd has no %s with coerce", c.Operator)
 	case c.Operator == evaluator.OpStartsWith, c.Operator == evaluator.OpEndsWith, c.Operator == evaluator.OpContains:
-		return and(isText(x), anyValue(c, func(v evaluator.Value) logic { return t.part(c.Operator, x, v.AsString()) })), isText(x)
+		checksType := !t.inList && c.Operator != evaluator.OpContains
+		return and(or(checksType, isText(x)), anyValue(c, func(v evaluator.Value) logic { return t.part(c.Operator, x, v.AsString()) })), isText(x)
 	default:
 		t.Refuse("flagd has no operator %s", c.Operator)
 	}
@@ -180,8 +183,22 @@ func oneOf(c evaluator.Clause, x logic) logic {
 		}
 		byKind[v.Kind()] = append(byKind[v.Kind()], v)
 	}
-	among := func(kind evaluator.ValueKind) logic { return and(byKind[kind] != nil, op("in", x, byKind[kind])) }
-	return or(among(evaluator.KindString), and(among(evaluator.KindNumber), not(isBool(x))), and(among(evaluator.KindBool), isBool(x)))
+	among := func(kind evaluator.ValueKind, isKind logic) logic {
+		const few = 4 // that are shorter one by one than with a test of the type
+		if values := byKind[kind]; len(values) > few && kind != evaluator.KindBool {
+			return and(isKind, op("in", x, values))
+		}
+		return anyValue(evaluator.Clause{Values: byKind[kind]}, func(v evaluator.Value) logic {
+			switch n := v.AsNumber(); {
+			case kind == evaluator.KindBool:
+				return and(is(x, v), not(isBit(x)))
+			case kind == evaluator.KindNumber && (n == 0 || n == 1):
+				return and(is(x, v), isBit(x))
+			}
+			return is(x, v)
+		})
+	}
+	return or(among(evaluator.KindString, isText(x)), among(evaluator.KindNumber, isNumber(x)), among(evaluator.KindBool, nil))
 }
 
 // part holds where the text x begins with, ends with or contains another.
@@ -195,7 +212,7 @@ func (t *translator) part(operator string, x logic, text string) logic {
 	case len(utf16.Encode(letters)) != len(letters):
 		t.Refuse("flagd's engines disagree about the length of %q; add scalar: true", text)
 	case operator == evaluator.OpStartsWith:
-		return op("===", op("substr", x, 0, len(letters)), text)
+		return is(op("substr", x, 0, len(letters)), text)
 	}
-	return op("===", op("substr", x, -len(letters)), text)
+	return is(op("substr", x, -len(letters)), text)
 }

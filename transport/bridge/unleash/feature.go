@@ -134,11 +134,12 @@ func (t *translator) feature(d, variants *definition) *feature {
 	return f
 }
 
-// finished names a strategy without a test of its own. Older SDKs know addresses only as a strategy.
+// finished names a strategy without a test of its own. Older SDKs know addresses only as a strategy, which has no IPv6 networks.
 func (s strategy) finished() strategy {
 	for i, c := range s.Constraints {
-		if s.Name == "" && c.Operator == "IN_CIDR" && c.ContextName == "remoteAddress" && !c.Inverted {
-			s.Name, s.Parameters.IPs, s.Constraints = "remoteAddress", strings.Join(c.Values, ","), slices.Concat(s.Constraints[:i], s.Constraints[i+1:])
+		ips := strings.Join(c.Values, ",")
+		if s.Name == "" && c.Operator == "IN_CIDR" && c.ContextName == "remoteAddress" && !c.Inverted && !strings.Contains(ips, ":") {
+			s.Name, s.Parameters.IPs, s.Constraints = "remoteAddress", ips, slices.Concat(s.Constraints[:i], s.Constraints[i+1:])
 		}
 	}
 	s.Name = cmp.Or(s.Name, "default")
@@ -237,7 +238,7 @@ func (t *translator) dependency(key string, wanted func(variant string) bool, mi
 		case d.Type == evaluator.TypeBoolean:
 			need(v.Value.AsBool())
 		default:
-			if names = append(names, d.variantName(v.Key)); v.Key == d.Off && main != d {
+			if names = append(names, d.variantName(v.Key)); v.Key == d.Off && main != d && main.constant == nil {
 				need(false)
 			}
 		}

@@ -53,7 +53,7 @@ type strategy struct {
 type variant struct {
 	Name, Stickiness string
 	Weight           int
-	Payload          *struct{ Value importer.Value }
+	Payload          *struct{ Type, Value importer.Value }
 	Overrides        []struct {
 		ContextName string
 		Values      []string

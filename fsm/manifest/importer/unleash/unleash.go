@@ -75,6 +75,9 @@ func (t *translator) feature(f *feature) {
 	if f.Environments != nil && !t.export {
 		out.Refuse("this is the form of the admin API; import /api/client/features")
 	}
+	if out.Key != f.Name {
+		remember(out, "name", f.Name)
+	}
 	on, off := out.Serve(evaluator.Bool(true)), out.Serve(evaluator.Bool(false))
 	out.Def.Enabled, out.Def.Off, out.Def.Description = f.Enabled, off.Variant, f.Description
 	for _, d := range f.Dependencies {
@@ -164,10 +167,24 @@ func declare(out *importer.Flag, variants []variant) {
 
 // key declares the variant. Without a payload it serves its name.
 func (v variant) key(out *importer.Flag) string {
-	if v.Payload == nil {
-		return out.Named(v.Name, evaluator.String(v.Name))
+	value := v.Name
+	if v.Payload != nil {
+		value = importer.Text(v.Payload.Value)
 	}
-	return out.Named(v.Name, evaluator.String(importer.Text(v.Payload.Value)))
+	key := out.Named(v.Name, evaluator.String(value))
+	if key != v.Name {
+		remember(out, "name."+key, v.Name)
+	}
+	if v.Payload != nil && (v.Payload.Type.AsString() != "string" || value == v.Name) {
+		remember(out, "payload."+key, v.Payload.Type.AsString())
+	}
+	return key
+}
+
+// remember keeps what keys and values do not tell, for the SDKs of Unleash that hoist serves. It is metadata, because edges have no
+// annotations.
+func remember(out *importer.Flag, what, text string) {
+	out.Metadata(map[string]importer.Value{"unleash." + what: evaluator.String(text)})
 }
 
 func weight(variants []variant) (sum int) {

@@ -1,0 +1,86 @@
+package engines
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	fromflagd "github.com/hoistflags/hoist/fsm/manifest/importer/flagd"
+	fromunleash "github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
+	"github.com/hoistflags/hoist/transport/bridge"
+	"github.com/hoistflags/hoist/transport/bridge/flagd"
+	"github.com/hoistflags/hoist/transport/bridge/unleash"
+)
+
+// protocols are those of the systems whose clients hoist serves.
+var protocols = map[*importer.System]bridge.Protocol{fromflagd.System: flagd.Protocol, fromunleash.System: unleash.Protocol}
+
+// mostForFlagd bounds the flags that its engines are given: they take long to check a document against its schema.
+const mostForFlagd = 100
+
+// wayBack gives an engine what hoist serves of the imported flags. None may be left out, and each must answer as it did at first.
+func wayBack(t *testing.T, p bridge.Protocol, imported *importer.Result, ask engine, q question, before []map[string]answer) {
+	snapshot, err := importer.Snapshot(imported.Content)
+	require.NoError(t, err)
+	texts, open := map[string]json.RawMessage{}, map[string]bool{}
+	for i, flag := range snapshot.Flags() {
+		form, err := p.Flag(snapshot, flag)
+		if open[flag.Key()] = err == nil; err != nil {
+			t.Errorf("seed %d, flag %s is left out: %v\n%s", *seed, flag.Key(), err, flag.Record())
+		} else if p.Name == "flagd" && i >= mostForFlagd {
+			open[flag.Key()] = false
+		} else if form != nil {
+			texts[flag.Key()] = encode(t, form)
+		}
+	}
+	document := p.Document(texts, map[string]string{})
+	for i, after := range ask(t, question{convert[object](t, document), q.Contexts}) {
+		for key, want := range before[i] {
+			got, answered := after[key]
+			if !open[key] || !answered && want.Variant == "disabled" { // a feature that can give no variant goes out without any
+				continue
+			}
+			if !want.Value.Equal(got.Value) || want.Variant != got.Variant {
+				open[key] = false
+				t.Errorf("seed %d, flag %s, context %s: %s became %s\n%s", *seed, key, encode(t, q.Contexts[i]), encode(t, want), encode(t, got), texts[key])
+			}
+		}
+	}
+}
+
+// Flags that were written for hoist mean the same to flagd's engine for Go, whatever the type of an attribute is.
+func TestOwnFlagsInTheGoEngineOfFlagd(t *testing.T) {
+	text, n := "flags:\n", 0
+	for _, clause := range []string{`in, values: [pro, 1, false]`, `in, values: [a, b, c, "7", pro, 1, 2, 3, 4, 5]`, `in, values: [5, true], coerce: true`,
+		`starts-with, values: [pr, ü]`, `ends-with, values: [ro]`, `contains, values: [r]`, `gte, values: [5]`, `gte, values: [1], as: number`,
+		`modulo, values: [3, 2]`, `gt, values: [p], as: text`} {
+		for _, more := range []string{"", ", negate: true", ", scalar: true", ", scalar: true, ifMissing: true"} {
+			text += fmt.Sprintf(`  - {key: %s, type: number, enabled: true, variants: [{key: a, value: 1}, {key: b, value: 2}], default: {variant: b},
+      rules: [{id: r, if: [{attribute: x, operator: %s}], then: {variant: a}}]}`+"\n", flagKey(n), clause+more)
+			n++
+		}
+	}
+	content, findings := manifest.Parse(manifest.Source{Name: "flags.yaml", Data: []byte(text)})
+	require.Zero(t, findings.Errors(), findings.String())
+	content.Flags = content.Flags[:min(n, *flags)]
+	snapshot, err := importer.Snapshot(content)
+	require.NoError(t, err)
+	var q question
+	var want []map[string]answer
+	for _, x := range (list{nil, "", "pro", "über", "5", "5x", "true", 0, 1, 5, 7, -1, 2.5, true, false, object{"n": 2}, list{}, list{0, "pro"}, list{nil, true, list{}}}) {
+		var context evaluator.Context
+		require.NoError(t, evaluator.ParseContext(encode(t, object{"x": x}), &context))
+		answers := map[string]answer{}
+		for _, f := range content.Flags {
+			r := snapshot.Evaluate(f.Key, &context)
+			answers[f.Key] = answer{r.Value, r.Variant}
+		}
+		q.Contexts, want = append(q.Contexts, object{"x": x}), append(want, answers)
+	}
+	wayBack(t, flagd.Protocol, &importer.Result{Content: content}, flagdEngine, q, want)
+}

@@ -1,0 +1,67 @@
+package bridge_test
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	fromunleash "github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
+	"github.com/hoistflags/hoist/transport/bridge"
+	"github.com/hoistflags/hoist/transport/bridge/flagd"
+	"github.com/hoistflags/hoist/transport/bridge/unleash"
+)
+
+// first translates the first flag.
+func first(t *testing.T, p bridge.Protocol, content fsm.Content) (any, error) {
+	s, err := importer.Snapshot(content)
+	require.NoError(t, err)
+	flag, _, _ := s.Flag(content.Flags[0].Key)
+	return p.Flag(s, flag)
+}
+
+func TestAFeatureOfUnleashKeepsNamesAndPayloads(t *testing.T) {
+	const feature = `{"name":"größe","enabled":true,
+		"strategies":[{"name":"flexibleRollout","parameters":{"rollout":"35","groupId":"g","stickiness":"default"}}],
+		"variants":[{"name":"extra large","weight":334,"stickiness":"default","payload":{"type":"json","value":"{ \"a\": 1 }"}},
+			{"name":"same","weight":333,"stickiness":"default","payload":{"type":"string","value":"same"}},
+			{"name":"bare","weight":333,"stickiness":"default"}]}`
+	imported, err := fromunleash.System.Import([]byte(`{"features":[`+feature+`]}`), importer.Options{})
+	require.NoError(t, err)
+	form, err := first(t, unleash.Protocol, imported.Content)
+	require.NoError(t, err)
+	text, err := json.Marshal(form)
+	require.NoError(t, err)
+	require.JSONEq(t, feature, string(text))
+}
+
+func TestWhatAProtocolCannotSayIsNamed(t *testing.T) {
+	const share = `attribute: targetingKey, operator: share, hash: unleash, salt: "g:{key}", `
+	for _, c := range []struct{ clause, flagd, unleash string }{
+		{`attribute: a, operator: in, values: [x], ignoreCase: true`, "ignore case", "ignore case"},
+		{`attribute: a, operator: semver-gt, values: [1.0.0]`, "tagged-version", "full-version"},
+		{`attribute: a, operator: gt, values: [1], coerce: true`, "with coerce", "as: number"},
+		{`attribute: a, operator: after, values: ["2020-01-01T00:00:00Z"]`, "no operator after", "no operator after"},
+		{`attribute: a.b, operator: in, values: [" x"]`, "as a path", "disagree"},
+		{`attribute: /a/b, operator: matches, values: [x]`, "no operator matches", "nested"},
+		{share + `values: [10-20%]`, "the hash unleash", "begins at 0 %"},
+		{share + `values: [20%], negate: true`, "the hash unleash", "begins at 0 %"},
+		{share + `values: [20%]}, {` + share + `values: [30%]`, "the hash unleash", "one share at most"},
+	} {
+		content, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(`flags: [{key: f, type: boolean, enabled: true, off: b,
+  variants: [{key: a, value: true}, {key: b, value: false}], default: {variant: b}, rules: [{id: r, then: {variant: a}, if: [{` + c.clause + `}]}]}]`)})
+		require.Zero(t, findings.Errors(), findings.String())
+		for p, want := range map[*bridge.Protocol]string{&flagd.Protocol: c.flagd, &unleash.Protocol: c.unleash} {
+			content.Flags[0].Enabled = true
+			_, err := first(t, *p, content)
+			require.ErrorContains(t, err, want, c.clause)
+			require.ErrorContains(t, err, `rule "r": `)
+			content.Flags[0].Enabled = false
+			_, err = first(t, *p, content)
+			require.NoError(t, err, "disabled, it goes out")
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -102,10 +103,23 @@ As few people as possible change sides.`,
 			}
 		}
 		setWeights(flag, weights)
+		if only := soleVariant(flag.GetDefault().GetSplit()); only != "" {
+			flag.Default = &hoistv1.Serve{Variant: only}
+		}
 		return writeFlag(ctx, a, n, w, flag.GetKey(), put(flag, "changed; route "+args[0]+" follows it"))
 	})
 	c, w = a.Changing(c)
 	return c
+}
+
+// soleVariant is the one that has all of a split, unless the split has settings to keep. Served plainly, it is also for requests that name
+// no user, and a rollout can start from it.
+func soleVariant(split *hoistv1.Split) string {
+	served := slices.DeleteFunc(slices.Clone(split.GetWeights()), func(w *hoistv1.Weight) bool { return w.GetWeight() == 0 })
+	if len(served) != 1 || fsm.Percent(served[0].GetWeight()) != fsm.All || split.GetBy()+split.GetHash()+split.GetMissing() != "" {
+		return ""
+	}
+	return served[0].GetVariant()
 }
 
 // variantOf reads a name as a variant of the flag, or else as the target of exactly one.

@@ -20,6 +20,8 @@ func TestRoutesByCommand(t *testing.T) {
 	says(t, "v2 100%", "route", "status", "shop")
 	does(t, "route", "set-split", "shop", "off=90%,v2=10%")
 	says(t, "v1 90%, v2 10%", "route", "status", "shop")
+	does(t, "route", "set-split", "shop", "v1=0%,v2=100%")
+	require.NotContains(t, does(t, "flag", "get", "checkout", "-o", "json"), "weights", "a rollout can start from one variant only")
 	refuses(t, failure.ExitUsage, `"v3" is neither a variant nor a target; the route has off=v1, on=v2`, "route", "set-split", "shop", "v3=100%")
 	refuses(t, failure.ExitFailed, "100", "route", "set-split", "shop", "v2=10%")
 	refuses(t, failure.ExitUsage, "is not HEADER=VALUE:VARIANT", append(create, "off=v1,on=v2", "--match", "X-Canary=always")...)

@@ -147,7 +147,7 @@ func (c *integrations) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // examplesOf names the page of the manual for each file.
-var examplesOf = map[string]string{"webhooks_file": "docs/webhooks.md", "metrics_file": "docs/rollout-plans.md", "proxies_file": "docs/proxies.md",
+var examplesOf = map[string]string{"webhooks_file": "docs/webhooks.md", "metrics_file": "docs/rollout-plans.md", "proxies_file": "docs/proxy-kinds.md",
 	"sources_file": "docs/edge.md"}
 
 // readIntegration reads one file; without a path it parses nothing, which gives the defaults. setting is the name that errors show.

@@ -157,13 +157,12 @@ func (r *reconciler) describe(ctx context.Context, w wanted, state State, proble
 	o.Traffic = r.count(ctx, w)
 	if w.split != nil && state.is(w.split) {
 		o.Revision = w.split.Revision
+		notes := slices.DeleteFunc([]string{r.seen[w.Key].incident, state.Note, w.split.Note}, func(note string) bool { return note == "" })
+		o.Note = short(strings.Join(notes, "; "))
 	}
 	if problem != nil {
 		o.Problem = short(problem.Error())
-		return o
 	}
-	notes := slices.DeleteFunc([]string{r.seen[w.Key].incident, state.Note, w.split.Note}, func(note string) bool { return note == "" })
-	o.Note = short(strings.Join(notes, "; "))
 	return o
 }
 

@@ -2,6 +2,7 @@
 package imports
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -37,7 +38,7 @@ type job struct {
 	options importer.Options
 
 	prune, force, skipInvalid bool
-	contexts, ofrep           string
+	contexts, listen, ofrep   string
 	rehashed                  []string
 }
 
@@ -52,6 +53,7 @@ hash and its way of comparing. A table says what came over exactly, what with a 
 Importing again brings the changes since, by the rules of "hoist apply". The token for a URL is read from HOIST_IMPORT_TOKEN.
 
 --compare writes nothing. It asks both sides about each line of a file, and its exit code is 8 when they disagree.
+--listen does the same for lines that running services post, until Ctrl-C. Beyond loopback they need the token in HOIST_COMPARE_TOKEN.
 --rehash moves imported flags to hoist's own hash, and says how many people change sides.`,
 		Example: "  hoist import --from flagd examples/import/flagd.json --dry-run\n  hoist import --from flagd examples/import/flagd.json\n" +
 			"  hoist import --from flagd --compare examples/import/answers.jsonl\n  hoist import --rehash search-ranking --dry-run",
@@ -72,7 +74,8 @@ Importing again brings the changes since, by the rules of "hoist apply". The tok
 	f.BoolVar(&j.prune, "prune", false, "delete everything in the environment that the import does not name")
 	f.BoolVar(&j.force, "force", false, "overwrite also flags that were not imported, and what a rollout or schedule changed")
 	f.StringVar(&j.contexts, "compare", "", "file with one context or recorded answer per line, or - for standard input")
-	f.StringVar(&j.ofrep, "ofrep", "", "with --compare: address at which the old system answers OFREP")
+	f.StringVar(&j.listen, "listen", "", "compare the lines that running services post to this address, such as 127.0.0.1:4780")
+	f.StringVar(&j.ofrep, "ofrep", "", "with --compare or --listen: address at which the old system answers OFREP")
 	f.StringSliceVar(&j.rehashed, "rehash", nil, "keys of imported flags or segments that move to hoist's own hash")
 	_ = c.RegisterFlagCompletionFunc("from", cobra.FixedCompletions(systemNames(), cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
 	c, j.writing = a.Changing(c)
@@ -94,11 +97,13 @@ func (j *job) run(ctx context.Context, cmd *cobra.Command) error {
 			return err
 		}
 	}
-	if j.contexts != "" {
+	if j.compares() {
 		return j.compare(ctx, cmd.InOrStdin(), result)
 	}
 	return j.write(ctx, result)
 }
+
+func (j *job) compares() bool { return j.contexts != "" || j.listen != "" }
 
 // checkOptions refuses those that would have no effect.
 func (j *job) checkOptions(cmd *cobra.Command) error {
@@ -119,15 +124,17 @@ func (j *job) checkOptions(cmd *cobra.Command) error {
 	case len(j.rehashed) > 0 && j.source != "":
 		return failure.Usage(cmd, "--rehash changes what was imported before and takes no file; separate several keys by commas")
 	case len(j.rehashed) > 0:
-		return without("with --rehash", "from", "dialect", "source-env", "project", "skip-invalid", "prune", "compare", "ofrep")
+		return without("with --rehash", "from", "dialect", "source-env", "project", "skip-invalid", "prune", "compare", "listen", "ofrep")
 	case j.system == nil:
 		return failure.Usage(cmd, "--from needs one of %s", strings.Join(systemNames(), ", "))
-	case j.source == "" && (j.contexts == "" || j.options != importer.Options{}):
+	case j.source == "" && (!j.compares() || j.options != importer.Options{}):
 		return failure.Usage(cmd, "name the file or URL to import")
-	case j.contexts == "":
-		return without("without --compare", "ofrep")
+	case !j.compares(): // an empty variable in a script must not turn a comparison into a write
+		return cmp.Or(without("when it is empty", "compare", "listen"), without("without --compare or --listen", "ofrep"))
+	case j.contexts != "" && j.listen != "":
+		return failure.Usage(cmd, "give either --compare with a file or --listen with an address")
 	case j.source == "-" && j.contexts == "-":
 		return failure.Usage(cmd, "standard input holds either the flags or the contexts")
 	}
-	return without("with --compare, which writes nothing", "skip-invalid", "prune", "force", "change", "edit-change", "if-revision", "wait", "comment")
+	return without("with --compare or --listen, which write nothing", "skip-invalid", "prune", "force", "change", "edit-change", "if-revision", "wait", "comment")
 }

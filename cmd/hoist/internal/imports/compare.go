@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/evaluator"
@@ -25,6 +26,8 @@ type line struct {
 	Value   importer.Raw
 	Default evaluator.Value // what the application uses when it is served no value
 	Variant string
+
+	who *evaluator.Context // Context as imported flags ask about it
 }
 
 // disagreement is one answer that changes with the move.
@@ -33,14 +36,17 @@ type disagreement struct {
 	Flag string `json:"flag"`
 	Old  answer `json:"old"`
 	New  answer `json:"new"`
+
+	Context map[string]any `json:"context,omitempty"` // of a posted line, which nobody can look up
 }
 
-// comparison is one run over a file.
+// comparison is one run over a file, or over what services post.
 type comparison struct {
 	*job
 	old, new        side // old is nil where only recorded answers can be compared
 	compared, wrong int
 	found           []disagreement // kept only for JSON and YAML, so that a stream can run for days
+	incomplete      atomic.Int64   // posted batches that were not compared whole
 }
 
 // compare takes for the new side the translation if there is one, and else what the environment serves.
@@ -62,6 +68,9 @@ func (j *job) compare(ctx context.Context, stdin io.Reader, result *importer.Res
 	}
 	if j.ofrep != "" {
 		c.old = j.askOld
+	}
+	if j.listen != "" {
+		return c.receive(ctx)
 	}
 	file, err := open(j.contexts, stdin)
 	if err != nil {
@@ -101,7 +110,11 @@ func (c *comparison) lines(ctx context.Context, from io.Reader) error {
 	number := 1
 	for ; scanner.Scan(); number++ {
 		if text := bytes.TrimSpace(scanner.Bytes()); len(text) > 0 {
-			if err := c.line(ctx, number, text); err != nil {
+			l, err := c.parse(text)
+			if err != nil {
+				return c.badLine(number, err)
+			}
+			if err := c.line(ctx, number, l); err != nil {
 				return err
 			}
 		}
@@ -133,30 +146,34 @@ func parseLine(text []byte) (l line, err error) {
 	return l, err
 }
 
-func (c *comparison) line(ctx context.Context, number int, text []byte) error {
+// parse finds all that can be wrong with a line.
+func (c *comparison) parse(text []byte) (line, error) {
 	l, err := parseLine(text)
 	if err != nil {
-		return c.badLine(number, err)
+		return l, err
 	}
-	who, err := c.system.ParseContext(l.Context)
-	if err != nil {
-		return c.badLine(number, err)
+	if l.who, err = c.system.ParseContext(l.Context); err != nil {
+		return l, err
 	}
+	if l.Value == nil && c.old == nil {
+		return l, errors.New("the old answer is missing; record it in the line, or let --ofrep ask the old system")
+	}
+	return l, nil
+}
+
+func (c *comparison) line(ctx context.Context, number int, l line) (err error) {
 	var before map[string]answer
-	switch {
-	case l.Value != nil:
+	if l.Value != nil {
 		recorded := answer{Variant: l.Variant}
 		err = importer.Decode(l.Value, &recorded.Value)
 		before = map[string]answer{l.Flag: recorded}
-	case c.old != nil:
-		before, err = c.old(ctx, who, l.Flag)
-	default:
-		err = c.badLine(number, errors.New("the old answer is missing; record it in the line, or let --ofrep ask the old system"))
+	} else {
+		before, err = c.old(ctx, l.who, l.Flag)
 	}
 	if err != nil {
 		return err
 	}
-	after, err := c.new(ctx, who, l.Flag)
+	after, err := c.new(ctx, l.who, l.Flag)
 	if err != nil {
 		return err
 	}
@@ -168,40 +185,57 @@ func (c *comparison) line(ctx context.Context, number int, text []byte) error {
 		if now.Value.Kind() == evaluator.KindNull {
 			now.Value = l.Default
 		}
-		c.judge(disagreement{number, key, before[key], now})
+		c.judge(disagreement{Line: number, Flag: key, Old: before[key], New: now}, l)
 	}
 	return nil
 }
 
 // judge compares variants only where both sides name one and serve a value.
-func (c *comparison) judge(d disagreement) {
+func (c *comparison) judge(d disagreement, l line) {
 	c.compared++
 	named := d.Old.Variant != "" && d.New.Variant != "" && d.New.Value.Kind() != evaluator.KindNull
 	if importer.Same(d.Old.Value, d.New.Value) && (!named || importer.Key(d.Old.Variant) == d.New.Variant) {
 		return
 	}
+	posted := c.listen != ""
+	if posted {
+		d.Context = l.Context
+	}
 	if c.wrong++; c.Output != "table" {
-		c.found = append(c.found, d)
+		if !posted || len(c.found) < maxKept {
+			c.found = append(c.found, d)
+		}
 		return
 	}
 	why := d.New.Reason
 	if d.New.Rule != "" {
 		why = "rule " + d.New.Rule + ", " + why
 	}
+	if posted {
+		c.Print("%s was %s and is %s: %s, for %s\n", d.Flag, d.Old.text(), d.New.text(), why, string(l.who.AppendCanonical(nil)))
+		return
+	}
 	c.Print("line %d: %s was %s and is %s: %s\n", d.Line, d.Flag, d.Old.text(), d.New.text(), why)
 }
 
 func (c *comparison) sum() (err error) {
 	if c.compared == 0 {
-		return failure.New("a file with contexts or recorded answers", "%s gave nothing to compare", c.contexts)
+		return failure.New("lines with contexts or recorded answers", "%s gave nothing to compare", cmp.Or(c.contexts, c.listen))
 	}
+	incomplete := c.incomplete.Load()
 	if c.Output == "table" {
 		c.Print("%d answer(s) compared, %d disagree\n", c.compared, c.wrong)
+		if incomplete > 0 {
+			c.Print("%d batch(es) not compared whole\n", incomplete)
+		}
 	} else {
-		err = c.ShowJSON(map[string]any{"compared": c.compared, "disagreements": c.found})
+		err = c.ShowJSON(map[string]any{"compared": c.compared, "disagree": c.wrong, "disagreements": c.found, "incompleteBatches": incomplete})
 	}
 	if c.wrong > 0 {
 		return cmp.Or[error](err, &failure.Error{Code: failure.ExitDifferent})
+	}
+	if incomplete > 0 && err == nil {
+		return failure.New("mend what the warning names, and compare again", "not every answer was compared")
 	}
 	return err
 }

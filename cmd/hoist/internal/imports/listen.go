@@ -45,7 +45,7 @@ func (c *comparison) receive(ctx context.Context) error {
 		return failure.New("listen on 127.0.0.1, or set HOIST_COMPARE_TOKEN to a secret that your services send", "others can reach %s", c.listen)
 	}
 	// A wrong address, token or environment shows now, and not with the first batch.
-	if _, err := c.new(ctx, evaluator.NewContext("probe"), ""); err != nil {
+	if _, err := c.new(ctx, evaluator.NewContext(""), "probe"); err != nil {
 		return err
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.listen)

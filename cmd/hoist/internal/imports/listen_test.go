@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"regexp"
 	"strings"
 	"sync"
@@ -43,7 +45,7 @@ func post(t *testing.T, url, batch string, header http.Header) string {
 	if err != nil {
 		return err.Error()
 	}
-	defer response.Body.Close() //nolint:errcheck // read only: nothing can be lost
+	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		return err.Error()
@@ -65,6 +67,21 @@ func TestPostedAnswersAreComparedWithWhatIsServedNow(t *testing.T) {
 	code, out := interrupt()
 	require.Equal(t, failure.ExitDifferent, code)
 	require.Regexp(t, `^express-shipping was true and is .*DISABLED, for \{.*"version":"3.0.0".*\n17 answer\(s\) compared, 1 disagree\n$`, out)
+}
+
+func TestAComparisonExposesNobody(t *testing.T) {
+	host := strings.TrimPrefix(Dev(t), "http://")
+	Does(t, fromFlagd(flags)...)
+	var calls Buffer
+	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme, r.Out.URL.Host = "http", host
+		io.WriteString(&calls, r.In.URL.Path+"\n")
+	}})
+	defer proxy.Close()
+	t.Setenv("HOIST_ADDR", proxy.URL)
+	Does(t, fromFlagd("--compare", answers)...)
+	require.Contains(t, calls.String(), "/Explain\n")
+	require.NotContains(t, calls.String(), "/Evaluate\n")
 }
 
 func TestABadBatchDoesNotEndTheComparisonAndIsNoSuccess(t *testing.T) {

@@ -72,7 +72,8 @@ func evaluate(ctx context.Context, n *remote.Node, who *evaluator.Context, key s
 		return nil, err
 	}
 	if key != "" {
-		one, err := n.Eval.Evaluate(ctx, &hoistv1.EvaluateRequest{Environment: n.Environment, Key: key, Context: message})
+		// Evaluate could count as an exposure, and so store the user in a running experiment.
+		one, err := n.Eval.Explain(ctx, &hoistv1.ExplainRequest{Environment: n.Environment, Key: key, Context: message})
 		// These two may be about the flag or about the whole request; asking for all flags tells which.
 		if code := connect.CodeOf(err); code != connect.CodeNotFound && code != connect.CodeInvalidArgument {
 			return []*hoistv1.Evaluation{one.GetEvaluation()}, err

@@ -44,12 +44,14 @@ type target struct {
 
 type rule struct {
 	ID        string
+	Disabled  bool // only in the flag API
 	Clauses   []clause
 	Variation *int
 	Rollout   struct {
 		Kind, ContextKind, BucketBy string
 		Seed                        *int64
 		Variations                  []struct{ Variation, Weight int }
+		ExperimentAllocation        *struct{} // only in the flag API
 	}
 }
 
@@ -160,6 +162,9 @@ func (d *document) flag(key string, f *flag) {
 		f.out.Rule("targets-"+variant, t.condition(), evaluator.Serve{Variant: variant})
 	}
 	for i, r := range f.Rules {
+		if r.Disabled {
+			continue
+		}
 		f.out.Rule(cmp.Or(r.ID, fmt.Sprint("rule-", i+1)), d.clauses(f.out.Item, r.Clauses), f.serve(key, r))
 	}
 	f.out.Default(f.serve(key, f.Fallthrough))
@@ -222,6 +227,9 @@ func (f *flag) serve(key string, r rule) evaluator.Serve {
 	}
 	if len(rollout.Variations) == 0 {
 		return evaluator.Serve{Variant: f.variant(-1)}
+	}
+	if rollout.ExperimentAllocation != nil {
+		f.out.Refuse("the flag API need not show the buckets of an experiment or managed rollout as SDKs get them; import /sdk/latest-all")
 	}
 	salt := key + "." + f.Salt
 	if rollout.Seed != nil {

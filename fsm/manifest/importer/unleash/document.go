@@ -126,7 +126,8 @@ func (d *document) join(b *importer.Builder, features map[string]*feature) error
 		segments[link.FeatureStrategyID] = append(segments[link.FeatureStrategyID], link.SegmentID)
 	}
 	for _, s := range d.FeatureStrategies {
-		if f := features[s.FeatureName]; f != nil && cmp.Or(s.Environment, environment) == environment {
+		// The server keeps disabled strategies from its SDKs, to which a feature without any is on.
+		if f := features[s.FeatureName]; f != nil && !s.Disabled && cmp.Or(s.Environment, environment) == environment {
 			s.Name, s.Segments = cmp.Or(s.StrategyName, s.Name), append(s.Segments, segments[s.ID]...)
 			f.Strategies = append(f.Strategies, s)
 		}

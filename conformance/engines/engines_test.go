@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 	"github.com/hoistflags/hoist/fsm/manifest/importer/flagd"
 	"github.com/hoistflags/hoist/fsm/manifest/importer/flagsmith"
+	"github.com/hoistflags/hoist/fsm/manifest/importer/goff"
 	"github.com/hoistflags/hoist/fsm/manifest/importer/growthbook"
 	"github.com/hoistflags/hoist/fsm/manifest/importer/launchdarkly"
 	"github.com/hoistflags/hoist/fsm/manifest/importer/unleash"
@@ -65,7 +66,8 @@ func TestImportedFlagsAnswerAsTheOfficialEngines(t *testing.T) {
 		{flagd.System, "v3", flagdQuestion, flagdEngine},
 		{growthbook.System, "v1", growthBookQuestion, node("growthbook-v1")},
 		{growthbook.System, "v2", growthBookQuestion, node("growthbook-v2")},
-		{flagsmith.System, "", flagsmithQuestion, program("python3", "answer.py")},
+		{flagsmith.System, "", flagsmithQuestion, program("python3", "answer_flagsmith.py")},
+		{goff.System, "", goffQuestion, program("python3", "answer_goff.py")},
 	} {
 		name := strings.TrimSuffix(c.system.Name+"-"+c.dialect, "-")
 		t.Run(name, func(t *testing.T) {

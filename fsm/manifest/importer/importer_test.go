@@ -17,6 +17,10 @@ func flagdWith(targeting string) string {
 	return `{flags: {f: {state: ENABLED, variants: {a: 1, b: 2}, defaultVariant: a, targeting: ` + targeting + `}}, $evaluators: {loop: {and: [{$ref: loop}, {$ref: loop}]}}}`
 }
 
+func launchDarklyListed(rules string) string {
+	return `items: [{key: f, variations: [{value: 1}, {value: 2}], environments: {live: {on: true, fallthrough: {variation: 0}, rules: [` + rules + `]}}}]`
+}
+
 func goffWith(more string) string {
 	return `f: {variations: {a: 1, b: 2}, defaultRule: {variation: a}, ` + more + `}`
 }
@@ -50,6 +54,16 @@ func TestWhatCannotBeSaidExactlyIsNamed(t *testing.T) {
 		{"launchdarkly", flagdWith(`{}`), importer.LeftOut, "no variations"},
 		{"unleash", `features: [{name: f, environments: [{name: live, enabled: true}]}]`, importer.LeftOut, "admin API"},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: '{"x": 1}'}]}}`, importer.LeftOut, "is a text"},
+		{"launchdarkly", launchDarklyListed(`{rollout: {seed: 1, experimentAllocation: {defaultVariation: 0}, variations: [{variation: 1, weight: 5}]}}`),
+			importer.LeftOut, "experiment"},
+		{"goff", goffQuery(`a eq 1 AND b eq 1`), importer.Different, "may skip"},
+		{"goff", goffQuery(`a==1`), importer.Different, "may skip"},
+		{"goff", goffQuery(`a in [1, 2.5]`), importer.Different, "may skip"},
+		{"goff", goffWith(`targeting: [{variation: b, query: "a eq 1 or\n b eq 1"}]`), importer.Different, "may skip"},
+		{"goff", goffQuery(`not ( a.b in ["x", "y"] ) and (c >= -1.5 or d pr)`), importer.Exact, ""},
+		{"goff", goffQuery(`a eq 1 and b.c pr`), importer.Different, "without b,"},
+		{"goff", goffQuery(`not (a co 5)`), importer.LeftOut, "5 where a text"},
+		{"goff", goffQuery(`not (a lt true)`), importer.LeftOut, "true where a number"},
 		{"goff", goffQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
 		{"goff", goffWith(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
 	} {
@@ -69,10 +83,14 @@ func TestFlagsAnswerAsTheyAreWritten(t *testing.T) {
 		{"goff", goffQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
 		{"goff", goffQuery(`a eq 1 or b eq 1 and c.d >= 1.5`), `[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
 		{"goff", goffQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
-		{"goff", goffQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \"c"}]`, `[{"x":0}]`},
+		{"goff", goffQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \\\"c"}]`, `[{"x":0}]`},
 		{"goff", goffQuery(`v gt 1.9.0 and anonymous ne true`), `[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
 		{"goff", goffQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
 		{"goff", goffWith(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`), `[{}]`, `[{"x":1}]`},
+		{"goff", goffQuery(`v ge 3.0.0-12`), `[{"v":"3.0.0-9"}]`, `[{"v":"3.0.0-rc"}]`},
+		{"goff", goffQuery(`n gt 5 or n eq 0`), `[{"n":5.5},{"n":-1}]`, `[{"n":6},{"n":-0.5}]`},
+		{"launchdarkly", launchDarklyListed(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
+			`[{"key":"x"}]`, `[{"key":"k"}]`},
 		{"flagd", flagdWith(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
 		{"flagd", flagdWith(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
 		{"flagd", flagdWith(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
@@ -137,6 +155,14 @@ items:
 	require.Len(t, result.Items, 1)
 	_, err := systems["unleash"].Import([]byte(export), importer.Options{Environment: "live", Project: "shpo"})
 	require.ErrorContains(t, err, "blog, shop")
+}
+
+func TestAnUnleashExportWithOnlyDisabledStrategiesIsOn(t *testing.T) {
+	_, snapshot := imported(t, systems["unleash"], []byte(`
+features: [{name: f}]
+featureEnvironments: [{featureName: f, environment: live, enabled: true}]
+featureStrategies: [{featureName: f, name: default, disabled: true}]`), importer.Options{})
+	require.Equal(t, "on", snapshot.Evaluate("f", evaluator.NewContext("k")).Variant)
 }
 
 func TestAsManyChangeSidesAsRehashSays(t *testing.T) {

@@ -118,7 +118,7 @@ func TestUnleashSuite(t *testing.T) {
 func TestRecordedAnswersOfTheOfficialEngines(t *testing.T) {
 	paths, err := filepath.Glob("testdata/recorded/*.jsonl")
 	require.NoError(t, err)
-	require.Len(t, paths, 8)
+	require.Len(t, paths, 9)
 	for _, path := range paths {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			name, dialect, _ := strings.Cut(strings.TrimSuffix(filepath.Base(path), ".jsonl"), "-")

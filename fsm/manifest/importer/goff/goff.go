@@ -4,7 +4,6 @@ package goff
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -15,7 +14,7 @@ import (
 // System is GO Feature Flag.
 var System = &importer.System{Name: "goff", Header: "Authorization", Translate: translate, Context: flatten,
 	Limits: []string{"Send key as targetingKey, and what the relay proxy adds, such as env, as attributes.",
-		"This importer is not tested against GO Feature Flag's engine. Run --compare with --ofrep before you switch."}}
+		"A query for a.b where a is no object fails as a whole in GO Feature Flag; in hoist a.b is missing.", importer.JavaScriptLimit}}
 
 type flag struct {
 	Variations       map[string]importer.Value
@@ -24,23 +23,26 @@ type flag struct {
 	BucketingKey     string
 	Disable          *bool
 	Metadata         map[string]importer.Value
-	Experimentation  *struct{ Start, End *time.Time }
+	Experimentation  struct{ Start, End *time.Time }
 	ScheduledRollout []flag
 	Date             time.Time // of a step of ScheduledRollout
 }
 
 type rule struct {
-	Name, Query        string
+	Name               string
+	Query              *string
 	Variation          importer.Value // YAML makes a boolean of true
 	Percentage         map[string]float64
-	ProgressiveRollout *struct{ Initial, End ramp }
+	ProgressiveRollout *progression
 	Disable            *bool
 }
+
+type progression struct{ Initial, End ramp }
 
 // ramp is one end of a progressive rollout.
 type ramp struct {
 	Variation  importer.Value
-	Percentage float64
+	Percentage *float64
 	Date       time.Time
 }
 
@@ -71,71 +73,56 @@ func translate(b *importer.Builder, data []byte) error {
 
 func (t *translator) flag(name string) {
 	f, now := &t.source, t.builder.Now
-	for _, step := range f.ScheduledRollout {
-		if step.Date.After(now) {
-			t.Differs("its scheduled step at %s is not taken; import again then, or add a schedule", step.Date.Format(time.RFC3339))
-		} else {
-			f.merge(step)
-		}
-	}
+	t.takeSteps()
 	if f.DefaultRule == nil || len(f.Variations) == 0 {
 		t.Refuse("it lacks variations or a defaultRule; write it in the format of GO Feature Flag 1")
 		return
 	}
 	t.draw = importer.Draw{By: t.attribute(cmp.Or(f.BucketingKey, "key")), Hash: evaluator.HashGOFF, Salt: name + evaluator.KeyMark}
-	t.Def.Enabled = !isSet(f.Disable)
+	t.Def.Enabled = !orZero(f.Disable)
 	t.Metadata(f.Metadata)
 	for _, name := range importer.Sorted(f.Variations) {
 		t.Named(name, f.Variations[name])
 	}
-	if x := f.Experimentation; x != nil && x.Start != nil {
+	t.needKey()
+	if x := f.Experimentation; x.Start != nil {
 		t.Rule("before-experiment", t.Clock(evaluator.OpBefore, *x.Start, now), t.Serve(importer.Value{}))
 	}
-	if x := f.Experimentation; x != nil && x.End != nil {
+	if x := f.Experimentation; x.End != nil {
 		t.Rule("after-experiment", t.Clock(evaluator.OpAfter, *x.End, now), t.Serve(importer.Value{}))
 	}
 	for i, r := range f.Targeting {
-		if !isSet(r.Disable) {
-			t.Rule(cmp.Or(r.Name, fmt.Sprint("rule-", i+1)), t.query(r.Query), t.serve(r))
+		if !orZero(r.Disable) {
+			t.Rule(cmp.Or(r.Name, fmt.Sprint("rule-", i+1)), withDefaults(t.query(orZero(r.Query))), t.serve(r))
 		}
 	}
 	t.Default(t.serve(*f.DefaultRule))
 }
 
-func isSet(b *bool) bool { return b != nil && *b }
+func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
 
-// merge takes a scheduled step. Rules are found by name, and new ones go to the end.
-func (f *flag) merge(step flag) {
-	f.Disable, f.Experimentation = cmp.Or(step.Disable, f.Disable), cmp.Or(step.Experimentation, f.Experimentation)
-	f.Variations = merged(f.Variations, step.Variations)
-	if f.DefaultRule != nil && step.DefaultRule != nil {
-		f.DefaultRule.merge(*step.DefaultRule)
+// needKey gives contexts without a key the default in their code, even where the rule that they meet has no percentages.
+func (t *translator) needKey() {
+	f, by := t.source, t.draw.By
+	if f.BucketingKey == "" && len(f.Targeting) == 0 && f.DefaultRule.draws() {
+		return // the split says so itself
 	}
-	for _, r := range step.Targeting {
-		if at := slices.IndexFunc(f.Targeting, func(old rule) bool { return old.Name == r.Name }); at >= 0 && r.Name != "" {
-			f.Targeting[at].merge(r)
-		} else {
-			f.Targeting = append(f.Targeting, r)
-		}
+	if f.BucketingKey == "key" {
+		t.Differs("its bucketingKey is a custom attribute called key; hoist draws by targetingKey")
+	}
+	noText := importer.And(importer.Bool(f.BucketingKey != ""), importer.Not(importer.HasType(by, "string")))
+	empty := importer.And(importer.Bool(f.draws()), importer.Is(by, evaluator.String(""), importer.Value{}))
+	if keyless := importer.Or(noText, empty); !importer.IsFalse(keyless) {
+		t.Rule("no-key", keyless, t.Serve(importer.Value{}))
 	}
 }
 
-func (r *rule) merge(step rule) {
-	r.Query, r.Disable = cmp.Or(step.Query, r.Query), cmp.Or(step.Disable, r.Disable)
-	r.ProgressiveRollout = cmp.Or(step.ProgressiveRollout, r.ProgressiveRollout)
-	if importer.IsScalar(step.Variation) {
-		r.Variation = step.Variation
-	}
-	r.Percentage = merged(r.Percentage, step.Percentage)
-	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 })
+// draws counts disabled rules and later steps too.
+func (f flag) draws() bool {
+	return orZero(f.DefaultRule).draws() || slices.ContainsFunc(f.Targeting, rule.draws) || slices.ContainsFunc(f.ScheduledRollout, flag.draws)
 }
 
-func merged[V any](old, changes map[string]V) map[string]V {
-	all := map[string]V{}
-	maps.Copy(all, old)
-	maps.Copy(all, changes)
-	return all
-}
+func (r rule) draws() bool { return r.ProgressiveRollout != nil || len(r.Percentage) > 0 }
 
 func (t *translator) variant(name string) string {
 	value, known := t.source.Variations[name]
@@ -183,10 +170,7 @@ func (t *translator) percentages(shares map[string]float64) evaluator.Serve {
 // progressive stands still where the rollout is now.
 func (t *translator) progressive(initial, end ramp) evaluator.Serve {
 	now, from, to := t.builder.Now, t.variant(importer.Text(initial.Variation)), t.variant(importer.Text(end.Variation))
-	if end.Percentage == 0 || end.Percentage > 100 {
-		end.Percentage = 100
-	}
-	percent := end.Percentage
+	first, percent := orZero(initial.Percentage), min(cmp.Or(orZero(end.Percentage), 100), 100)
 	switch {
 	case initial.Date.IsZero() || end.Date.Unix() <= initial.Date.Unix():
 		t.Refuse("its progressive rollout does not end after it begins; correct the dates")
@@ -194,7 +178,7 @@ func (t *translator) progressive(initial, end ramp) evaluator.Serve {
 		percent = 0
 	case now.Before(end.Date):
 		done := float64(now.Unix()-initial.Date.Unix()) / float64(end.Date.Unix()-initial.Date.Unix())
-		percent = initial.Percentage + done*(end.Percentage-initial.Percentage)
+		percent = first + done*(percent-first)
 	}
 	if percent < 100 {
 		t.Differs("its progressive rollout stands still at %.3f %%; import again, or go on with a schedule", percent)

@@ -19,8 +19,13 @@ func (t *translator) query(text string) importer.Condition {
 		var expr importer.Value
 		t.Decode([]byte(text), &expr)
 		logic := jsonlogic.Translator{Item: t.Item, Builder: t.builder, Variables: map[string]jsonlogic.Term{"key": {Attribute: importer.TargetingKey}}}
-		isTrue := func(attribute string) importer.Condition { return importer.Is(attribute, evaluator.Bool(true)) }
-		return logic.Where(logic.Cases(expr), func(term jsonlogic.Term) importer.Condition { return logic.Test(term, isTrue) })
+		return logic.Condition(expr)
+	}
+	if joined := lineBreak.ReplaceAllString(text, ""); wellSpelled.MatchString(joined) {
+		text = joined
+	} else {
+		t.Differs("GO Feature Flag may skip all or part of the query %.60q, and hoist reads it whole; "+
+			"write and and or in lower case, one space between words and before a line break, and lists as [1, 2]", text)
 	}
 	p := parser{translator: t, tokens: token.FindAllString(text, -1)}
 	c := p.chain(0)
@@ -28,9 +33,23 @@ func (t *translator) query(text string) importer.Condition {
 	return c
 }
 
+// The spelling that the engine is sure to read. At anything else it may stop without an error, and answer with what it has read so far.
+const (
+	quoted    = `"(?:[^"\\]|\\["\\/bfnrt]|\\u[[:xdigit:]]{4})*"`
+	whole     = `(?:0|[1-9]\d*)`
+	decimal   = `-?` + whole + `\.\d+`
+	semver    = whole + `\.` + whole + `\.` + whole + `(?:-[0-9A-Za-z.-]+)?(?:\+[0-9A-Za-z.-]+)?`
+	scalar    = quoted + `|-?` + whole + `|` + decimal + `|` + semver + `|true|false|null`
+	elements  = quoted + `(?:, *` + quoted + `)*|` + whole + `(?:, *` + whole + `)*|` + decimal + `(?:, *` + decimal + `)*`
+	predicate = `pr|(?:in|IN) \[(?:` + elements + `)\]|(?:[a-z]{2}|[A-Z]{2}|[=!<>]=?) (?:` + scalar + `)`
+	term      = `(?:(?:not ?|NOT ?)?\( ?)*[A-Za-z][\w:-]*(?:\.[A-Za-z][\w:-]*)* (?:` + predicate + `)(?: ?\))*`
+)
+
 var (
-	token   = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[=!<>]=|[\pL\pN_.:+-]+|\S`)
-	version = regexp.MustCompile(`^\d+\.\d+\.\d+$`)
+	wellSpelled = regexp.MustCompile(`^` + term + `(?: (?:and|or) ` + term + `)*$`)
+	lineBreak   = regexp.MustCompile(`\n *`) // the engine puts no space in its place
+	token       = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[=!<>]=|[\pL\pN_.:+-]+|\S`)
+	version     = regexp.MustCompile(`^` + semver + `$`)
 )
 
 var operators = map[string]string{
@@ -45,7 +64,8 @@ const maxParentheses = 100
 
 type parser struct {
 	*translator
-	tokens []string // that are still to be read
+	tokens   []string // that are still to be read
+	compared bool     // a comparison was read already
 }
 
 // next is empty at the end.
@@ -98,12 +118,12 @@ func (p *parser) operand(depth int) importer.Condition {
 	if negate {
 		p.fail(p.next(), "(")
 	}
-	name := p.attribute(p.next())
-	c := p.comparison(name)
-	if name == "anonymous" { // false unless a context says otherwise
-		return importer.IfMissing(name, c, importer.Holds(c, evaluator.Attribute{Name: name, Value: evaluator.Bool(false)}))
+	path := p.next()
+	if last := strings.LastIndex(path, "."); last >= 0 && p.compared {
+		p.Differs("without %s, GO Feature Flag takes the attribute compared before for %s; in hoist it is missing", path[:last], path)
 	}
-	return c
+	p.compared = true
+	return p.comparison(p.attribute(path))
 }
 
 func (p *parser) comparison(name string) importer.Condition {
@@ -113,9 +133,9 @@ func (p *parser) comparison(name string) importer.Condition {
 		return importer.Exists(name)
 	case word == "in":
 		p.expect("[")
-		values := []importer.Value{p.value()}
+		values := []importer.Value{p.value(p.next())}
 		for p.take(",") {
-			values = append(values, p.value())
+			values = append(values, p.value(p.next()))
 		}
 		p.expect("]")
 		return importer.Is(name, values...)
@@ -123,37 +143,16 @@ func (p *parser) comparison(name string) importer.Condition {
 		p.fail(word, "an operator")
 	}
 	c := importer.Condition{Attribute: name, Operator: operators[word], Scalar: true, Negate: word == "ne" || word == "!="}
-	if len(p.tokens) > 0 && version.MatchString(p.tokens[0]) {
-		c.Operator, c.As = "semver-"+strings.Replace(c.Operator, evaluator.OpIn, "eq", 1), evaluator.AsFullVersion
-		return importer.AnyOf(c, evaluator.String(p.next()))
-	}
-	return p.compare(c, p.value())
+	return p.compare(c, p.next())
 }
 
-var types = map[evaluator.ValueKind]string{evaluator.KindString: "string", evaluator.KindNumber: "number", evaluator.KindBool: "boolean"}
-
-// compare holds only for an attribute of the value's type. Texts are compared in lower case.
-func (p *parser) compare(c importer.Condition, v importer.Value) importer.Condition {
-	isText := v.Kind() == evaluator.KindString
-	switch c.Operator {
-	case evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual:
-		if isText {
-			p.Differs("%s is put in order as a text, with upper case before lower case", c.Attribute)
-		}
-		return importer.Order(c.Attribute, c.Operator, v)
-	case evaluator.OpIn:
-		if v.Kind() == evaluator.KindNull {
-			return importer.NotIf(!c.Negate, importer.Exists(c.Attribute))
-		}
+// value keeps the backslashes of a text, as the engine does.
+func (p *parser) value(literal string) (v importer.Value) {
+	if len(literal) > 1 && literal[0] == '"' {
+		return evaluator.String(literal[1 : len(literal)-1])
 	}
-	c.IgnoreCase = isText
-	typed := importer.Or(importer.Bool(!c.Negate), importer.HasType(c.Attribute, types[v.Kind()]))
-	return importer.And(typed, importer.AnyOf(c, importer.Readable(c.Operator, v)...))
-}
-
-func (p *parser) value() (v importer.Value) {
-	if text := p.next(); v.UnmarshalJSON([]byte(text)) != nil {
-		p.fail(text, "a value")
+	if v.UnmarshalJSON([]byte(literal)) != nil {
+		p.fail(literal, "a value")
 	}
 	return v
 }

@@ -1,0 +1,69 @@
+package goff
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm/manifest/importer"
+)
+
+// takeSteps merges the scheduled steps that are due, oldest first. One without a date never is.
+func (t *translator) takeSteps() {
+	steps := slices.DeleteFunc(slices.Clone(t.source.ScheduledRollout), func(step flag) bool { return step.Date.IsZero() })
+	slices.SortStableFunc(steps, func(x, y flag) int { return x.Date.Compare(y.Date) })
+	for _, step := range steps {
+		if step.Date.After(t.builder.Now) {
+			t.Differs("its scheduled step at %s is not taken; import again then, or add a schedule", step.Date.Format(time.RFC3339))
+		} else {
+			t.source.merge(step)
+		}
+	}
+}
+
+// merge takes a scheduled step. Rules are found by name, and new ones go to the end.
+func (f *flag) merge(step flag) {
+	f.Disable = cmp.Or(step.Disable, f.Disable)
+	f.Experimentation.Start = cmp.Or(step.Experimentation.Start, f.Experimentation.Start)
+	f.Experimentation.End = cmp.Or(step.Experimentation.End, f.Experimentation.End)
+	f.Variations = merged(f.Variations, step.Variations)
+	if f.DefaultRule != nil && step.DefaultRule != nil {
+		f.DefaultRule.merge(*step.DefaultRule)
+	}
+	for _, r := range step.Targeting {
+		if at := slices.IndexFunc(f.Targeting, func(old rule) bool { return old.Name == r.Name }); at >= 0 && r.Name != "" {
+			f.Targeting[at].merge(r)
+		} else {
+			f.Targeting = append(f.Targeting, r)
+		}
+	}
+}
+
+func (r *rule) merge(step rule) {
+	r.Query, r.Disable = cmp.Or(step.Query, r.Query), cmp.Or(step.Disable, r.Disable)
+	if change := step.ProgressiveRollout; change != nil {
+		old := cmp.Or(r.ProgressiveRollout, &progression{})
+		r.ProgressiveRollout = &progression{old.Initial.with(change.Initial), old.End.with(change.End)}
+	}
+	if importer.IsScalar(step.Variation) {
+		r.Variation = step.Variation
+	}
+	r.Percentage = merged(r.Percentage, step.Percentage)
+	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 })
+}
+
+func (r ramp) with(step ramp) ramp {
+	if importer.IsScalar(step.Variation) {
+		r.Variation = step.Variation
+	}
+	r.Percentage, r.Date = cmp.Or(step.Percentage, r.Percentage), cmp.Or(step.Date, r.Date)
+	return r
+}
+
+func merged[V any](old, changes map[string]V) map[string]V {
+	all := map[string]V{}
+	maps.Copy(all, old)
+	maps.Copy(all, changes)
+	return all
+}

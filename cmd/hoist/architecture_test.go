@@ -128,7 +128,7 @@ var architecture = []rule{
 	{folder: "cmd/hoist/internal/flagfiles", imports: append(shared, "evaluator", "fsm", "transport/api"), modules: []string{cobra}},
 	{folder: "cmd/hoist/internal/operator", imports: append(shared, "fsm", "transport/api", "transport/client", "transport/kube"), modules: []string{
 		cobra, connect, protobuf, "k8s.io/client-go", "k8s.io/apimachinery"}},
-	{folder: "cmd/hoist/internal/imports", imports: append(shared, "evaluator", "fsm", "transport/api", "transport/wire"), modules: []string{
+	{folder: "cmd/hoist/internal/imports", imports: append(shared, "evaluator", "fsm", "transport/api", "transport/auth", "transport/wire"), modules: []string{
 		cobra, connect, protobuf, "github.com/BurntSushi/toml"}},
 	{folder: "cmd/hoist/internal/processes", imports: append(shared, "cluster", "transport/api")},
 	{folder: "cmd/hoist/internal/command", imports: append(shared, "fsm", "transport/api", "transport/client"), modules: []string{cobra, pflag, connect, protobuf, uuid}},

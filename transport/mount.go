@@ -106,10 +106,20 @@ func (d *routeTable) rest(by *rest.Adapter, r rest.Route) {
 	d.record(r.Pattern, r.Asks)
 	h := by.Handle(r)
 	if r.Pattern == "POST "+service.EventsPath { // the one route here that pages of other origins call
-		h = d.server.ofrep.Pages(h)
+		h = d.server.ofrep.Pages(d.server.countingRefusals(*by).Handle(r))
 		d.mux.HandleFunc("OPTIONS "+service.EventsPath, d.server.ofrep.Preflight)
 	}
 	d.mux.HandleFunc(r.Pattern, h)
+}
+
+// countingRefusals puts what an adapter refuses into the metrics. Programs send events and look at no answer, so a loss would go unseen.
+func (s *Server) countingRefusals(by rest.Adapter) *rest.Adapter {
+	fail := by.Fail
+	by.Fail = func(w http.ResponseWriter, r *http.Request, e *fsm.Error) {
+		s.meters.Requests.WithLabelValues(service.EventsPath, s.connectError(e).Code().String()).Inc()
+		fail(w, r, e)
+	}
+	return &by
 }
 
 func (d *routeTable) record(pattern string, asks auth.Right) {

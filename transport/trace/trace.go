@@ -79,8 +79,9 @@ func (e *Evaluations) Done(h http.Header, scope fsm.Scope, flag string, revision
 	if r.ErrorCode != "" {
 		span.SetAttributes(attribute.String("error.type", strings.ToLower(string(r.ErrorCode))))
 	}
-	// What decided names itself so: rollout/checkout-42.
-	if kind, id, ok := strings.Cut(r.Label, "/"); ok && (kind == string(fsm.ObjectRollout) || kind == string(fsm.ObjectExperiment)) {
+	// What decided names itself so: rollout/checkout-42. A rollout that compares people puts experiment/ before that.
+	label := strings.Replace(r.Label, fsm.OwnerExperiment+fsm.OwnerRollout, fsm.OwnerRollout, 1)
+	if kind, id, ok := strings.Cut(label, "/"); ok && (kind == string(fsm.ObjectRollout) || kind == string(fsm.ObjectExperiment)) {
 		span.SetAttributes(attribute.String("hoist."+kind+".id", id))
 	}
 }

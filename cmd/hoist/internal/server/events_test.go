@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 )
@@ -49,10 +52,15 @@ func (i *Instance) experiment(t *testing.T) {
 
 func now() string { return time.Now().Format(time.RFC3339Nano) }
 
-func call(t *testing.T, method, url, body string) string {
+func call(t *testing.T, method, url, body string) string { return callWith(t, "", method, url, body) }
+
+func callWith(t *testing.T, token, method, url, body string) string {
 	r, err := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader([]byte(body)))
 	require.NoError(t, err)
 	r.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
 	answer, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)
 	defer answer.Body.Close()
@@ -80,4 +88,53 @@ func TestEventsOutliveTheServer(t *testing.T) {
 	// A later purchase changes nothing: the person has bought already.
 	require.Contains(t, call(t, http.MethodPost, url+"/api/v1/events", fmt.Sprintf(buy, now())), `"repeated"`)
 	require.NoError(t, i.Close())
+}
+
+func TestEventsThatDoNotCountAreInAMetric(t *testing.T) {
+	i := startWithEvents(t, t.TempDir(), "127.0.0.1:0")
+	defer func() { require.NoError(t, i.Close()) }()
+	i.experiment(t)
+	url := "http://" + i.Address()
+	shown := func(flag, variant string) string {
+		return fmt.Sprintf(`{"exposures":[{"flag":%q,"variant":%q,"label":"experiment/checkout","units":{"targetingKey":"ann"}}]}`, flag, variant)
+	}
+	did := func(fields string) string { return `{"outcomes":[{"units":{"targetingKey":"ann"},` + fields + `}]}` }
+	for _, c := range []struct{ batch, series string }{
+		{shown("new-checkout", "off"), `result="counted"`},
+		{shown("new-checkout", "off"), `result="repeated"`},
+		{shown("new-checkout", "on"), `result="other_arm"`},
+		{shown("new-checkout", "blue"), `result="unknown_variant"`},
+		{shown("old-checkout", "on"), `result="unknown_flag"`},
+		{did(`"event":"bought"`), `result="unknown_event"`},
+		{did(`"event":"purchase","at":"2001-01-01T00:00:00Z"`), `result="too_old"`},
+		{did(`"event":"purchase","at":"2201-01-01T00:00:00Z"`), `result="in_future"`},
+		{did(`"event":"purchase","value":-1`), `result="bad_value"`},
+		{did(`"event":"purchase","value":NaN`), `code="invalid_argument",procedure="/api/v1/events"`},
+		{`{"outcomes":[{}` + strings.Repeat(`,{}`, 1000) + `]}`, `code="resource_exhausted",procedure="/api/v1/events"`},
+	} {
+		answer := call(t, http.MethodPost, url+"/api/v1/events", c.batch)
+		require.True(t, strings.Contains(call(t, http.MethodGet, url+"/metrics", ""), "{"+c.series+"} 1\n"), "%s: %s", c.series, answer)
+	}
+}
+
+func TestAnEdgeSendsEventsOn(t *testing.T) {
+	alone(t)
+	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", Registry: prometheus.NewRegistry(),
+		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, i.Close()) })
+	i.experiment(t)
+	upstream := "http://" + i.Address()
+	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"}, command.NewSeed())
+	require.NoError(t, err)
+	t.Setenv("HOIST_ADDR", upstream)
+	t.Setenv("HOIST_TOKEN", tokens.Admin)
+	edge, _, _ := runEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--token", strings.TrimSpace(does(t, "token", "create", "--kind", "edge")))
+	eventually(t, "the edge evaluates", func() bool {
+		return strings.Contains(callWith(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/new-checkout", `{"context":{"targetingKey":"ann"}}`), "experiment/checkout")
+	})
+	require.Contains(t, callWith(t, tokens.Server, http.MethodPost, edge+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"}}]}`), `"counted"`)
+	eventually(t, "the server has the exposure too", func() bool {
+		return strings.Contains(callWith(t, tokens.Admin, http.MethodGet, upstream+"/metrics", ""), `hoist_events_total{result="counted"} 2`)
+	})
 }

@@ -1,0 +1,51 @@
+package collector_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/rollout/collector"
+)
+
+// stuck is a server whose disk takes nothing until free is closed.
+type stuck struct {
+	*server
+	free    chan struct{}
+	dropped atomic.Int64
+}
+
+func (s *stuck) Append([]byte) error { <-s.free; return nil }
+
+func (s *stuck) Counted(r collector.Result, events int) {
+	if r == collector.Overloaded {
+		s.dropped.Add(int64(events))
+	}
+}
+
+func TestABusyServerRefusesAndCountsButNoEvaluationWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		s := &stuck{server: &server{cluster: c}, free: make(chan struct{})}
+		s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Meters: s, Now: func() time.Time { return c.now }})
+		s.Open(s)
+		batch := func(i int) collector.Events { return collector.Events{Exposures: []collector.Exposure{shown(i, "on")}} }
+		for i := range 4 {
+			go s.Take(dev, batch(i))
+		}
+		synctest.Wait()
+		_, err := s.Take(dev, batch(4))
+		require.ErrorIs(t, err, collector.ErrBusy)
+		for range 10_000 {
+			s.Exposed(dev, "checkout", &evaluator.Result{Variant: "on", Label: label}, evaluator.NewContext("ann"))
+		}
+		require.EqualValues(t, 1+10_000-8192, s.dropped.Load())
+		close(s.free)
+		synctest.Wait()
+		require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.send(batch(4)), "it is sent again")
+	})
+}

@@ -28,28 +28,48 @@ func (q Question) PeoplePerVariant() (int64, error) {
 	if !(q.Rate > 0 && q.Rate < 1) || !(treated > 0 && treated < 1) || q.Change == 0 {
 		return 0, errors.New("a rate and what it becomes lie between 0 % and 100 %, and the change is not 0")
 	}
-	design := statistics.Design{Claim: statistics.Harm(0), Control: min(q.Rate, treated), Treatment: max(q.Rate, treated), Looks: looks,
-		Alpha: Alpha / float64(2*max(1, q.Treatments))}
-	enough := func(people int64) bool {
-		block := statistics.Arm{People: max(1, people/looks)}
-		design.Block = statistics.Block{Control: block, Treatment: block}
-		return design.Simulate(planned, 1).Proven >= power
-	}
 	// Textbooks give the order of size.
-	few := int64(8 * (design.Control*(1-design.Control) + design.Treatment*(1-design.Treatment)) / math.Pow(design.Treatment-design.Control, 2))
+	few := int64(min(8*(q.Rate*(1-q.Rate)+treated*(1-treated))/math.Pow(treated-q.Rate, 2), 2*mostAsked))
 	few = max(few, looks)
 	many := few
-	for ; !enough(many); many *= 2 {
+	for ; many > mostAsked || !q.noticed(many); many *= 2 {
 		if few = many; many > mostAsked {
 			return 0, errors.New("it takes more than a hundred million people: look for a larger change")
 		}
 	}
 	for many-few > many/20 {
-		if middle := (few + many) / 2; enough(middle) {
+		if middle := (few + many) / 2; q.noticed(middle) {
 			many = middle
 		} else {
 			few = middle
 		}
 	}
 	return many, nil
+}
+
+// SmallestChange asks the other way round: which rise of the rate do so many people per variant notice?
+func (q Question) SmallestChange(people float64) (float64, error) {
+	if !(q.Rate > 0 && q.Rate < 1) || !(people >= looks && people <= mostAsked) {
+		return 0, errors.New("a rate lies between 0 % and 100 %, and each variant gets from 50 to a hundred million people")
+	}
+	small, large := 0.0, 0.999*(1/q.Rate-1) // nearly everybody has the event then
+	if q.Change = large; !q.noticed(int64(people)) {
+		return 0, errors.New("so few people notice no rise of this rate: take more days")
+	}
+	for large-small > large/50 {
+		if q.Change = (small + large) / 2; q.noticed(int64(people)) {
+			large = q.Change
+		} else {
+			small = q.Change
+		}
+	}
+	return large, nil
+}
+
+// noticed tells whether enough simulated experiments with so many people per variant prove the change.
+func (q Question) noticed(people int64) bool {
+	treated, block := q.Rate*(1+q.Change), statistics.Arm{People: max(1, people/looks)}
+	design := statistics.Design{Claim: statistics.Harm(0), Control: min(q.Rate, treated), Treatment: max(q.Rate, treated), Looks: looks,
+		Block: statistics.Block{Control: block, Treatment: block}, Alpha: Alpha / float64(2*max(1, q.Treatments))}
+	return design.Simulate(planned, 1).Proven >= power
 }

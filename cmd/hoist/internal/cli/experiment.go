@@ -2,10 +2,7 @@ package cli
 
 import (
 	"context"
-	"fmt"
-	"math"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +10,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/rollout/experiment"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -181,46 +177,4 @@ func armsText(x *hoistv1.Experiment) string {
 		arms = append(arms, arm.GetVariant()+" "+output.Percent(arm.GetWeight()))
 	}
 	return strings.Join(arms, ", ")
-}
-
-// experimentPlanCommand reckons on this machine, with the same test that judges the real experiment.
-func experimentPlanCommand(a *command.App) *cobra.Command {
-	var rate, change, perDay float64
-	var treatments int
-	c := &cobra.Command{
-		Use: "plan", Short: "Say how many people an experiment needs, and for how long", Args: command.Takes(),
-		Long: `Say how many people an experiment needs to notice a change of a rate. The real test runs on simulated people: eight of ten experiments with
-this change notice it, and of those without any at most one in twenty raises a false alarm, however often you look. No server is asked.`,
-		Example: `  hoist experiment plan --rate 4 --change 10 --people-per-day 5000     # 4 % buy; is it 4.4 % with the other variant?`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			n, err := experiment.Question{Rate: rate / 100, Change: change / 100, Treatments: treatments}.PeoplePerVariant()
-			if err != nil {
-				return failure.Usage(cmd, "%v", err)
-			}
-			all := float64(n) * float64(treatments+1)
-			plan := struct {
-				PeoplePerVariant int64   `json:"peoplePerVariant"`
-				People           float64 `json:"people"`
-				Days             float64 `json:"days,omitempty"`
-			}{n, all, 0}
-			if perDay > 0 {
-				plan.Days = math.Round(10*all/perDay) / 10
-			}
-			if a.Output != "table" {
-				return a.ShowJSON(plan)
-			}
-			text := fmt.Sprintf("%d people per variant, %.0f together", n, all)
-			if perDay > 0 {
-				text += ": about " + experiment.Span(time.Duration(all/perDay*24*float64(time.Hour)))
-			}
-			a.Print("%s\n", text)
-			return nil
-		},
-	}
-	f := c.Flags()
-	f.Float64Var(&rate, "rate", 0, "how many people have the event today, in percent")
-	f.Float64Var(&change, "change", 0, "the smallest change worth noticing, in percent of that rate")
-	f.IntVar(&treatments, "treatments", 1, "variants beside the control")
-	f.Float64Var(&perDay, "people-per-day", 0, "how many people see the flag for the first time each day")
-	return a.Printing(command.Required(command.Required(c, "change"), "rate"), "table", "json", "yaml")
 }

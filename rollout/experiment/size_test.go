@@ -1,0 +1,25 @@
+package experiment_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/rollout/experiment"
+)
+
+// From 1 % to 1.5 % textbooks promise 6,100 people per variant, for one direction and one look.
+func TestThePlannerAsksTheRealTestInBothWays(t *testing.T) {
+	q := experiment.Question{Rate: 0.01, Change: 0.5}
+	people, err := q.PeoplePerVariant()
+	require.NoError(t, err)
+	require.InDelta(t, 17_500, people, 2_500)
+	change, err := q.SmallestChange(float64(people))
+	require.NoError(t, err)
+	require.InDelta(t, 0.5, change, 0.04)
+
+	_, err = experiment.Question{Rate: 0.01, Change: 1e-6}.PeoplePerVariant()
+	require.ErrorContains(t, err, "more than a hundred million", "at once, without simulating them")
+	_, err = experiment.Question{Rate: 0.99}.SmallestChange(50)
+	require.ErrorContains(t, err, "take more days")
+}

@@ -88,8 +88,9 @@ sim-bugs: ## Plant every known defect in turn and show which test catches it: DE
 		echo "$$out" | grep -v '^ *--- \|^=== \|_test.go:'; exit $$code
 
 .PHONY: stats-sim
-stats-sim: ## Simulate 20,000 rollouts and experiments each, and show how often their verdicts are wrong
-	@$(GO) test -count=1 ./rollout/statistics -run '^TestTheTestsKeepTheirPromise$$' -v -runs 20000 | grep -v '^ *--- \|^=== ' | sed 's/^ *[a-z_]*.go:[0-9]*: //'
+stats-sim: ## Simulate 20,000 rollouts and experiments each, and write into docs/benchmarks.md how often their verdicts are wrong
+	cd bench && $(GO) run ./tables -doc ../docs/benchmarks.md -only verdicts
+	@sed -n '/begin verdicts/,/end verdicts/p' docs/benchmarks.md | grep '^|'
 
 conformance: ## Run the OpenFeature suite against `hoist dev`, and the official providers of Go, JavaScript, Python and Java (installs them)
 	cd transport/openfeature && $(GO) test ./...

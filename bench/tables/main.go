@@ -30,10 +30,12 @@ func sections() []section {
 	return []section{
 		{"machine", func(string) (string, error) { return machine() }},
 		{"evaluators", func(string) (string, error) { return evaluators() }},
+		{"verdicts", func(string) (string, error) { return verdicts() }},
 		{"ofrep", bench("ofrep", "--compare-baseline", "--rounds", "9", "--round", "1s")},
 		{"rate", bench("ofrep", "--compare-baseline", "--rounds", "9", "--round", "1s", "--rate", "2000")},
 		{"bulk", bench("bulk", "--compare-baseline", "--rounds", "9", "--round", "1s")},
 		{"connect", bench("connect", "--compare-baseline", "--rounds", "9", "--round", "1s")},
+		{"events", bench("events")},
 		{"propagation", bench("propagation")},
 		{"fanout", bench("fanout")},
 		{"reconnect", bench("reconnect")},

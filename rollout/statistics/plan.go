@@ -25,6 +25,11 @@ type Outcome struct {
 
 // Simulate runs the experiment so many times. The same seed gives the same answer.
 func (d Design) Simulate(runs int, seed uint64) Outcome {
+	return d.simulate(runs, seed, d.Claim.Evidence)
+}
+
+// simulate takes any test, as what a block adds to its evidence.
+func (d Design) simulate(runs int, seed uint64, adds func(before, block Block) float64) Outcome {
 	random := rand.New(rand.NewPCG(seed, 0))
 	control, treatment := newBinomial(d.Block.Control.People, d.Control), newBinomial(d.Block.Treatment.People, d.Treatment)
 	wanted := math.Log(1 / d.Alpha)
@@ -35,7 +40,7 @@ func (d Design) Simulate(runs int, seed uint64) Outcome {
 		for look := 1; look <= d.Looks; look++ {
 			block := d.Block
 			block.Control.Events, block.Treatment.Events = control.draw(random), treatment.draw(random)
-			if evidence += d.Claim.Evidence(before, block); evidence >= wanted {
+			if evidence += adds(before, block); evidence >= wanted {
 				ends = append(ends, look)
 				break
 			}

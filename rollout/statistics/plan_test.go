@@ -2,6 +2,7 @@ package statistics_test
 
 import (
 	"flag"
+	"fmt"
 	"math"
 	"testing"
 
@@ -22,29 +23,40 @@ func TestTheTestsKeepTheirPromise(t *testing.T) {
 		block              statistics.Block
 		proven             float64
 		looks              int
+		z, interval        float64 // how often these call it harmful
 	}{
-		{"harm: equal at 1 %", statistics.Harm(0), .01, .01, size(200, 200), .017, 0},
-		{"harm: equal at 0.1 %", statistics.Harm(0), .001, .001, size(200, 200), .019, 0},
-		{"harm: equal at 0.1 %, 1 % of people", statistics.Harm(0), .001, .001, size(1980, 20), .010, 0},
-		{"harm: 0.1 % and 1 %, 1 % of people", statistics.Harm(0), .001, .01, size(1980, 20), .998, 17},
-		{"harm: 1 % and 1.5 %", statistics.Harm(0), .01, .015, size(200, 200), .900, 38},
-		{"harm: 1 % and 2 %", statistics.Harm(0), .01, .02, size(200, 200), 1, 13},
-		{"harm: 1 % and 2 %, 1 % of people", statistics.Harm(0), .01, .02, size(1980, 20), .808, 43},
-		{"safe: 1 % worse, as much as the margin", statistics.Safe(.01), .01, .02, size(200, 200), .017, 0},
-		{"safe: the same, 1 % of people", statistics.Safe(.01), .01, .02, size(1980, 20), .024, 0},
-		{"safe: 0.5 % worse, as much as the margin", statistics.Safe(.005), .01, .015, size(1800, 200), .018, 0},
-		{"safe: equal", statistics.Safe(.01), .01, .01, size(200, 200), 1, 10},
-		{"safe: equal, 1 % of people", statistics.Safe(.01), .01, .01, size(1980, 20), .748, 47},
-		{"safe: equal, 10 % of people", statistics.Safe(.005), .01, .01, size(1800, 200), .989, 24},
+		{"harm: equal at 1 %", statistics.Harm(0), .01, .01, size(200, 200), .017, 0, .316, .023},
+		{"harm: equal at 0.1 %", statistics.Harm(0), .001, .001, size(200, 200), .019, 0, .247, .011},
+		{"harm: equal at 0.1 %, 1 % of people", statistics.Harm(0), .001, .001, size(1980, 20), .010, 0, .023, 0},
+		{"harm: 0.1 % and 1 %, 1 % of people", statistics.Harm(0), .001, .01, size(1980, 20), .998, 17, 1, .934},
+		{"harm: 1 % and 1.5 %", statistics.Harm(0), .01, .015, size(200, 200), .900, 38, 1, .966},
+		{"harm: 1 % and 2 %", statistics.Harm(0), .01, .02, size(200, 200), 1, 13, 1, 1},
+		{"harm: 1 % and 2 %, 1 % of people", statistics.Harm(0), .01, .02, size(1980, 20), .808, 43, .98, .563},
+		{"safe: 1 % worse, as much as the margin", statistics.Safe(.01), .01, .02, size(200, 200), .017, 0, 0, 0},
+		{"safe: the same, 1 % of people", statistics.Safe(.01), .01, .02, size(1980, 20), .024, 0, 0, 0},
+		{"safe: 0.5 % worse, as much as the margin", statistics.Safe(.005), .01, .015, size(1800, 200), .018, 0, 0, 0},
+		{"safe: equal", statistics.Safe(.01), .01, .01, size(200, 200), 1, 10, 0, 0},
+		{"safe: equal, 1 % of people", statistics.Safe(.01), .01, .01, size(1980, 20), .748, 47, 0, 0},
+		{"safe: equal, 10 % of people", statistics.Safe(.005), .01, .01, size(1800, 200), .989, 24, 0, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got := statistics.Design{Claim: c.claim, Control: c.control, Treatment: c.treatment, Block: c.block, Looks: 100, Alpha: .05}.Simulate(*runs, 1)
-			chance := math.Max(math.Min(c.proven, .999), .001)
-			require.InDelta(t, c.proven, got.Proven, 3*math.Sqrt(chance*(1-chance)*(1/float64(*runs)+1./20000))+.0005)
+			near := func(want, got float64) string {
+				chance := math.Max(math.Min(want, .999), .001)
+				require.InDelta(t, want, got, 3*math.Sqrt(chance*(1-chance)*(1/float64(*runs)+1./20000))+.0005)
+				return fmt.Sprintf("%.1f %%", 100*got)
+			}
+			design := statistics.Design{Claim: c.claim, Control: c.control, Treatment: c.treatment, Block: c.block, Looks: 100, Alpha: .05}
+			got := design.Simulate(*runs, 1)
+			var looks, z, interval string
 			if c.looks > 0 {
 				require.InDelta(t, c.looks, got.Looks, math.Max(1, 60/math.Sqrt(float64(*runs))))
+				looks = fmt.Sprint(got.Looks)
 			}
-			t.Logf("%-42s proven in %5.1f %% of the runs, after %d looks", c.name, 100*got.Proven, got.Looks)
+			if c.z > 0 {
+				z = near(c.z, design.Peeking(*runs, func(e statistics.Effect) bool { return e.Estimate > 1.645*e.Error }))
+				interval = near(c.interval, design.Peeking(*runs, func(e statistics.Effect) bool { return e.Low > 0 }))
+			}
+			t.Logf("| %s | %d:%d | %s | %s | %s | %s |", c.name, c.block.Control.People, c.block.Treatment.People, near(c.proven, got.Proven), looks, z, interval)
 		})
 	}
 }

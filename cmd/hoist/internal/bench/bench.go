@@ -42,7 +42,7 @@ func (b *benchmark) check(cmd *cobra.Command) error {
 func Command(a *command.App) *cobra.Command {
 	return command.Noun("bench", "Benchmarks: how fast hoist is on this machine", "  hoist bench ofrep --compare-baseline", nil,
 		benchOFREPCommand(a), benchBulkCommand(a), benchConnectCommand(a), benchFanoutCommand(a), benchReconnectCommand(a), benchFailoverCommand(a), benchPropagationCommand(a),
-		benchWritesCommand(a), benchApplyCommand(a), benchPromoteCommand(a), benchGrowthCommand(a), bareNodeCommand(a))
+		benchWritesCommand(a), benchApplyCommand(a), benchPromoteCommand(a), benchGrowthCommand(a), benchEventsCommand(a), bareNodeCommand(a))
 }
 
 // measured is one line of a benchmark's report. Times are in milliseconds.

@@ -1,0 +1,173 @@
+package bench
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
+	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// The load of events.
+const (
+	batchEvents = 100
+	batchPeople = 90 // the other events are purchases
+	senders     = 3  // connections; fewer than a server takes batches at once, so that none is refused
+)
+
+// eventServer is a server process with a running experiment.
+type eventServer struct {
+	*processes.Server
+	evaluations target // of a flag outside the experiment
+	made        int    // batches so far; each has other people
+}
+
+func startEventServer(ctx context.Context, a *command.App) (_ *eventServer, stop func() error, err error) {
+	dir, err := os.MkdirTemp("", "hoist-bench-")
+	if err != nil {
+		return nil, nil, fmt.Errorf("creating a folder for the server: %w", err)
+	}
+	all, err := processes.New(dir, 1)
+	stop = func() error { return errors.Join(processes.StopAll(all), os.RemoveAll(dir)) }
+	if err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	s := &eventServer{Server: all[0]}
+	if err := s.begin(ctx, a); err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	return s, stop, nil
+}
+
+// begin starts the process and the experiment. Requests carry tokens, as in production.
+func (s *eventServer) begin(ctx context.Context, a *command.App) error {
+	s.NeedsTokens = true
+	if err := s.Start(); err != nil {
+		return err
+	}
+	if _, err := processes.MakeTokens(ctx, []*processes.Server{s.Server}); err != nil {
+		return err
+	}
+	if err := loadContent(ctx, a, s.Node, fsm.Content{Flags: workloads()}); err != nil {
+		return err
+	}
+	users := &evaluationOptions{users: 1000, context: `{"country":"NL"}`}
+	s.evaluations = endpoint{addr: s.HTTP, header: bearerLine(s.EvaluationToken)}.target("evaluations", "/ofrep/v1/evaluate/flags/five-rules", "application/json", "", users.bodies())
+	api, env := s.Node.Experiments, s.Node.Environment
+	if _, err := api.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: env,
+		Metric: &hoistv1.Metric{Key: "sales", Kind: "rate", Event: "purchase", Good: "up", Window: "168h"}}); err != nil {
+		return err
+	}
+	if _, err := api.Put(ctx, &hoistv1.PutExperimentRequest{Environment: env, Experiment: &hoistv1.Experiment{Key: "bench", Flag: "static", Metric: "sales",
+		Arms: []*hoistv1.ExperimentArm{{Variant: "on", Weight: 50}, {Variant: "off", Weight: 50}}}}); err != nil {
+		return err
+	}
+	_, err := api.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: env, Key: "bench", Move: "start"})
+	return err
+}
+
+// batches prepares requests about people whom the server has not met.
+func (s *eventServer) batches(count int) (requests [][]byte) {
+	for range count {
+		s.made++
+		var exposures, outcomes []string
+		for i := range batchPeople {
+			person := fmt.Sprintf("user-%d-%d", s.made, i)
+			exposures = append(exposures, fmt.Sprintf(`{"flag":"static","variant":%q,"label":"experiment/bench","units":{"targetingKey":%q}}`, []string{"on", "off"}[i%2], person))
+			if i < batchEvents-batchPeople {
+				outcomes = append(outcomes, fmt.Sprintf(`{"event":"purchase","value":20,"id":%q,"units":{"targetingKey":%[1]q}}`, person))
+			}
+		}
+		body := fmt.Appendf(nil, `{"exposures":[%s],"outcomes":[%s]}`, strings.Join(exposures, ","), strings.Join(outcomes, ","))
+		requests = append(requests, rawPostWith(bearerLine(s.EvaluationToken), "/api/v1/events", "application/json", body))
+	}
+	return requests
+}
+
+// send sends each request once, and says how long that took.
+func (s *eventServer) send(ctx context.Context, requests [][]byte, every time.Duration) (time.Duration, error) {
+	t := target{addr: s.HTTP}
+	var connections [senders]net.Conn
+	var readers [senders]*bufio.Reader
+	for i := range senders {
+		connection, err := t.dial(ctx)
+		if err != nil {
+			return 0, err
+		}
+		defer func() { _ = connection.Close() }() // all answers are there
+		connections[i], readers[i] = connection, bufio.NewReader(connection)
+	}
+	began := time.Now()
+	err := inRhythm(ctx, len(requests), every, func(sender, piece int) error {
+		if _, err := connections[sender].Write(requests[piece]); err != nil {
+			return err
+		}
+		_, err := t.readAnswer(readers[sender], io.Discard)
+		return err
+	})
+	return time.Since(began), err
+}
+
+// fill sends people as fast as it goes. All of them stay within their window, so the server holds each.
+func (s *eventServer) fill(ctx context.Context, people int) (perSecond, bytesEach float64, err error) {
+	requests := s.batches(people / batchPeople)
+	before, err := s.liveHeap(ctx)
+	if err != nil {
+		return 0, 0, err
+	}
+	took, err := s.send(ctx, requests, 0)
+	if err != nil {
+		return 0, 0, err
+	}
+	after, err := s.liveHeap(ctx)
+	return float64(len(requests)*batchEvents) / took.Seconds(), (after - before) / float64(len(requests)*batchPeople), err
+}
+
+// countedAll fails if the server passed over events, which is quicker than counting them.
+func (s *eventServer) countedAll(ctx context.Context) error {
+	counted, err := s.metric(ctx, `hoist_events_total{result="counted"}`)
+	if sent := s.made * batchEvents; err == nil && int(counted) != sent {
+		return fmt.Errorf("the server counted %.0f of %d events", counted, sent)
+	}
+	return err
+}
+
+// liveHeap makes the server collect its garbage first: twice, because pools keep theirs for one collection.
+func (s *eventServer) liveHeap(ctx context.Context) (float64, error) {
+	for range 2 {
+		if _, err := s.get(ctx, "/debug/pprof/heap?gc=1"); err != nil {
+			return 0, err
+		}
+	}
+	return s.metric(ctx, "go_memstats_heap_alloc_bytes")
+}
+
+// metric reads one series of the server's own metrics.
+func (s *eventServer) metric(ctx context.Context, series string) (float64, error) {
+	page, err := s.get(ctx, "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	for line := range strings.Lines(page) {
+		if value, ok := strings.CutPrefix(line, series+" "); ok {
+			return strconv.ParseFloat(strings.TrimSpace(value), 64)
+		}
+	}
+	return 0, fmt.Errorf("the server has no metric %s on this system", series)
+}
+
+func (s *eventServer) get(ctx context.Context, path string) (string, error) {
+	request := fmt.Appendf(nil, "GET %s HTTP/1.1\r\nHost: localhost\r\n%s\r\n", path, bearerLine(s.Node.Target.Token))
+	answer, err := target{addr: s.HTTP, requests: func(int) [][]byte { return [][]byte{request} }}.once(ctx)
+	return string(answer.body), err
+}

@@ -1,0 +1,24 @@
+package bench
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+func TestBenchEventsFindsAPersonWithin64Bytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a server process")
+	}
+	alone(t)
+	t.Setenv("BE_HOIST", "1")
+	var got eventFigures
+	require.NoError(t, json.Unmarshal([]byte(does(t, "bench", "events", "--people", "200000", "--rounds", "1", "--round", "100ms", "-o", "json")), &got))
+	require.Greater(t, got.BytesPerPerson, 16.0, "a hash, a time and an arm")
+	require.LessOrEqual(t, got.BytesPerPerson, 64.0)
+	require.Positive(t, min(got.Fastest, got.PerSecond, got.Alone, got.BesideEvents, got.BesideBurner))
+	refuses(t, failure.ExitUsage, "at most 4000000 events", "bench", "events", "--round", "1h")
+}

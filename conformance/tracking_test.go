@@ -1,0 +1,57 @@
+package conformance
+
+import (
+	"io"
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The hooks of examples/ofrep-tracking, used as their comments say.
+func TestStockProvidersReportOutcomes(t *testing.T) {
+	running := start(t, "../examples/shop")
+	running.hoist(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
+	running.hoist(t, "metric", "put", "sales", "--event", "purchase")
+	running.hoist(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
+	running.hoist(t, "experiment", "start", "colour")
+	send := func(t *testing.T, batch string) string {
+		r, err := http.NewRequest(http.MethodPost, running.url+"/api/v1/events", strings.NewReader(batch))
+		require.NoError(t, err)
+		r.Header = http.Header{"Authorization": {"Bearer " + running.backend}, "Content-Type": {"application/json"}}
+		answer, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		defer answer.Body.Close()
+		body, err := io.ReadAll(answer.Body)
+		require.NoError(t, err)
+		return string(body)
+	}
+	for language, script := range map[string][]string{
+		"node": {"--input-type=module", "-e", `
+import { OpenFeature } from '@openfeature/server-sdk';
+import { OFREPProvider } from '@openfeature/ofrep-provider';
+import { tracking } from '../../examples/ofrep-tracking/tracking.mjs';
+const [, baseUrl, token] = process.argv;
+await OpenFeature.setProviderAndWait(Object.assign(new OFREPProvider({ baseUrl }), { track: tracking(baseUrl, token) }));
+OpenFeature.getClient().track('purchase', { targetingKey: 'node' }, { value: 20 });`},
+		"python": {"-B", "-c", `
+import sys
+sys.path.append("../../examples/ofrep-tracking")
+from ofrep_tracking import *
+from openfeature import api
+api.set_provider(TrackingProvider(*sys.argv[1:]))
+api.get_client().track("purchase", EvaluationContext("python"), TrackingEventDetails(value=20))`},
+	} {
+		t.Run(language, func(t *testing.T) {
+			who := `"units":{"targetingKey":"` + language + `"}`
+			send(t, `{"exposures":[{"flag":"button","variant":"red","label":"experiment/colour",`+who+`}]}`)
+			program := exec.Command(prepare(t, language).run[0], append(script, running.url, running.backend)...)
+			program.Dir = language
+			said, err := program.CombinedOutput()
+			require.NoError(t, err, "%s", said)
+			require.Contains(t, send(t, `{"outcomes":[{"event":"purchase",`+who+`}]}`), `"repeated"`, "the server knows of a purchase already: %s", said)
+		})
+	}
+}

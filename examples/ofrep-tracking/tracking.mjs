@@ -1,0 +1,12 @@
+// Lets OpenFeature's stock OFREP provider report what people do. The server knows by itself what it showed them.
+//
+//   const provider = new OFREPProvider({ baseUrl, headers: [['Authorization', `Bearer ${token}`]] });
+//   await OpenFeature.setProviderAndWait(Object.assign(provider, { track: tracking(baseUrl, token) }));
+//   OpenFeature.getClient().track('purchase', { targetingKey: 'ann' }, { value: 20 });
+export const tracking = (baseUrl, token) => (event, context, details) => {
+  const outcome = { event, units: { targetingKey: context.targetingKey }, value: details?.value ?? 0, id: crypto.randomUUID() };
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+  fetch(`${baseUrl}/api/v1/events`, { method: 'POST', headers, body: JSON.stringify({ outcomes: [outcome] }) })
+    .then(async (answer) => answer.ok || console.warn('not reported:', await answer.text()))
+    .catch((error) => console.warn('not reported:', error.message));
+};

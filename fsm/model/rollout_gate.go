@@ -37,8 +37,11 @@ func (l GateVerdicts) Open() bool {
 func (l GateVerdicts) String() string {
 	var parts []string
 	for _, v := range l {
-		if v.State != GateOpen {
+		switch v.State {
+		case GateClosed:
 			parts = append(parts, v.Name)
+		case GatePending:
+			parts = append(parts, v.Name+" (not judged yet)")
 		}
 	}
 	if len(parts) == 0 {

@@ -149,3 +149,11 @@ func drawn(random *rand.Rand, kind fsm.OutcomeKind, people int64) fsm.OutcomeCou
 	}
 	return c
 }
+
+func TestADecisionThatIsMinutesAwaySaysSo(t *testing.T) {
+	x := running([]fsm.OutcomeMetric{metric("sales", fsm.OutcomeRate, fsm.GoodUp)}, "blue")
+	for range 10 {
+		count(t, x, 0, yes(1000, 100), yes(1000, 108))
+	}
+	require.Regexp(t, `about 1\d minutes at this rate`, experiment.Of(x, hour/6).Words)
+}

@@ -11,7 +11,7 @@ import (
 const (
 	day     = 24 * time.Hour
 	horizon = 90 * day      // nobody waits longer, and rates do not stay the same for so long
-	stride  = 6 * time.Hour // of the blocks that are foreseen
+	stride  = 6 * time.Hour // of the longest blocks that are foreseen
 )
 
 // left is how long it takes until the first treatment is decided, if people keep coming and behaving as they did. 0: nobody can tell.
@@ -37,7 +37,7 @@ func left(x *fsm.Experiment, now int64) time.Duration {
 func foresee(x *fsm.Experiment, m fsm.MetricOutcomes, i int, counted time.Duration) time.Duration {
 	two := fsm.MetricOutcomes{Metric: m.Metric, Seq: m.Seq, Arms: []fsm.OutcomeCount{m.Arms[0], m.Arms[i]}, Evidence: []fsm.OutcomeProofs{m.Evidence[i-1]}}
 	needed, start := statistics.Store(wanted(x)), two.Arms
-	for ahead := stride; ahead < horizon; ahead += stride {
+	for ahead := time.Minute; ahead < horizon; ahead += min(ahead/4, stride) {
 		growth := float64(ahead) / float64(counted)
 		block := fsm.OutcomeBlock{Arms: make([]fsm.OutcomeCount, 2)}
 		for j, a := range start {

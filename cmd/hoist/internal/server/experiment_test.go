@@ -76,4 +76,9 @@ func TestARealPrometheusDecidesAnExperiment(t *testing.T) {
 		does(t, "experiment", "get", "colour", "--history", "-o", "csv"))
 	require.Contains(t, call(t, http.MethodGet, url+"/api/v1/experiments/colour", ""), `"at"`)
 	require.NotContains(t, call(t, http.MethodGet, url+"/api/v1/experiments", ""), `"at"`, "a list has no histories")
+
+	t.Run("and opens a gate", func(t *testing.T) {
+		does(t, "rollout", "start", "--wait", "--timeout", "1m", "-f", file(t, "plan.yaml", `{name: p, flag: button, target: {variant: blue}, analysis: none,
+  steps: [{gates: [{name: series, prometheus: {address: "`+source+`", query: "count(requests_total)"}, successCondition: "result[0] == 4"}]}]}`))
+	})
 }

@@ -50,7 +50,7 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
       cursor: { drag: { x: false, y: false }, y: false },
       scales: { y: { range: () => reach(props.current.points) } },
       axes: [
-        { ...axis, grid: { show: false }, size: 24, space: 80, values: (_, at) => at.map((t) => moment(t, (at[1] ?? Infinity) - (at[0] ?? 0))) },
+        { ...axis, grid: { show: false }, size: 24, space: 60, values: (_, at, _axis, _space, step) => at.map((t) => moment(t, step)) },
         { ...axis, size: 56, space: 28, values: (_, at) => at.map((v) => (v === 0 ? "0" : `${v > 0 ? "+" : "−"}${text(Math.abs(v))}${props.current.unit}`)) },
       ],
       series: [{}, edge, { ...edge }, { ...edge, stroke: colour.new, width: 2.25 }],

@@ -156,7 +156,7 @@ function Measured({ metric, arm }: { metric: ExperimentMetricJson; arm: Experime
   return (
     <td class="num who">
       {value(metric.metric, arm)}
-      <span class="muted people">{(arm?.people ?? 0).toLocaleString("en")} {unit(metric.metric)}</span>
+      <span class="muted counted">{(arm?.people ?? 0).toLocaleString("en")} {unit(metric.metric)}</span>
     </td>
   );
 }

@@ -160,10 +160,10 @@ func rolloutDefects() []defect {
 				}`}},
 			scenario: "failover to a wrong clock", invariants: []int{chaos.FullHolds}},
 		{name: "allocated-anew", breaks: "a raise allocates anew",
-			in: "fsm", edits: []edit{{`return evaluator.Serve{Label: r.Label(), Split: &evaluator.Split{By: r.plan.plan.Target.By`, `if PLANTED && weight > All/2 {
-					old = evaluator.Reallocate(nil, []evaluator.Weight{{Variant: r.Stable, Weight: int(All / 2)}, {Variant: r.Candidate, Weight: int(All / 2)}})
+			in: "fsm", edits: []edit{{`return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.by`, `if PLANTED && weight > All/2 {
+					old = evaluator.Reallocate(nil, []evaluator.Weight{{Variant: d.stable, Weight: int(All / 2)}, {Variant: d.candidate, Weight: int(All / 2)}})
 				}
-				return evaluator.Serve{Label: r.Label(), Split: &evaluator.Split{By: r.plan.plan.Target.By`}},
+				return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.by`}},
 			scenario: "ladder over a half", invariants: []int{chaos.StickyVariants}},
 		{name: "abort-keeps-override", breaks: "an abort leaves what the rollout serves",
 			in: "fsm", edits: []edit{{`if !r.Phase.Live() && !r.Previewed {`, `if PLANTED && r.Phase == PhaseAborted && !r.Previewed {

@@ -62,9 +62,13 @@ func shellLines(page string) []string {
 
 var redirection = regexp.MustCompile(`\d?>\s*\S+`)
 
+// singleQuoted is text in which brackets mean nothing to a shell, such as a query.
+var singleQuoted = regexp.MustCompile(`'[^']*'`)
+
 // hoistCalls finds the calls of hoist in a line of shell; pipes and substitutions separate them.
 func hoistCalls(line string) [][]string {
 	line, _, _ = strings.Cut(line, "  #")
+	line = singleQuoted.ReplaceAllStringFunc(line, strings.NewReplacer("(", "_", ")", "_").Replace)
 	line = redirection.ReplaceAllString(line, "")
 	var calls [][]string
 	for _, part := range strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune("|;&()<>", r) }) {

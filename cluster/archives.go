@@ -67,6 +67,22 @@ func (as *archives) run() {
 	}
 }
 
+// secure comes before a snapshot of the state counts. A start does not replay the log before a snapshot, so rows that are neither in
+// the state nor archived would be lost. An archive that is stuck holds up no snapshot: a full disk needs one to make room.
+func (as *archives) secure(state *fsm.State) error {
+	for _, a := range []*archiver.Archiver{as.audit, as.rollouts} {
+		if a == nil {
+			continue
+		}
+		if err := a.Secure(state); err != nil && as.node.ctx.Err() != nil {
+			return err
+		} else if err != nil {
+			as.node.log.Warn("a snapshot is made before all older events are archived; a crash now would lose them on this server", "error", err)
+		}
+	}
+	return nil
+}
+
 // close writes what is left and closes both archives.
 func (as *archives) close() (err error) {
 	for _, a := range []*archiver.Archiver{as.audit, as.rollouts} {

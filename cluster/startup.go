@@ -136,7 +136,7 @@ func (n startup) loadState() error {
 		n.fresh.prove(n.fresh.began.Add(-max(time.Since(time.UnixMilli(p.Current)), 0)))
 	}
 	n.progress.savedAge = p.Current
-	n.machine.configuration = n.onConfiguration
+	n.machine.configuration, n.machine.secure = n.onConfiguration, n.archives.secure
 	start := time.Now()
 	broken, err := replay(n.stores, n.machine, max(p.Index, n.stores.Marked))
 	if err != nil {

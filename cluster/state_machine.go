@@ -21,6 +21,7 @@ type machine struct {
 	mark          *storage.Mark                                  // of the index that is about to be served
 	applied       func(index, term uint64)                       // called after each batch
 	configuration func(index uint64, servers raft.Configuration) // called when a change of the servers is committed
+	secure        func(*fsm.State) error                         // called before a snapshot counts; nil: there are no archives
 	fail          func(error)
 	duration      prometheus.Observer
 
@@ -129,7 +130,7 @@ func (m *machine) Snapshot() (raft.FSMSnapshot, error) {
 	}
 	// Entries applied while the snapshot is written are not in it, and stay counted.
 	holds := m.tail.Load()
-	return &snapshot{state: m.store.State(), done: func() {
+	return &snapshot{state: m.store.State(), secure: m.secure, done: func() {
 		m.snapshotAt.Store(time.Now().UnixNano())
 		m.tail.Add(-holds)
 	}}, nil
@@ -168,8 +169,9 @@ const snapshotWindow = 512 << 10
 
 // snapshot is a captured state. It is compressed here, so that both the file and the copy for a follower are small.
 type snapshot struct {
-	state *fsm.State
-	done  func()
+	state  *fsm.State
+	secure func(*fsm.State) error // see machine
+	done   func()
 }
 
 // Persist writes the snapshot. It closes the sink itself: only then is the snapshot on disk, and the log up to it may be
@@ -182,6 +184,11 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	}
 	if err := errors.Join(s.state.Save(w), w.Close()); err != nil {
 		return err
+	}
+	if s.secure != nil {
+		if err := s.secure(s.state); err != nil {
+			return err
+		}
 	}
 	if err := sink.Close(); err != nil {
 		return err

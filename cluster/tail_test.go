@@ -133,3 +133,21 @@ func TestASnapshotFollowsHeavyEntriesAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// The state keeps 8,192 audit events. A start from a snapshot finds the others in the archive, or nowhere.
+func TestASnapshotWaitsForTheArchive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := fsm.NewStore()
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger(), DataDir: t.TempDir()})
+		require.NoError(t, err)
+		defer node.Close()
+		_, err = node.Propose(t.Context(), put(t, "checkout"))
+		require.NoError(t, err)
+		_, err = node.Snapshot(t.Context())
+		require.NoError(t, err)
+		written, _ := store.State().AuditHead()
+		archived, _ := node.Ledger().Head()
+		require.NotZero(t, written)
+		require.Equal(t, written, archived)
+	})
+}

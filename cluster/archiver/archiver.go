@@ -80,6 +80,7 @@ const (
 	syncEvery  = time.Second           // raft's log has the rows too, so they need not be durable at once
 	askTime    = 5 * time.Second       // for one answer
 	retryEvery = 2 * time.Second       // until the others are asked again
+	stuckAfter = 3 * time.Second       // without a new row, nobody waits for the archive any more
 	maxTries   = 15                    // without an answer of any use; then the missing rows are skipped
 	maxRows    = 2000                  // of one answer
 	maxBytes   = 700 << 10             // likewise, below peer.MaxFrame
@@ -204,6 +205,24 @@ func (a *Archiver) append(rows []fsm.Written) error {
 
 // held returns the rows of the state that the archive lacks.
 func (a *Archiver) held(state chain) []fsm.Written { return state.Written(a.head(), math.MaxInt) }
+
+// Secure waits until the rows of a state are on disk. It fails when the archive makes no progress, or the node is closed.
+func (a *Archiver) Secure(state *fsm.State) error {
+	want, _ := a.of(state).AuditHead()
+	for have, since := a.head(), time.Now(); have < want; {
+		select {
+		case <-time.After(batchTime):
+		case <-a.ctx.Done():
+			return a.ctx.Err()
+		}
+		if now := a.head(); now > have {
+			have, since = now, time.Now()
+		} else if time.Since(since) > stuckAfter {
+			return fmt.Errorf("the archive %q stays at row %d of %d", a.folder, have, want)
+		}
+	}
+	return a.Archive.Sync()
+}
 
 // Close writes what is left and closes the archive.
 func (a *Archiver) Close() error {

@@ -127,7 +127,8 @@ func (pr *progress) boundTail() {
 }
 
 func (pr *progress) snapshotIfLong(tail, limit int64) error {
-	if tail < limit {
+	// After a start the state is ahead of raft, which can make no snapshot before a leader has confirmed the log.
+	if tail < limit || pr.node.cfg.Store.State().Index() > pr.node.raft().AppliedIndex() {
 		return nil
 	}
 	list, err := pr.node.stores.Snapshots.List()

@@ -177,6 +177,11 @@ type snapshot struct {
 // Persist writes the snapshot. It closes the sink itself: only then is the snapshot on disk, and the log up to it may be
 // deleted. Raft closes it once more, and cancels it after an error.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
+	if s.secure != nil {
+		if err := s.secure(s.state); err != nil {
+			return err
+		}
+	}
 	w, err := zstd.NewWriter(sink, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
 		zstd.WithWindowSize(snapshotWindow))
 	if err != nil {
@@ -184,11 +189,6 @@ func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	}
 	if err := errors.Join(s.state.Save(w), w.Close()); err != nil {
 		return err
-	}
-	if s.secure != nil {
-		if err := s.secure(s.state); err != nil {
-			return err
-		}
 	}
 	if err := sink.Close(); err != nil {
 		return err

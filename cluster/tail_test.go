@@ -151,3 +151,31 @@ func TestASnapshotWaitsForTheArchive(t *testing.T) {
 		require.Equal(t, written, archived)
 	})
 }
+
+func TestALargeWriteIsReplayedOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stores := cluster.MemoryStores()
+		open := func(bytes int64) *cluster.Node {
+			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: bytes, Hooks: cluster.Hooks{Stores: stores}})
+			require.NoError(t, err)
+			return node
+		}
+		node, batch, on := open(1<<40), fsm.Batch{Scope: fsm.Scope{Tenant: "default", Environment: "dev"}}, evaluator.Bool(true)
+		for i := range 3000 {
+			batch.Commands = append(batch.Commands, fsm.PutFlag{Flag: &evaluator.Flag{Key: fmt.Sprint("flag-", i), Type: evaluator.TypeBoolean,
+				Kind: evaluator.KindConfig, Value: &on}})
+		}
+		parts, err := fsm.Parts(batch, "large")
+		require.NoError(t, err)
+		for _, part := range parts {
+			_, err := node.Propose(t.Context(), &fsm.Proposal{Actor: fsm.Actor{Kind: "system"}, Command: part})
+			require.NoError(t, err)
+		}
+		require.NoError(t, node.Close())
+		defer open(1 << 20).Close()
+		time.Sleep(3 * time.Second)
+		list, err := stores.Snapshots.List()
+		require.NoError(t, err)
+		require.NotEmpty(t, list)
+	})
+}

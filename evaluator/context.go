@@ -79,11 +79,10 @@ func parseSelector(reference string) (selector, bool) {
 	}
 	steps := strings.Split(reference[1:], "/")
 	for i, step := range steps {
-		plain := strings.NewReplacer("~1", "/", "~0", "~").Replace(step)
-		if strings.Contains(strings.NewReplacer("~0", "", "~1", "").Replace(step), "~") || step == "" {
+		if strings.Count(step, "~") != strings.Count(step, "~0")+strings.Count(step, "~1") || step == "" {
 			return selector{}, false
 		}
-		steps[i] = plain
+		steps[i] = strings.ReplaceAll(strings.ReplaceAll(step, "~1", "/"), "~0", "~")
 	}
 	return selector{name: steps[0], steps: steps[1:], key: steps[0] == targetingKey && len(steps) == 1}, true
 }

@@ -56,3 +56,14 @@ func TestDrawnIsExactlyWhatAShareSays(t *testing.T) {
 		}
 	}
 }
+
+// Experiments count people by this key, so it has to find whatever a split finds.
+func TestTheKeyOfAContextIsTheOneThatSplitsUse(t *testing.T) {
+	var c evaluator.Context
+	require.NoError(t, evaluator.ParseContext([]byte(`{"targetingKey":"ann","plan":"pro","account":{"id":7,"a/b":"x"}}`), &c))
+	for by, want := range map[string]string{"": "ann", "/targetingKey": "ann", "plan": "pro", "/account/id": "7", "/account/a~1b": "x", "account": "", "/plan/id": "", "/": ""} {
+		got, ok := c.Key(by)
+		require.Equal(t, want, got, by)
+		require.Equal(t, want != "", ok, by)
+	}
+}

@@ -96,11 +96,12 @@ func (s *split) piece(hash uint32) int {
 // Key is the text by which a split tells people apart, of the attribute that it names. False: the context has none, or a value that is no
 // key, such as a list.
 func (c *Context) Key(by string) (string, bool) {
-	if c.TargetingKey != "" && (by == "" || by == targetingKey) {
+	sel, sound := parseSelector(cmp.Or(by, targetingKey))
+	if sel.key && c.TargetingKey != "" {
 		return c.TargetingKey, true
 	}
-	v := findAttribute(c.Attributes, by)
-	if v == nil {
+	v := sel.find(c)
+	if !sound || v == nil {
 		return "", false
 	}
 	return v.Key()

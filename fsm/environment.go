@@ -1,7 +1,13 @@
 package fsm
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -86,4 +92,158 @@ func (e *Environment) clone() *Environment {
 	c := *e
 	c.sorted = &sortedRecords{}
 	return &c
+}
+
+// DeleteEnvironment removes an environment with everything in it. Its audit rows stay.
+type DeleteEnvironment struct {
+	Tenant      string `json:"tenant"`
+	Environment string `json:"environment"`
+}
+
+const verbDeleteEnvironment = "environment.delete"
+
+var deleteEnvironmentRow = row{number: 60, decode: decode[DeleteEnvironment], rights: rights{verbDeleteEnvironment: {Role: RoleAdmin, Reach: ReachTenant}}}
+
+// Verb names the change for audit rows and rights.
+func (DeleteEnvironment) Verb() string { return verbDeleteEnvironment }
+
+func (DeleteEnvironment) row() *row                 { return &deleteEnvironmentRow }
+func (DeleteEnvironment) check() evaluator.Problems { return nil }
+func (DeleteEnvironment) wide() bool                { return true }
+func (DeleteEnvironment) since() int                { return 3 }
+
+func (c DeleteEnvironment) target() Target {
+	return Scope{Tenant: c.Tenant, Environment: c.Environment}.Target(ObjectEnvironment, c.Environment)
+}
+
+func (c DeleteEnvironment) apply(d *draft) error {
+	s := d.state
+	e, ok := s.Environment(c.Tenant, c.Environment)
+	if !ok {
+		return notFound(c, fmt.Sprintf("there is no environment %q in tenant %q; it may be deleted already", c.Environment, c.Tenant))
+	}
+	if err := d.expectOwn(c, max(1, e.revision)); err != nil {
+		return err
+	}
+	if reasons := s.dependents(e); len(reasons) > 0 {
+		return &Error{Kind: KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: e.revision,
+			Detail: "it stays: " + strings.Join(reasons, "; ")}
+	}
+	if err := s.dropEnvironment(e); err != nil {
+		return err
+	}
+	d.created(c, c.Tenant, c.Environment, "environment/"+c.Environment)
+	return nil
+}
+
+// dependents says what speaks against deleting an environment, each with the way out.
+func (s *State) dependents(e *Environment) (reasons []string) {
+	add := func(what string, ids []string, out string) {
+		if len(ids) > 0 {
+			reasons = append(reasons, fmt.Sprintf("%s %s; %s", what, someOf(ids), out))
+		}
+	}
+	if g, _ := s.Governance(e.tenant, e.key); g.Protected {
+		reasons = append(reasons, "it is protected; hoist env policy "+e.key+" --protected=false ends that")
+	}
+	others, after := s.Environments(e.tenant), []string(nil)
+	if len(others) == 1 {
+		reasons = append(reasons, "it is the only environment of the tenant; create another one first")
+	}
+	var promotions []string
+	for _, other := range others {
+		if other == e {
+			continue
+		}
+		// By default changes come from the environment before. For one that nobody protects, another may take that place.
+		g, _ := s.Governance(other.tenant, other.key)
+		if slices.Contains(g.AllowFrom, e.key) && (g.Protected || other.policy != nil && other.policy.AllowFrom != nil) {
+			after = append(after, other.key)
+		}
+		for _, change := range other.changes.listed(other.changes.open) {
+			if change.Promotion != nil && change.Promotion.Source == e.key {
+				promotions = append(promotions, change.ID)
+			}
+		}
+	}
+	add("promotions come from it to", after, "name another source with hoist env policy --allow-from")
+	add("open promotions from it:", promotions, "cancel them")
+	add("open changes:", e.changes.open, "apply, approve or cancel them")
+	add("rollouts that have not ended:", e.rollouts.open, "abort them, and dismiss their previews")
+	var running, routes, tokens []string
+	for _, x := range e.experiments.listed(e.experiments.open) {
+		if x.State.Live() {
+			running = append(running, x.Key)
+		}
+	}
+	add("running experiments:", running, "end them")
+	for _, r := range e.Routes() {
+		routes = append(routes, r.Key)
+	}
+	add("proxies follow routes in it:", routes, "delete these")
+	for _, t := range s.Tokens(e.tenant) {
+		// One that names the environment would also be good for the next of that name. Those of people follow from their groups at each sign-in.
+		if !t.Ended(s.now) && t.Issuer == "" && slices.Contains(t.Environments, e.key) {
+			tokens = append(tokens, t.ID)
+		}
+	}
+	add("tokens are for it:", tokens, "revoke them")
+	return reasons
+}
+
+// someOf names a few of many.
+func someOf(ids []string) string {
+	const few = 3
+	if len(ids) <= few {
+		return strings.Join(ids, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:few], ", "), len(ids)-few)
+}
+
+// dropEnvironment takes an environment out of the state, with large writes to it that are on their way.
+func (s *State) dropEnvironment(e *Environment) error {
+	domain, rest, err := s.leavesOf(e)
+	if err != nil {
+		return err
+	}
+	s.domain.remove(domain)
+	s.rest.remove(rest)
+	scope := Scope{Tenant: e.tenant, Environment: e.key}
+	for {
+		at := slices.IndexFunc(s.staged, func(c *stagedChange) bool { return c.scope == scope })
+		if at < 0 {
+			break
+		}
+		s.staged.drop(at, &s.rest)
+	}
+	t, i, _ := s.tenants.find(e.tenant, e.key)
+	owner := *s.tenants[t]
+	s.domain.remove(orderLeaf(&owner))
+	owner.environments = slices.Delete(slices.Clone(owner.environments), i, i+1)
+	s.domain.add(orderLeaf(&owner))
+	s.tenants = slices.Clone(s.tenants)
+	s.tenants[t] = &owner
+	return nil
+}
+
+// leavesOf is what an environment adds to the two sums of the state. Reading a saved state counts just that, for all kinds of things that an
+// environment holds, so it is saved and read once.
+func (s *State) leavesOf(e *Environment) (domain, rest sum, err error) {
+	var saved bytes.Buffer
+	w := &writer{w: bufio.NewWriter(&saved), crc: castagnoli(), version: s.version}
+	e.save(w)
+	w.end(recordEnd)
+	if err := errors.Join(w.err, w.w.Flush()); err != nil {
+		return domain, rest, err
+	}
+	owner := &tenant{key: e.tenant}
+	l := newLoader(&saved)
+	l.full = "-" // there is no header
+	l.state.epoch, l.state.version, l.state.now, l.state.tenants = s.epoch, s.version, s.now, tenants{owner}
+	l.state.domain.add(orderLeaf(owner))
+	if err := l.records(); err != nil {
+		return domain, rest, fmt.Errorf("fsm: an environment does not read back: %w", err)
+	}
+	l.state.domain.remove(orderLeaf(owner))
+	return l.state.domain, l.state.rest, nil
 }

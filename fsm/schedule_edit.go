@@ -8,7 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// What people do to schedules: make, drop, pause and resume them. What time does to them is in schedule_move.go.
+// What people do to schedules: make, drop, pause and resume them. What time does to them is in schedule.go.
 
 // schedules is what commands and time do to the schedules of an environment.
 type schedules struct{ *draft }

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // Token is a grant that somebody holds the secret of. It is immutable; a change makes a new one.
@@ -177,4 +178,201 @@ func (t *Token) Speaks(user, email string) error {
 		return nil
 	}
 	return fmt.Errorf("the token is of %s and may not act for other users; leave X-User-ID and X-User-Email out, or use a token with act-as", t.Owner)
+}
+
+// The commands of tokens. Their secrets are made by the API; the state holds hashes only.
+
+const (
+	verbBootstrapToken = "token.bootstrap"
+	verbCreateToken    = "token.create"
+	verbRevokeToken    = "token.revoke"
+)
+
+// BootstrapToken makes the first token of a cluster: role admin, everywhere. There is one first token, ever.
+type BootstrapToken struct {
+	ID     string `json:"id"`
+	Digest string `json:"digest"` // SHA-256 of the token's text, hex
+	Owner  string `json:"owner"`
+}
+
+var bootstrapTokenRow = row{number: 27, decode: decode[BootstrapToken], rights: rights{verbBootstrapToken: {Reach: ReachOpen}}}
+
+// Verb names the change for audit rows and rights.
+func (BootstrapToken) Verb() string { return verbBootstrapToken }
+
+func (BootstrapToken) row() *row  { return &bootstrapTokenRow }
+func (BootstrapToken) wide() bool { return true }
+
+func (c BootstrapToken) target() Target {
+	return Target{Tenant: DefaultTenant, Object: ObjectToken, Key: c.ID}
+}
+
+func (c BootstrapToken) check() evaluator.Problems {
+	return append(model.CheckSecretOf(c.ID, c.Digest), model.CheckOwner(c.Owner)...)
+}
+
+// apply makes the first token. Whoever comes second is told how to go on.
+func (c BootstrapToken) apply(d *draft) error {
+	if d.state.Bootstrapped() {
+		return &Error{Kind: KindExists, Op: c.Verb(), Target: "the cluster",
+			Detail: "the first token was made already; use it to create others, or, if it is lost, start one server on loopback with --insecure-no-auth and create one there"}
+	}
+	return addToken(d, c, c.Digest, 0, Grant{Tenant: DefaultTenant, Kind: TokenAdmin, Name: "bootstrap", Everywhere: true,
+		Role: RoleAdmin, Owner: c.Owner, ActAs: true})
+}
+
+// CreateToken makes a token.
+type CreateToken struct {
+	ID     string `json:"id"`
+	Digest string `json:"digest"` // SHA-256 of the token's text, hex
+	Grant
+	For Duration `json:"for,omitzero"` // how long it counts; 0: until it is revoked
+}
+
+var createTokenRow = row{number: 28, decode: decode[CreateToken], rights: rights{verbCreateToken: {Role: RoleAdmin, Reach: ReachTenant}}}
+
+// Verb names the change for audit rows and rights.
+func (CreateToken) Verb() string { return verbCreateToken }
+
+func (CreateToken) row() *row        { return &createTokenRow }
+func (c CreateToken) target() Target { return Target{Tenant: c.Tenant, Object: ObjectToken, Key: c.ID} }
+func (CreateToken) wide() bool       { return true }
+
+func (c CreateToken) apply(d *draft) error {
+	s := d.state
+	if err := d.expectOwn(c, tokenRevision(s, c.ID)); err != nil {
+		return err
+	}
+	if _, exists := s.tenantAt(c.Tenant); !exists {
+		return notFound(c, fmt.Sprintf("there is no tenant %q; correct --tenant or X-Tenant-ID", c.Tenant))
+	}
+	if _, taken := s.Token(c.ID); taken {
+		return &Error{Kind: KindExists, Op: c.Verb(), Target: c.target().String(), Detail: "the id is taken; make another"}
+	}
+	for _, key := range c.Environments {
+		if _, ok := s.Environment(c.Tenant, key); !ok {
+			return notFound(c, fmt.Sprintf("there is no environment %q in tenant %q; create it or name another", key, c.Tenant))
+		}
+	}
+	// Otherwise an admin of one tenant could make themselves admin of all.
+	if by, ok := s.Token(d.proposal.Actor.Token); ok && c.Everywhere && !by.Everywhere {
+		return denied(c.Verb(), c.target(), "a token for every tenant is made with one that is for every tenant")
+	}
+	if !roomForToken(s, c.Tenant) {
+		return tooMany(c, fmt.Sprintf("the tenant has %d tokens; revoke some", maxTokens))
+	}
+	return addToken(d, c, c.Digest, c.For, c.Grant)
+}
+
+func (c CreateToken) check() evaluator.Problems {
+	problems := append(model.CheckSecretOf(c.ID, c.Digest), c.Grant.Check()...)
+	if c.For < 0 {
+		problems = append(problems, problem("/for", "token.for", "a token cannot have expired before it is made")...)
+	}
+	return problems
+}
+
+// RevokeToken ends a token for ever. Revoking twice is the same as once.
+type RevokeToken struct {
+	Tenant string `json:"tenant"`
+	ID     string `json:"id"`
+	Reason string `json:"reason,omitempty"`
+}
+
+var revokeTokenRow = row{number: 29, decode: decode[RevokeToken], rights: rights{verbRevokeToken: {Role: RoleAdmin, Reach: ReachTenant}}}
+
+// Verb names the change for audit rows and rights.
+func (RevokeToken) Verb() string { return verbRevokeToken }
+
+func (RevokeToken) row() *row        { return &revokeTokenRow }
+func (RevokeToken) wide() bool       { return true }
+func (c RevokeToken) target() Target { return Target{Tenant: c.Tenant, Object: ObjectToken, Key: c.ID} }
+
+func (c RevokeToken) check() evaluator.Problems {
+	return append(model.CheckTokenID(c.ID), checkText("/reason", c.Reason, maxReason)...)
+}
+
+func (c RevokeToken) apply(d *draft) error {
+	s := d.state
+	if err := d.expectOwn(c, tokenRevision(s, c.ID)); err != nil {
+		return err
+	}
+	old, ok := s.Token(c.ID)
+	by, limited := s.Token(d.proposal.Actor.Token)
+	limited = limited && !by.Everywhere
+	switch {
+	case !ok || old.Tenant != c.Tenant && limited:
+		return notFound(c, "there is no such token; `hoist token list` shows those of the tenant")
+	case old.Tenant != c.Tenant: // who may end it is told where it is: it may have leaked
+		return notFound(c, fmt.Sprintf("it is a token of tenant %s; say --tenant %s", old.Tenant, old.Tenant))
+	case old.Everywhere && limited:
+		return denied(c.Verb(), c.target(), "a token for every tenant is revoked with one that is for every tenant")
+	}
+	if old.RevokedAt > 0 {
+		d.object = old.Revision
+		return nil
+	}
+	t := *old
+	// RevokedAt 0 would mean that the token still counts.
+	t.RevokedAt, t.RevokedBy, t.Reason, t.Revision = max(1, s.now), d.proposal.Actor, c.Reason, s.index
+	s.tokenTable.put(&t, &s.rest)
+	auditToken(d, c, old, &t, c.Reason)
+	return nil
+}
+
+// roomForToken drops the oldest token that ended when the tenant has as many as it may. False: none has ended. A person whose access was
+// revoked could sign in again if their token was forgotten, so it stays.
+func roomForToken(s *State, tenant string) bool {
+	if s.tokenTable.byID.Len() < maxTokens {
+		return true
+	}
+	count := 0
+	s.EachToken(func(t *Token) {
+		if t.Tenant == tenant {
+			count++
+		}
+	})
+	if count < maxTokens {
+		return true
+	}
+	for _, t := range slices.Backward(s.Tokens(tenant)) {
+		if t.Ended(s.now) && (t.Issuer == "" || t.RevokedAt == 0) {
+			s.tokenTable.drop(t.ID, &s.rest)
+			return true
+		}
+	}
+	return false
+}
+
+func tokenRevision(s *State, id string) uint64 {
+	t, ok := s.Token(id)
+	if !ok {
+		return 0
+	}
+	return t.Revision
+}
+
+func addToken(d *draft, c Command, hash string, lasts Duration, grant Grant) error {
+	s := d.state
+	t := &Token{ID: c.target().Key, Digest: hash, Grant: grant, Created: s.index, Revision: s.index, CreatedAt: s.now, CreatedBy: d.proposal.Actor}
+	if lasts > 0 {
+		t.Expires = s.now + int64(lasts)
+	}
+	s.tokenTable.put(t, &s.rest)
+	auditToken(d, c, nil, t, "")
+	return nil
+}
+
+// auditToken also marks the draft as changed, which is why every change of a token ends here.
+func auditToken(d *draft, c Command, before, after *Token, reason string) {
+	row := Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
+		Tenant: c.target().Tenant, Verb: c.Verb(), Target: nodeName(ObjectToken, after.ID), After: digestOf(mustEncode(after)).Hex(), Reason: reason}
+	if row.Reason == "" {
+		row.Reason = d.proposal.Comment
+	}
+	if before != nil {
+		row.Before = digestOf(mustEncode(before)).Hex()
+	}
+	d.state.audit.append(row)
+	d.object, d.changed = d.state.index, true
 }

@@ -87,7 +87,7 @@ func (g *growth) applies(ctx context.Context) error {
 
 // atRest is the usage of a server that has had nothing to do for some seconds, in which it gives memory back.
 func atRest(ctx context.Context, s *processes.Server) (now used, err error) {
-	const idleSeconds, idleCPU, patience = 4, 0.05, 60
+	const idleSeconds, idleCPU, patience = 5, 0.05, 60
 	for idle, waited := 0, 0; idle < idleSeconds && waited < patience && err == nil; waited++ {
 		before := now
 		timing.SleepUntil(ctx, time.Now().Add(time.Second))

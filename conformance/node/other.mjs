@@ -9,7 +9,7 @@ async function flagd() {
   const { FlagdProvider } = await import("@openfeature/flagd-provider");
   const { hostname, port } = new URL(url);
   await OpenFeature.setProviderAndWait(new FlagdProvider({
-    host: hostname, port: Number(port), selector: `token=${token}`, resolverType: mode,
+    host: hostname, port: Number(port), selector: `token=${token}`, resolverType: mode === "rpc" ? "rpc" : "in-process",
     deadlineMs: 30_000, retryBackoffMs: 100, retryBackoffMaxMs: 200,
   }));
   const client = OpenFeature.getClient();

@@ -46,7 +46,7 @@ func TestExplainSaysWhyAndWhyNot(t *testing.T) {
 	got := does(t, "eval", "new-checkout", "-c", "targetingKey=user-1", "-c", "email=a@other.example", "--explain")
 	require.Contains(t, got, "prerequisite payments-v2")
 	require.Contains(t, got, "no-match     rule staff")
-	require.Contains(t, got, `if email ends-with ["@shop.example"]: no-match (saw "a@other.example")`)
+	require.Contains(t, got, `if email ends-with ["@shop.example"] (ignoreCase): no-match (saw "a@other.example")`)
 	require.Contains(t, got, `if segment ["beta-testers"]`)
 	require.Contains(t, got, "match        default")
 

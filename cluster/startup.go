@@ -22,6 +22,9 @@ func (n startup) open() error {
 	if err := n.openLocal(); err != nil {
 		return err
 	}
+	if err := n.stores.RemoveUnfinishedSnapshots(); err != nil {
+		n.log.Warn("cannot remove an unfinished snapshot; it only takes space", "error", err)
+	}
 	if err := n.keyring.open(); err != nil {
 		return err
 	}

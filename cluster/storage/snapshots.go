@@ -118,3 +118,19 @@ func (s *Stores) SetSnapshotsAside(dir string, damaged []string) (to string, err
 	}
 	return to, nil
 }
+
+// RemoveUnfinishedSnapshots deletes those that a crash interrupted; raft neither reads nor removes them. Raft must not be running.
+func (s *Stores) RemoveUnfinishedSnapshots() error {
+	files, onDisk := s.Snapshots.(*snapshots)
+	if !onDisk {
+		return nil
+	}
+	dir := filepath.Join(string(files.dir), snapshotsDir)
+	entries, err := os.ReadDir(dir)
+	for _, entry := range entries {
+		if filepath.Ext(entry.Name()) == ".tmp" {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, entry.Name())))
+		}
+	}
+	return err
+}

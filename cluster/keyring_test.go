@@ -68,10 +68,18 @@ func TestAKeyIsReplacedUnderWrites(t *testing.T) {
 		listener, dial, err := peer.Listen("127.0.0.1:0", keys, nil)
 		require.NoError(t, err)
 		require.NoError(t, listener.Close())
-		conn, err := dial(address, 5*time.Second)
-		if require.Equal(t, name == "new", err == nil, "%s key: %v", name, err); err == nil {
-			require.NoError(t, conn.Close())
+		probe := func() error {
+			conn, err := dial(address, 5*time.Second)
+			if err == nil {
+				conn.Close()
+			}
+			return err
 		}
+		// A moment after the removal the server closes all connections, once. That may meet the first probe.
+		if err = probe(); err != nil {
+			err = probe()
+		}
+		require.Equal(t, name == "new", err == nil, "%s key: %v", name, err)
 	}
 	// Connections that began with the old key are closed within a second or two. Writes go on over new ones.
 	before := nodes[0].Status().Applied

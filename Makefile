@@ -96,7 +96,7 @@ stats-sim: ## Simulate 20,000 rollouts and experiments each, and write into docs
 
 conformance: ## Run the OpenFeature suite against `hoist dev`, and the official providers of Go, JavaScript, Python and Java (installs them)
 	cd transport/openfeature && $(GO) test ./...
-	cd conformance && $(GO) test .
+	cd conformance && $(GO) test -timeout 20m .
 
 .PHONY: importers
 importers: ## Compare imported flags with the official engines (installs them); IMPORTERS='-seed 2 -flags 1000' for others

@@ -142,6 +142,9 @@ func (t *terms) establish(ctx context.Context) (*leadership, error) {
 	// Entries of earlier leaders were applied just now, and may have moved the time of the state beyond the provisional clock.
 	l := &leadership{term: term, founding: command.ClusterID != ""}
 	l.clock = newClock(t.node.cfg.Hooks.Wall(), correction, t.node.cfg.Store.State().Now())
+	if l.founding && len(t.node.peers.upgrade().Lacking) > 0 {
+		t.node.Look() // the election can be over before the others were first asked which versions they know
+	}
 	if err := t.raiseVersion(ctx, l); err != nil { // a new cluster uses the newest version from its first write on
 		return nil, err
 	}

@@ -1,0 +1,21 @@
+package clustertest_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// Scripts write as soon as a new cluster has a leader, and must not be told to upgrade it.
+func TestANewClusterHasTheNewestVersionBeforeItsFirstWrite(t *testing.T) {
+	for seed := range uint64(40) {
+		synctest.Test(t, func(t *testing.T) {
+			leader := clustertest.Start(t, clustertest.Options{Seed: seed}).WaitLeader()
+			require.Equal(t, fsm.StateVersion, leader.Store().State().ClusterVersion(), "seed %d", seed)
+		})
+	}
+}

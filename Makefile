@@ -169,7 +169,7 @@ bench-node: build package-node bench/node/node_modules/.package-lock.json ## Tim
 CASES ?= 100000
 .PHONY: same-answers same-answers-node
 same-answers: ## Compare the answers of the SDKs with those of Go, on random flags and contexts: SEED=7 CASES=1000000
-	rm -rf bin/cases && $(GO) run ./evaluator/randomcases -seed $(or $(SEED),1) -cases $(CASES) -out bin/cases
+	rm -rf bin/cases && $(GO) run ./transport/client/randomcases -seed $(or $(SEED),1) -cases $(CASES) -out bin/cases
 	@HOIST_CASES=$(CURDIR)/bin/cases $(MAKE) --no-print-directory -k -j 2 same-answers-node same-answers-python
 
 same-answers-node: $(NODE_SDK)/node_modules/.package-lock.json

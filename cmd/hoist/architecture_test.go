@@ -46,7 +46,6 @@ var shared = []string{"cmd/hoist/internal/build", "cmd/hoist/internal/command", 
 // each other, then fsm, then evaluator.
 var architecture = []rule{
 	{folder: "evaluator", modules: []string{semver, murmur, strictJSON}, pure: true},
-	{folder: "evaluator/randomcases", imports: []string{"evaluator"}},
 	{folder: "fsm", imports: []string{"evaluator", "fsm/model"}, modules: []string{semver, strictJSON}, pure: true},
 	{folder: "fsm/model", imports: []string{"evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "fsm/zone"}, // the program's time zones: schedules and requests mean the same ones on every machine
@@ -112,6 +111,7 @@ var architecture = []rule{
 	{folder: "transport/signon", imports: []string{"transport/apierror", "fsm"}, modules: []string{"github.com/coreos/go-oidc/v3", "golang.org/x/oauth2"}},
 	{folder: "transport/client", imports: []string{"transport/api", "transport/sealed", "transport/certificate", "transport/wire", "evaluator"}, modules: []string{connect, protobuf, uuid}},
 	{folder: "transport/client/hoisttest", imports: []string{"transport/client", "evaluator"}},
+	{folder: "transport/client/randomcases", imports: []string{"evaluator"}},
 	{folder: "examples"},
 	{folder: "cmd/hoist", imports: []string{"cmd/hoist/internal/build", "cmd/hoist/internal/program"}},
 	{folder: "cmd/hoist/internal/program", imports: []string{"cmd/hoist/internal", "fsm"}, modules: []string{cobra, pflag, yaml}},

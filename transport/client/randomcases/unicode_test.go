@@ -17,7 +17,7 @@ var update = flag.Bool("update", false, "write the Unicode tables of the Node SD
 
 // Random cases try a few letters. This holds all of them, and fails when a new Go brings a new Unicode.
 func TestNodeHasTheUnicodeTablesOfGo(t *testing.T) {
-	const path = "../../transport/client/node/src/evaluator/unicode.ts"
+	const path = "../node/src/evaluator/unicode.ts"
 	var lower, classes []string
 	for _, r := range unicode.CaseRanges {
 		if distance := r.Delta[unicode.LowerCase]; distance == unicode.UpperLower {
@@ -35,7 +35,7 @@ func TestNodeHasTheUnicodeTablesOfGo(t *testing.T) {
 		}
 		return text
 	}
-	want := fmt.Sprintf(`// Code generated from Unicode %s by "go test ./evaluator/randomcases -update". DO NOT EDIT.
+	want := fmt.Sprintf(`// Code generated from Unicode %s by "go test ./transport/client/randomcases -update". DO NOT EDIT.
 
 /** The letters that have a lower case, and how far away that is. */
 export const LOWER_CASE: [first: number, last: number, step: number, distance: number][] = [
@@ -50,5 +50,5 @@ export const CATEGORIES = new Map([
 	}
 	have, err := os.ReadFile(path)
 	require.NoError(t, err)
-	require.Equal(t, want, string(have), "run go test ./evaluator/randomcases -update")
+	require.Equal(t, want, string(have), "run go test ./transport/client/randomcases -update")
 }

@@ -90,7 +90,7 @@ func (p *fastFollower) begin() (err error) {
 	if err := p.who.May(auth.Procedures[hoistv1connect.SyncServiceFollowProcedure], p.asked.GetEnvironment()); err != nil {
 		return err
 	}
-	p.asked.ReportsUse = p.server.reports(p.who, &p.asked)
+	p.asked.ReportsUse = reportsUse(p.who, &p.asked)
 	p.sent.Header()["Content-Type"] = []string{frameContentType}
 	return nil
 }

@@ -34,7 +34,7 @@ func (s *Server) follow(ctx context.Context, r *hoistv1.FollowRequest, out *conn
 	if err != nil {
 		return err
 	}
-	r.ReportsUse = s.reports(who, r)
+	r.ReportsUse = reportsUse(who, r)
 	return s.followTo(ctx, who.Scope(r.GetEnvironment()), r, out.Send)
 }
 

@@ -57,7 +57,7 @@ func Listen(l net.Listener, cfg ListenerConfig) *Listener {
 // Open gives the listener its server, whose Close closes the listener from now on. It is called once; the channel gives what
 // Server.Serve would return.
 func (l *Listener) Open(s *Server) <-chan error {
-	s.startUseReports()
+	s.use.start()
 	s.lanes.Lock()
 	s.http, s.fast = l.http, append(s.fast, l.lane)
 	s.lanes.Unlock()

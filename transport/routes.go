@@ -92,7 +92,7 @@ func (s *Server) evaluating(d *routeTable, names []string) {
 	d.service(path, evaluation)
 	d.procedure(hoistv1connect.EvaluationServiceWatchProcedure, paced(evaluation))
 	d.procedure(hoistv1connect.SyncServiceFollowProcedure, paced(s.fastFollow(s.followHandler(common...))))
-	d.procedure(hoistv1connect.SyncServiceReportUseProcedure, connect.NewUnaryHandlerSimple(hoistv1connect.SyncServiceReportUseProcedure, s.reportedUse,
+	d.procedure(hoistv1connect.SyncServiceReportUseProcedure, connect.NewUnaryHandlerSimple(hoistv1connect.SyncServiceReportUseProcedure, s.use.receive,
 		append(common, connect.WithSchema(hoistv1.File_hoist_v1_sync_proto.Services().ByName("SyncService").Methods().ByName("ReportUse")))...))
 	d.service(hoistv1connect.NewEventServiceHandler(service.EventService{Auth: s.auth, Places: s.places, Events: s.cfg.Events}, common...))
 	reflector := grpcreflect.NewStaticReflector(append(names, grpchealth.HealthV1ServiceName)...)

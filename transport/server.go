@@ -90,10 +90,8 @@ type Server struct {
 	bridges  map[string]http.Handler // see bridges.go
 	evaluate *fastEvaluation         // see fast_evaluate.go
 	write    *fastWrites             // see fast_write.go; without any procedure on an edge
+	use      *useReporter
 	logger   *slog.Logger
-
-	useOnce sync.Once // starts the reports of use, or prevents that after Close
-	endUse  func()    // ends the reports of use; nil before the first Serve
 
 	lanes sync.Mutex       // guards fast
 	fast  []*lane.Listener // one per port that is served
@@ -164,6 +162,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	if cfg.Traced {
 		s.places.Traces = trace.NewEvaluations(cfg.TraceEvery)
 	}
+	s.use = &useReporter{store: cfg.Store, node: cfg.Node, auth: s.auth, places: s.places, logger: cfg.Logger}
 	s.streams = limit.NewStreams(cfg.MaxStreams, cfg.StreamAge, s.meters)
 	s.hub = stream.NewHub(stream.Config{
 		Live: from.Live,
@@ -248,7 +247,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Serve answers requests that arrive at l until Close. It returns nil after Close, otherwise why it stopped. Evaluations
 // that arrive over plain HTTP/1.1 are served by a lane of their own.
 func (s *Server) Serve(l net.Listener) error {
-	s.startUseReports()
+	s.use.start()
 	fast := lane.Listen(l, laneConfig(s, s.logger, s.cfg.NoFastPath))
 	s.lanes.Lock()
 	s.fast = append(s.fast, fast)
@@ -296,10 +295,7 @@ func (s *Server) leave() {
 // Close asks every follower to go elsewhere, lets requests in flight finish for at most 5 s, and closes the rest. Streams are told
 // first, because they would never finish by themselves.
 func (s *Server) Close() error {
-	s.useOnce.Do(func() {}) // from here on nothing starts
-	if s.endUse != nil {
-		s.endUse()
-	}
+	s.use.stop()
 	s.streams.Drain()
 	s.hub.Drain()
 	s.leave()

@@ -2,7 +2,9 @@ package transport
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -11,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/rest"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // Which flags are in use, so that those that nobody needs can be found. Evaluations note the flags they read in source.Place.Use;
@@ -24,43 +27,63 @@ const (
 	useDay   = 24 * time.Hour
 )
 
-// startUseReports starts reporting, once, on a server that has a log.
-func (s *Server) startUseReports() {
-	if s.cfg.Store == nil || s.cfg.Node == nil {
+// useReporter collects which flags are in use and writes that into the log.
+type useReporter struct {
+	store  *fsm.Store  // nil on an edge, which only collects
+	node   source.Node // likewise
+	auth   *auth.Authenticator
+	places *source.Places
+	logger *slog.Logger
+
+	once sync.Once // starts the loop, or prevents that after stop
+	end  func()    // ends the loop and waits for it; nil before start
+}
+
+// start begins reporting on a server that has a log. Further calls do nothing.
+func (u *useReporter) start() {
+	if u.store == nil || u.node == nil {
 		return
 	}
-	s.useOnce.Do(func() {
+	u.once.Do(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
-		s.endUse = func() { cancel(); <-done }
+		u.end = func() { cancel(); <-done }
 		go func() {
 			defer close(done)
-			s.reportUse(ctx)
+			u.run(ctx)
 		}()
 	})
 }
 
-// reportUse tells the log which flags are in use, until ctx ends.
-func (s *Server) reportUse(ctx context.Context) {
+// stop waits for the loop to end. Nothing starts afterwards.
+func (u *useReporter) stop() {
+	u.once.Do(func() {})
+	if u.end != nil {
+		u.end()
+	}
+}
+
+// run tells the log which flags are in use, until ctx ends.
+func (u *useReporter) run(ctx context.Context) {
 	tick := time.NewTicker(useEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
-			s.noteUse(ctx)
+			u.flush(ctx)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// noteUse reports every environment once. What cannot be reported is found again with the next evaluation.
-func (s *Server) noteUse(ctx context.Context) {
-	state := s.cfg.Store.State()
-	for scope, p := range *s.places.Known.Load() {
+// flush reports every environment once. What cannot be reported is found again with the next evaluation.
+func (u *useReporter) flush(ctx context.Context) {
+	state := u.store.State()
+	for scope, p := range *u.places.Known.Load() {
 		env, ok := state.Environment(scope.Tenant, scope.Environment)
 		if !ok {
-			s.places.Forget(scope)
+			u.places.Forget(scope)
 			continue
 		}
 		today := state.Now() - state.Now()%useDay.Milliseconds()
@@ -76,8 +99,8 @@ func (s *Server) noteUse(ctx context.Context) {
 		for len(flags) > 0 || c.Whole {
 			n := min(len(flags), useRoom)
 			c.Flags, flags = flags[:n], flags[n:]
-			if err := s.proposeUse(ctx, c); err != nil {
-				s.logger.Debug("the use of flags is reported later", "environment", scope.Environment, "error", err)
+			if err := u.propose(ctx, c); err != nil {
+				u.logger.Debug("the use of flags is reported later", "environment", scope.Environment, "error", err)
 				break
 			}
 			c.Whole = false
@@ -85,25 +108,25 @@ func (s *Server) noteUse(ctx context.Context) {
 	}
 }
 
-// proposeUse writes one entry. It has no request id: the use of a flag may be noted twice.
-func (s *Server) proposeUse(ctx context.Context, c fsm.NoteUse) error {
+// propose writes one entry. It has no request id: the use of a flag may be noted twice.
+func (u *useReporter) propose(ctx context.Context, c fsm.NoteUse) error {
 	ctx, cancel := context.WithTimeout(ctx, limit.WriteDeadline)
 	defer cancel()
 	command, err := fsm.EncodeCommand(c)
 	if err != nil {
 		return err
 	}
-	_, err = s.cfg.Node.Propose(ctx, &fsm.Proposal{Actor: fsm.Actor{Kind: fsm.ActorSystem, ID: "use"}, Command: command})
+	_, err = u.node.Propose(ctx, &fsm.Proposal{Actor: fsm.Actor{Kind: fsm.ActorSystem, ID: "use"}, Command: command})
 	return err
 }
 
 // maxReported is how many flags one report names.
 const maxReported = 10_000
 
-// reportedUse takes in what a follower says was evaluated by it, or by those who follow it. From here it goes the way of
+// receive takes in what a follower says was evaluated by it, or by those who follow it. From here it goes the way of
 // what is evaluated here.
-func (s *Server) reportedUse(ctx context.Context, r *hoistv1.ReportUseRequest) (*hoistv1.ReportUseResponse, error) {
-	who, err := s.auth.CallerFrom(ctx)
+func (u *useReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest) (*hoistv1.ReportUseResponse, error) {
+	who, err := u.auth.CallerFrom(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -111,9 +134,9 @@ func (s *Server) reportedUse(ctx context.Context, r *hoistv1.ReportUseRequest) (
 		return nil, rest.Malformed("flags", "at most 10,000 keys in one report; send the rest in another")
 	}
 	scope := who.Scope(r.GetEnvironment())
-	p := s.places.Find(scope)
+	p := u.places.Find(scope)
 	if p == nil {
-		return nil, s.source.Missing(scope)
+		return nil, u.places.Source.Missing(scope)
 	}
 	// Keys that do not exist are passed over: a follower may be behind, and nobody shall fill the log with names.
 	known := p.Live.Snapshot()
@@ -128,7 +151,7 @@ func (s *Server) reportedUse(ctx context.Context, r *hoistv1.ReportUseRequest) (
 	return &hoistv1.ReportUseResponse{}, nil
 }
 
-// reports tells whether a follower will say which flags it evaluates. One that has not the right to cannot, whatever it says.
-func (s *Server) reports(who auth.Caller, r *hoistv1.FollowRequest) bool {
+// reportsUse tells whether a follower will say which flags it evaluates. One that has not the right to cannot, whatever it says.
+func reportsUse(who auth.Caller, r *hoistv1.FollowRequest) bool {
 	return r.GetReportsUse() && who.May(auth.Procedures[hoistv1connect.SyncServiceReportUseProcedure], r.GetEnvironment()) == nil
 }

@@ -28,7 +28,7 @@ type experiment struct {
 	enabled                         bool
 	available                       []scalar
 	listedNone                      bool           // availableValues is there, but empty
-	kind                            evaluator.Type // found by settle, from the values
+	kind                            evaluator.Type // found by typeChecker, from the values
 	platforms                       []platform
 	root                            branch // for everybody whose platform has no branch of its own
 	broken                          bool   // has a finding of severity error
@@ -134,7 +134,7 @@ func (d *document) experiment(n node, archived bool) *experiment {
 	x.available, x.listedNone = d.available(n.get("availableValues"))
 	d.platforms(x, n.get("platforms"))
 	x.root = d.branch(n)
-	d.settle(x)
+	typeChecker{d, x}.check()
 	x.broken = d.errors > 0
 	return x
 }

@@ -63,7 +63,7 @@ func (u *unify) flag(d *document, n node) {
 			if x.kind == evaluator.TypeNumber {
 				values[i] = plainScalar(values[i].text)
 			}
-			d.fits(x, &values[i], list.at)
+			typeChecker{d, x}.fits(&values[i], list.at)
 		}
 		x.available = values
 	}
@@ -96,7 +96,7 @@ func (u *unify) configuration(d *document, n node) {
 		x.root.conditions = append(x.root.conditions, condition{at: item.at, formula: d.formula(item, "flagValue"), value: d.served(item, "flagValue")})
 	}
 	if !x.broken {
-		d.settle(x)
+		typeChecker{d, x}.check()
 	}
 	x.broken = x.broken || d.errors > 0
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/manifest"
 )
 
@@ -180,61 +179,6 @@ func instant(s scalar) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// settle decides the type of the flag and judges its values by it.
-func (d *document) settle(x *experiment) {
-	if x.kind == "" { // the newer form states it
-		x.kind = typeOf(d, x)
-	}
-	x.values(func(v *value) {
-		switch v.kind {
-		case oneValue:
-			d.fits(x, &v.one, v.at)
-		case shareValue:
-			for i := range v.shares {
-				d.fits(x, &v.shares[i].option, v.shares[i].at)
-			}
-			if !v.faulty {
-				d.sum(x, v)
-			}
-		case levelValue:
-			if x.kind != evaluator.TypeBoolean {
-				d.refuse(v.at, "schedule-type", "only a boolean flag takes a schedule")
-				return
-			}
-			d.fits(x, &v.option, v.at)
-		}
-	})
-}
-
-// typeOf follows the available values; a flag that lists none, but says so, follows the values it uses, and without
-// any serves the value in code.
-func typeOf(d *document, x *experiment) evaluator.Type {
-	list := x.available
-	if x.listedNone {
-		x.values(func(v *value) { list = append(list, v.options()...) })
-	}
-	switch {
-	case len(list) == 0 && x.listedNone:
-		return evaluator.TypeString
-	case len(list) == 0:
-		return evaluator.TypeBoolean
-	}
-	kinds := map[scalarKind]bool{}
-	for _, s := range list {
-		kinds[s.kind] = true
-	}
-	switch {
-	case len(kinds) == 1 && kinds[boolScalar]:
-		return evaluator.TypeBoolean
-	case len(kinds) == 1 && kinds[numberScalar]:
-		return evaluator.TypeNumber
-	}
-	if len(kinds) > 1 {
-		d.report(x.flagAt, manifest.SeverityInfo, "mixed-types", "the available values have several types: all are read as text")
-	}
-	return evaluator.TypeString
-}
-
 func (v *value) options() []scalar {
 	switch v.kind {
 	case oneValue:
@@ -249,66 +193,6 @@ func (v *value) options() []scalar {
 		return []scalar{v.option}
 	}
 	return nil
-}
-
-// fits judges one value by the type and the list of the flag. The service itself puts the values of boolean flags in quotes.
-func (d *document) fits(x *experiment, s *scalar, at place) {
-	if plain := plainScalar(s.text); x.kind == evaluator.TypeBoolean && s.kind == textScalar && plain.kind == boolScalar {
-		*s = plain
-	}
-	switch {
-	case s.kind == codeScalar:
-		return
-	case x.kind == evaluator.TypeBoolean && s.kind != boolScalar,
-		x.kind == evaluator.TypeNumber && (s.kind != numberScalar || math.IsInf(s.number, 0) || math.IsNaN(s.number)):
-		d.refuse(at, "value-type", "%q is not a %s, as the other values of the flag are (correct it, or list it in availableValues)", s.text, x.kind)
-		return
-	case x.kind == evaluator.TypeString && s.kind != textScalar:
-		s.kind = textScalar
-	}
-	if len(x.available) == 0 {
-		return
-	}
-	for _, listed := range x.available {
-		if listed.text == s.text || x.kind == evaluator.TypeBoolean && same(listed, *s) {
-			return
-		}
-	}
-	d.warn(at, "value-unlisted", "%q is not among the available values (add it there)", s.text)
-}
-
-// tolerance is how far shares may miss the whole and still mean it: 33.33 three times.
-const tolerance = 100
-
-// sum settles what the shares leave over. A small difference is taken for rounding and goes to the last share, a larger one is the rest.
-// Shares of more than everybody are refused.
-func (d *document) sum(x *experiment, v *value) {
-	sum := 0
-	for _, s := range v.shares {
-		sum += s.percentage
-	}
-	if x.kind == evaluator.TypeBoolean && len(v.shares) == 1 {
-		v.rest = whole - sum
-		return
-	}
-	last := &v.shares[len(v.shares)-1]
-	switch {
-	case sum == whole:
-	case sum > whole+tolerance:
-		d.refuse(v.at, "split-sum", "the shares add up to %s %%, more than everybody", percent(sum))
-	case sum < whole-tolerance:
-		v.rest = whole - sum
-		to := "the value in code"
-		if x.kind == evaluator.TypeBoolean {
-			to = "false"
-		}
-		d.warn(v.at, "split-sum", "the shares add up to %s %%; the rest gets %s", percent(sum), to)
-	case last.percentage+whole-sum < 0:
-		d.refuse(v.at, "split-sum", "the shares add up to %s %%, more than everybody", percent(sum))
-	default:
-		d.report(v.at, manifest.SeverityInfo, "split-rounded", "the shares add up to %s %%; the last one takes the difference", percent(sum))
-		last.percentage += whole - sum
-	}
 }
 
 // percent writes thousandths of a percent as people do: 12500 is 12.5.

@@ -18,7 +18,7 @@ import (
 func (c *converter) template(spec, given field) (out []fsm.Metric) {
 	spec.only([]string{"args", "metrics", "dryRun", "measurementRetention"}, nil)
 	args, hashes := c.arguments(spec.get("args"), given)
-	whole := mustText(spec.get("metrics").node)
+	whole := scalars(spec.get("metrics").node)
 	for _, m := range spec.get("metrics").items() {
 		whole += string(manifest.Text(c.in.Providers[m.get("name").text()]))
 		out = append(out, c.metric(m, args, hashes))
@@ -39,16 +39,18 @@ func names(text, argument string) bool {
 	return regexp.MustCompile(`\{\{\s*args\.` + regexp.QuoteMeta(argument) + `\s*\}\}`).MatchString(text)
 }
 
-// mustText is a piece of the file as text; what was read can be written.
-func mustText(n *yaml.Node) string {
-	if n == nil {
-		return ""
+// scalars joins the texts below a node, to be searched for arguments. Each node counts once: aliases may repeat it, or form a cycle.
+func scalars(root *yaml.Node) string {
+	var text strings.Builder
+	seen := map[*yaml.Node]bool{}
+	for rest := []*yaml.Node{root}; len(rest) > 0; rest = rest[1:] {
+		if n := resolve(rest[0]); n != nil && !seen[n] {
+			seen[n] = true
+			text.WriteString(n.Value + "\n")
+			rest = append(rest, n.Content...)
+		}
 	}
-	text, err := yaml.Dump(n)
-	if err != nil {
-		return ""
-	}
-	return string(text)
+	return text.String()
 }
 
 // arguments are those of the template, overridden by those of the Rollout, overridden by those of the caller. hashes names
@@ -102,7 +104,7 @@ func (c *converter) metric(f field, args, hashes map[string]string) fsm.Metric {
 		n := c.number(limit, args)
 		m.ConsecutiveErrorLimit = &n
 	}
-	provider := mustText(f.get("provider").node)
+	provider := scalars(f.get("provider").node)
 	if ours, ok := c.in.Providers[m.Name]; ok {
 		c.replace(f, &m, ours, args)
 		provider = string(manifest.Text(ours))

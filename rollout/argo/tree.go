@@ -56,7 +56,15 @@ func (f field) refuse(reason string, args ...any) {
 
 func (f field) exists() bool { return f.node != nil }
 
-// get finds a member.
+// resolve follows a YAML alias. Left as it is, it would read as an empty value: a pause without an end, or no condition.
+func resolve(n *yaml.Node) *yaml.Node {
+	if n != nil && n.Kind == yaml.AliasNode {
+		return n.Alias
+	}
+	return n
+}
+
+// get finds a member. A missing one is a field too, so lookups can be chained without checks.
 func (f field) get(name string) field {
 	out := field{c: f.c, path: strings.TrimPrefix(f.path+"."+name, ".")}
 	if f.node == nil || f.node.Kind != yaml.MappingNode {
@@ -64,7 +72,7 @@ func (f field) get(name string) field {
 	}
 	for i := 0; i+1 < len(f.node.Content); i += 2 {
 		if f.node.Content[i].Value == name {
-			out.node = f.node.Content[i+1]
+			out.node = resolve(f.node.Content[i+1])
 		}
 	}
 	return out
@@ -87,7 +95,7 @@ func (f field) items() (out []field) {
 		return nil
 	}
 	for i, n := range f.node.Content {
-		out = append(out, field{c: f.c, node: n, path: fmt.Sprintf("%s[%d]", f.path, i)})
+		out = append(out, field{c: f.c, node: resolve(n), path: fmt.Sprintf("%s[%d]", f.path, i)})
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -159,13 +160,21 @@ func places(tree fs.FS, out *cloudbees.Exported, o cloudbees.Options, prune bool
 	if err != nil {
 		return nil, nil, err
 	}
+	// A file need not be named after its flag, so the name that a new flag would get may be in use.
+	taken := map[string]bool{}
+	for object, name := range there.Paths {
+		taken[name] = !prune || out.Objects[object] != ""
+	}
 	placed = map[string][]byte{}
-	for object, name := range out.Objects {
-		data := out.Files[name]
-		if old, ok := there.Paths[object]; ok && cloudbees.Archived(old) == cloudbees.Archived(name) {
-			name = old
+	for object, usual := range out.Objects {
+		name, ok := there.Paths[object]
+		if !ok || cloudbees.Archived(name) != cloudbees.Archived(usual) {
+			name = usual
+			for n := 2; taken[name]; n++ {
+				name = fmt.Sprintf("%s+%d.yaml", strings.TrimSuffix(usual, ".yaml"), n) // no key has a +
+			}
 		}
-		placed[name] = data
+		placed[name] = out.Files[usual]
 	}
 	for object, name := range there.Paths {
 		_, written := placed[name]

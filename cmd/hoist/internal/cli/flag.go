@@ -260,7 +260,7 @@ FROM and TO, or the last two.`,
 // showHistory says what each version changed, the newest first; for programs it gives the definitions.
 func showHistory(ctx context.Context, a *command.App, history historyCall, request *hoistv1.HistoryRequest, object string) error {
 	most := int(request.GetLimit())
-	if a.Output == "table" && most < 1000 {
+	if a.Output == "table" && most >= 0 && most < 1000 {
 		request.Limit++ // the oldest version shown is compared with the one before it
 	}
 	got, err := history(ctx, request)

@@ -299,16 +299,20 @@ func drifted(env *fsm.Environment, c *fsm.Change) ([]fsm.ChangeItem, error) {
 	return items, nil
 }
 
-// lastInto is the newest promotion that was executed in an environment.
+// lastInto is the promotion that was executed last in an environment, which need not be the one created last.
 func (s promotionService) lastInto(state *fsm.State, who auth.Caller, target string) (string, error) {
 	env, err := readable(state, who, target)
 	if err != nil {
 		return "", err
 	}
+	var last *fsm.Change
 	for _, c := range env.Changes() {
-		if c.Kind == fsm.ChangePromotion && c.Status == fsm.ChangeCompleted {
-			return c.ID, nil
+		if c.Kind == fsm.ChangePromotion && c.Status == fsm.ChangeCompleted && (last == nil || c.Executed > last.Executed) {
+			last = c
 		}
+	}
+	if last != nil {
+		return last.ID, nil
 	}
 	return "", &fsm.Error{Kind: fsm.KindNotFound, Op: "read drift", Target: "environment " + env.Key(), Detail: "nothing was promoted into it yet"}
 }

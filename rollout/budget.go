@@ -21,7 +21,7 @@ func (s Sources) MeasureBudget(ctx context.Context, environment string, b *fsm.B
 		return fsm.Burn{Failing: clip(err.Error())}
 	}
 	if !r.some { // a metric of another name, or a provider that lost its data, must not open a freeze
-		return fsm.Burn{Failing: fmt.Sprintf("total finds no series in %s: nothing was counted, or it asks for another name", days(b.Span().Of()))}
+		return fsm.Burn{Failing: fmt.Sprintf("the total query finds no series in %s: nothing was counted, or the metric name is wrong", days(b.Span().Of()))}
 	}
 	if math.IsNaN(spent) {
 		return fsm.Burn{Numbers: "no requests in " + days(b.Span().Of())}

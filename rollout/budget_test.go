@@ -163,7 +163,7 @@ func TestABudgetWithoutSeriesKeepsItsFreeze(t *testing.T) {
 		w.provide(values())
 		w.after(2 * time.Minute)
 		require.NotNil(t, frozenDev(w))
-		require.Contains(t, w.burn().Failing, "total finds no series in 30 days")
+		require.Contains(t, w.burn().Failing, "the total query finds no series in 30 days")
 		w.provide(values(math.NaN()))
 		w.after(2 * time.Minute)
 		require.Nil(t, frozenDev(w), "nothing was asked for, so nothing failed")

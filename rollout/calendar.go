@@ -35,7 +35,7 @@ func NewCalendar(cron, name string) (*Calendar, error) {
 	}
 	c := &Calendar{cron: cron, zone: location}
 	if _, err := gronx.NextTickAfter(cron, time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC), true); err != nil {
-		return nil, fmt.Errorf("cron %q never comes", cron)
+		return nil, fmt.Errorf("cron %q matches no date", cron)
 	}
 	return c, nil
 }
@@ -55,14 +55,14 @@ func (c *Calendar) Next(t time.Time) (time.Time, error) {
 	for range 2048 { // as long as local times repeat or fall into a gap
 		next, err := gronx.NextTickAfter(c.cron, local, false)
 		if err != nil || !next.After(local) {
-			return time.Time{}, fmt.Errorf("cron %q does not come after %s", c.cron, t)
+			return time.Time{}, fmt.Errorf("cron %q matches no date after %s", c.cron, t)
 		}
 		if at := instant(next, c.zone); at.After(t) {
 			return at, nil
 		}
 		local = next
 	}
-	return time.Time{}, fmt.Errorf("cron %q does not come after %s", c.cron, t)
+	return time.Time{}, fmt.Errorf("cron %q matches no date after %s", c.cron, t)
 }
 
 // Newest is the newest instant from first on, itself one, that is not after now, and how many there were before it. A

@@ -164,7 +164,7 @@ func checkArguments(at string, p *fsm.Plan, texts []string) (problems evaluator.
 		for _, match := range find.FindAllStringSubmatch(text, -1) {
 			if _, given := p.Analysis.Args[match[1]]; !given && !slices.Contains(builtin(), match[1]) {
 				problems = append(problems, evaluator.Problem{Field: at, Code: "plan.argument", Message: fmt.Sprintf(
-					"nobody gives the argument %q; put it under analysis.args, or use one of %s", match[1], strings.Join(builtin(), ", "))})
+					"the argument %q is not defined; put it under analysis.args, or use one of %s", match[1], strings.Join(builtin(), ", "))})
 			}
 		}
 	}

@@ -352,7 +352,7 @@ func (c *choice) unfinished() (Decision, bool) {
 		d.Why = fmt.Sprintf("the hold has %s left", fsm.Duration(c.r.HoldEnd-c.now))
 		d.Wake = sooner(d.Wake, time.UnixMilli(c.r.HoldEnd))
 	case s.Analysis != nil:
-		d.Why = "the analysis of this step is not through"
+		d.Why = "the analysis of this step has not finished"
 		d.Wake = sooner(d.Wake, c.patienceEnds())
 	}
 	return d, true
@@ -381,12 +381,12 @@ func (c *choice) unproven() (Decision, bool) {
 		return Decision{}, false
 	}
 	if missing := c.r.EvidenceMissing(); len(missing) > 0 {
-		return Decision{Rule: "D8", Why: "the hold is served, but there is no success since the last raise: " + strings.Join(missing, ", "),
+		return Decision{Rule: "D8", Why: "the hold has elapsed, but there is no success since the last raise: " + strings.Join(missing, ", "),
 			Wake: sooner(c.measure(), c.patienceEnds())}, true
 	}
 	if doubtful := c.doubtful(); len(doubtful) > 0 {
 		return Decision{Move: fsm.MoveHold, Pause: fsm.ReasonInconclusive, Rule: "D8",
-			Why: "the hold is served, but more questions ended in errors than in successes: " + strings.Join(doubtful, ", ")}, true
+			Why: "the hold has elapsed, but more measurements ended in errors than in successes: " + strings.Join(doubtful, ", ")}, true
 	}
 	return Decision{}, false
 }
@@ -396,7 +396,7 @@ func (c *choice) forward() Decision {
 	why := "its weight is live"
 	switch s := c.r.Current(); {
 	case s.Hold != nil:
-		why = "the hold is served in full"
+		why = "the hold has elapsed"
 		if len(c.r.OpenRuns()) > 0 {
 			why += " and the evidence is there"
 		}

@@ -37,7 +37,7 @@ func TestCompleteEvidenceCutsAHoldShort(t *testing.T) {
 	})
 }
 
-// Without enough answers since the raise the hold is served in full, and a bad answer still goes back.
+// Without enough answers since the raise the hold has elapsed, and a bad answer still goes back.
 func TestIncompleteEvidenceServesTheHold(t *testing.T) {
 	within(t, func(w *world) {
 		w.flag("f")

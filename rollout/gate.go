@@ -101,7 +101,7 @@ func (p *Controller) askGate(ctx context.Context, environment string, r *fsm.Rol
 	}
 	why := m.Detail
 	if m.Verdict == fsm.VerdictSuccessful || m.Verdict == fsm.VerdictFailed {
-		why = fmt.Sprintf("the result is %s; it takes %s", shown(&m), by.SuccessCondition)
+		why = fmt.Sprintf("the result is %s; the gate opens when %s", shown(&m), by.SuccessCondition)
 		if m.Detail != "" {
 			why += "; " + m.Detail
 		}

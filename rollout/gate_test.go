@@ -33,7 +33,7 @@ func TestAllGatesAreListedAndMustBeOpenTogether_S0_19(t *testing.T) {
 		id := w.start(gated(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + upGate))
 		w.after(time.Second)
 		require.Equal(t, []string{"hours closed: opens Sat 1 Jan 09:00 UTC", "rules open: the environment asks for no approval",
-			"up closed: the result is [0]; it takes result[0] == 1"}, w.gates(id))
+			"up closed: the result is [0]; the gate opens when result[0] == 1"}, w.gates(id))
 		require.False(t, w.get(id).NeedsHuman())
 		before := w.entries()
 		w.after(8 * time.Hour)
@@ -147,7 +147,7 @@ func TestWrongGatesAreNamed(t *testing.T) {
 		`{name: g, window: {days: [mon], zone: Berlin}}`:                                        `"Berlin" is no time zone`,
 		`{name: g, approval: {of: [bob, Bob]}}`:                                                 "named twice",
 		`{name: g, web: {url: payments}}`:                                                       "no http or https address",
-		`{name: g, web: {url: "http://p/{{args.x}}"}}`:                                          `nobody gives the argument "x"`,
+		`{name: g, web: {url: "http://p/{{args.x}}"}}`:                                          `the argument "x" is not defined`,
 		`{name: g, web: {url: "http://p"}, interval: 1h}`:                                       "from 1s to 10m",
 		`{name: g, web: {url: "http://p", jsonPath: $.ok}}`:                                     "which result opens the gate",
 		`{name: g, prometheus: {address: "http://p", query: up}, successCondition: result > 0}`: "write result[0]",

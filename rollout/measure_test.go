@@ -239,7 +239,7 @@ func TestPlansAreReadStrictly(t *testing.T) {
 		"a receiver":            {base + "steps: [{setWeight: 10}, {hold: 1m}]\nanalysis: none\nnotify: [releases]\n", "/notify/0", "webhook:NAME"},
 		"a condition":           {with(`failureCondition: "result >", prometheus: {address: "http://p", query: "{{args.cohort}}"}`), "/analysis/background/metrics/0/failureCondition", "does not compile"},
 		"an unknown name in it": {with(`failureCondition: "rezult > 1", prometheus: {address: "http://p", query: "{{args.cohort}}"}`), "/analysis/background/metrics/0/failureCondition", "does not compile"},
-		"an argument":           {with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}{{args.shop}}"}`), "/analysis/background/metrics/0", "nobody gives the argument"},
+		"an argument":           {with(`failureCondition: "result > 1", prometheus: {address: "http://p", query: "{{args.cohort}}{{args.shop}}"}`), "/analysis/background/metrics/0", `the argument "shop" is not defined`},
 		"a number in quotes":    {with(`failureLimit: "1"`), "/analysis/background/metrics/0/failureLimit", "must be a whole number without quotes"},
 		"a fraction":            {with(`failureLimit: 1.5`), "/analysis/background/metrics/0/failureLimit", "must be a whole number"},
 		"a span without a unit": {with(`initialDelay: 30`), "/analysis/background/metrics/0/initialDelay", "with its unit: 30s"},

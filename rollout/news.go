@@ -75,7 +75,7 @@ func (n *news) pass(now time.Time, state *fsm.State) time.Time {
 	}
 	if err := n.controller.propose(n.ctx, n.term, nil, c); err != nil {
 		if !expectedRefusal(err) {
-			n.controller.Logger.Warn("changes could not be told to webhooks and will be told again", "error", err)
+			n.controller.Logger.Warn("changes could not be queued for webhooks; trying again", "error", err)
 		}
 		return now.Add(retryAfter)
 	}
@@ -88,7 +88,7 @@ func (n *news) gather(state *fsm.State) (next uint64, notices []fsm.Telling) {
 	rows := state.Audit(n.next-1, newsRows)
 	lost := rows[0].Seq > n.next
 	if lost {
-		n.controller.Logger.Warn("more was changed at once than webhooks can be told; the audit log has it", "changes", rows[0].Seq-n.next)
+		n.controller.Logger.Warn("too many changes at once to send to webhooks; the audit log has all of them", "changes", rows[0].Seq-n.next)
 	}
 	room := entryBytes
 	for len(rows) > 0 {

@@ -12,14 +12,14 @@ func parsePath(text string) ([]any, error) {
 	text = strings.TrimSuffix(strings.TrimPrefix(text, "{"), "}")
 	rest, ok := strings.CutPrefix(text, "$")
 	if text != "" && !ok {
-		return nil, fmt.Errorf("%q is no path: it begins with $, for example $.data.ok", text)
+		return nil, fmt.Errorf("%q is not a JSON path: it begins with $, for example $.data.ok", text)
 	}
 	var out []any
 	for rest != "" {
 		var part any
 		var err error
 		if part, rest, err = pathPart(rest); err != nil {
-			return nil, fmt.Errorf("%q is no path: %w", text, err)
+			return nil, fmt.Errorf("%q is not a JSON path: %w", text, err)
 		}
 		out = append(out, part)
 	}

@@ -66,7 +66,7 @@ func TestARolloutIsJudgedByWhatItsProxiesCount(t *testing.T) {
 	}{
 		"healthy":               {one: counted(100, 1), two: counted(100, 2), verdict: fsm.VerdictSuccessful, detail: "3 of 200 requests to v2 failed"},
 		"poisoned":              {one: counted(15, 0), two: counted(15, 9), verdict: fsm.VerdictFailed, detail: "9 of 30"},
-		"too few":               {one: counted(5, 5), verdict: fsm.VerdictNoData, detail: "1 of 2 proxies counted; it takes 20 requests"},
+		"too few":               {one: counted(5, 5), verdict: fsm.VerdictNoData, detail: "1 of 2 proxies counted; a verdict needs 20 requests"},
 		"a part is no success":  {one: counted(100, 0), two: broken, verdict: fsm.VerdictNoData, detail: "two: no socket"},
 		"a part can fail":       {one: counted(100, 50), two: broken, verdict: fsm.VerdictFailed, detail: "two: no socket"},
 		"of an earlier step":    {one: counted(100, 0), behind: true, verdict: fsm.VerdictNoData, detail: "one has no recent counts"},

@@ -108,7 +108,7 @@ func (o *outbox) commit(now time.Time) time.Time {
 		return now.Add(settledEvery)
 	}
 	if !expectedRefusal(err) {
-		o.controller.Logger.Warn("what was delivered could not be recorded and will be said again", "error", err)
+		o.controller.Logger.Warn("webhook deliveries could not be recorded; trying again", "error", err)
 	}
 	o.settled = slices.Concat(list, rest, o.settled)
 	return now.Add(retryAfter)

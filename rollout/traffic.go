@@ -93,7 +93,7 @@ func errorRate(state *fsm.State, at place, by *model.Traffic, variant string, no
 	out := Answer{Partial: strings.Join(missing, "; "),
 		Note: fmt.Sprintf("%d of %d requests to %s failed; %d of %d proxies counted", sum.Errors, sum.Requests, sum.Target, counting, len(route.Outputs))}
 	if least := cmp.Or(by.MinRequests, minRequests); sum.Requests < uint64(least) {
-		out.Note += fmt.Sprintf("; it takes %d requests", least)
+		out.Note += fmt.Sprintf("; a verdict needs %d requests", least)
 	} else {
 		out.Value = float64(sum.Errors) / float64(sum.Requests)
 	}

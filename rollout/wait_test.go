@@ -100,7 +100,7 @@ func TestMoreErrorsThanSuccessesAskAPerson(t *testing.T) {
 		r := w.get(id)
 		require.Equal(t, []fsm.Reason{fsm.ReasonInconclusive}, waits(r))
 		require.Equal(t, fsm.Percent(10_000), r.Weight)
-		require.Contains(t, r.Waiting()[0].Why, "more questions ended in errors than in successes: errors")
+		require.Contains(t, r.Waiting()[0].Why, "more measurements ended in errors than in successes: errors")
 		w.provide(values(0))
 		w.after(time.Hour)
 		require.Equal(t, fsm.PhasePaused, w.get(id).Phase, "a person was asked")

@@ -112,7 +112,7 @@ func (b *Book) find(address *url.URL) (found *provider, err error) {
 		}
 	}
 	if found == nil {
-		return nil, fmt.Errorf("%s://%s%s is below no url of the servers' metrics_file", address.Scheme, address.Host, address.Path)
+		return nil, fmt.Errorf("%s://%s%s is not under any url in the servers' metrics_file; add it there", address.Scheme, address.Host, address.Path)
 	}
 	return found, nil
 }

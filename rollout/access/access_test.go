@@ -62,7 +62,7 @@ func TestAFileNamesAllThatMayBeAsked(t *testing.T) {
 	}
 	for _, address := range []string{"http://metrics.example.com/prom", "https://metrics.example.com/", "https://metrics.example.com:8443/prom",
 		"https://metrics.example.com/prom/../admin", "https://metrics.example.com/prom/%2e%2e/admin", "https://metrics.example.com.evil.test/prom"} {
-		require.ErrorContains(t, b.Covers(address), "below no url of the servers' metrics_file", address)
+		require.ErrorContains(t, b.Covers(address), "not under any url in the servers' metrics_file", address)
 	}
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("it was asked") }))
 	defer other.Close()

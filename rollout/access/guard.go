@@ -17,7 +17,7 @@ var clouds = []netip.Addr{netip.MustParseAddr("fd00:ec2::254"), netip.MustParseA
 // judge refuses the addresses under which clouds give a machine its credentials.
 func judge(to netip.Addr) error {
 	if to = to.Unmap().WithZone(""); to.IsLinkLocalUnicast() || slices.Contains(clouds, to) {
-		return fmt.Errorf("%s is an address where clouds keep secrets of the machine; a metrics_file can allow it", to)
+		return fmt.Errorf("%s is a cloud metadata address; a metrics_file can allow it", to)
 	}
 	return nil
 }
@@ -46,7 +46,7 @@ func guarded(proxy choice, lookup func(ctx context.Context, network, host string
 			return through, judge(at)
 		}
 		if last := host[strings.LastIndex(host, ".")+1:]; host == "metadata.google.internal" || last != "" && last[0] >= '0' && last[0] <= '9' {
-			return nil, fmt.Errorf("%s may stand for an address where clouds keep secrets of the machine; a metrics_file can allow it", host)
+			return nil, fmt.Errorf("%s may stand for a cloud metadata address; a metrics_file can allow it", host)
 		}
 		addresses, err := lookup(r.Context(), "ip", host)
 		if err != nil {

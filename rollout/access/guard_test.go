@@ -17,7 +17,7 @@ var secretAddresses = []string{"169.254.169.254", "fe80::1", "::ffff:169.254.169
 func TestSecretsOfTheMachineAreNotAskedFor(t *testing.T) {
 	for _, address := range secretAddresses {
 		at := netip.AddrPortFrom(netip.MustParseAddr(address), 80)
-		require.ErrorContains(t, refuseSecrets("tcp", at.String(), nil), "secrets of the machine", address)
+		require.ErrorContains(t, refuseSecrets("tcp", at.String(), nil), "cloud metadata address", address)
 	}
 	require.NoError(t, refuseSecrets("tcp", "10.0.0.1:9090", nil))
 }

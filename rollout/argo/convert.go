@@ -135,7 +135,7 @@ func (c *converter) plan(root field) *fsm.Plan {
 	for i, s := range p.Steps { // nothing is behind a last raise but the completion
 		if i == len(p.Steps)-1 && s.SetWeight != nil {
 			field{c: c, node: strategy.get("canary").get("steps").node, path: "spec.strategy.canary.steps"}.refuse(
-				"the last step raises and nothing follows it; put a pause or an analysis behind it")
+				"the last step raises the weight and nothing follows it; add a pause or an analysis after it")
 		}
 	}
 	return p
@@ -185,7 +185,7 @@ func (c *converter) step(s field) (out fsm.Step) {
 		out.Hold = &fsm.Hold{For: c.span(given, nil)}
 		if given.text() != "" && out.Hold.For == 0 { // a hold without a time waits for a person
 			out.Hold.For = 1000
-			c.note("%s is %s and became a hold of 1s: something must stand between two raises", given.path, given.text())
+			c.note("%s is %s and became a hold of 1s: two setWeight steps need a wait between them", given.path, given.text())
 		}
 	case s.get("analysis").exists():
 		out.Analysis = &fsm.StepAnalysis{Metrics: c.analysis(s.get("analysis"))}
@@ -199,7 +199,7 @@ func (c *converter) blueGreen(p *fsm.Plan, f field) {
 		[]string{"previewReplicaCount", "scaleDownDelaySeconds", "scaleDownDelayRevisionLimit", "abortScaleDownDelaySeconds", "antiAffinity",
 			"activeMetadata", "previewMetadata", "maxUnavailable"})
 	if f.get("activeService").exists() || f.get("previewService").exists() {
-		c.note("activeService and previewService name Kubernetes services and were left out; the seat of the flag takes their place")
+		c.note("activeService and previewService name Kubernetes services and were left out; the variants of the flag take their place")
 	}
 	p.Strategy = fsm.StrategyBlueGreen
 	b := &fsm.BlueGreen{Preview: fsm.Preview{Segments: c.in.Preview}}
@@ -232,7 +232,7 @@ func (c *converter) analysis(f field, more ...string) (out []fsm.Metric) {
 		t.only([]string{"templateName", "clusterScope"}, nil)
 		template, ok := c.templates[t.get("templateName").text()]
 		if !ok {
-			t.refuse("the file has no AnalysisTemplate %q", t.get("templateName").text())
+			t.refuse("the file has no AnalysisTemplate %q; append it after a line with ---", t.get("templateName").text())
 			continue
 		}
 		patterns = append(patterns, template.get("spec").get("dryRun").items()...)
@@ -255,7 +255,7 @@ func (c *converter) dry(patterns []field, metrics []fsm.Metric) {
 		name := p.get("metricName")
 		pattern, err := regexp.Compile(name.text())
 		if err != nil {
-			name.refuse("%q is no pattern: %v", name.text(), err)
+			name.refuse("%q is not a valid regular expression: %v", name.text(), err)
 			continue
 		}
 		some := len(metrics) == 0 // something else is wrong then
@@ -277,7 +277,7 @@ func (c *converter) dry(patterns []field, metrics []fsm.Metric) {
 func (c *converter) dryRun(p *fsm.Plan) {
 	for _, name := range slices.Sorted(maps.Keys(c.reports)) {
 		if c.decides[name] {
-			c.reports[name].refuse("the metric %s only reports here and decides in another analysis, but a plan has one dryRun for all; call it otherwise in a template of its own", name)
+			c.reports[name].refuse("the metric %s only reports here and decides in another analysis, but a plan has one dryRun for all; give it another name in a separate template", name)
 			continue
 		}
 		p.Analysis.DryRun = append(p.Analysis.DryRun, regexp.QuoteMeta(name))
@@ -292,7 +292,7 @@ func (c *converter) number(f field, args map[string]string) int {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {
-		f.refuse("%q is no whole number", text)
+		f.refuse("%q is not a whole number", text)
 	}
 	return n
 }
@@ -308,7 +308,7 @@ func (c *converter) span(f field, args map[string]string) fsm.Duration {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		f.refuse("%q is no span of time", text)
+		f.refuse("%q is not a duration such as 30s or 10m", text)
 	}
 	return fsm.Duration(d.Milliseconds())
 }

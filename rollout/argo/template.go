@@ -192,7 +192,7 @@ func filled(value any, args map[string]string) any {
 func (c *converter) provider(f field, m *fsm.Metric, args map[string]string) {
 	for _, name := range f.members() {
 		if name != "prometheus" && name != "web" {
-			f.get(name).refuse("hoist has no provider %s; give metric %s one of ours with --provider %s=FILE", name, m.Name, m.Name)
+			f.get(name).refuse("hoist has no provider %s; give metric %s a supported one with --provider %s=FILE", name, m.Name, m.Name)
 			return
 		}
 	}

@@ -132,7 +132,7 @@ func (f field) only(known, pods []string) {
 		case f.c.in.Lenient:
 			f.c.note("%s is about pods and was left out", m.path)
 		default:
-			m.refuse("it is about pods, of which a flag has none; --lenient leaves it out with a note")
+			m.refuse("it is about pods and does not apply to flags; --lenient leaves it out with a note")
 		}
 	}
 }

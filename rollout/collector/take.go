@@ -227,7 +227,7 @@ func (t *taking) outcome(o *Outcome) {
 		return
 	}
 	if math.IsNaN(o.Value) || math.Abs(o.Value) > maxValue {
-		t.find(BadValue, 1, "%v is no value that can be added up; send a number between -1e9 and 1e9", o.Value)
+		t.find(BadValue, 1, "%v is out of range; send a number between -1e9 and 1e9", o.Value)
 		return
 	}
 	found := false

@@ -26,7 +26,7 @@ const (
 func (q Question) PeoplePerVariant() (int64, error) {
 	treated := q.Rate * (1 + q.Change)
 	if !(q.Rate > 0 && q.Rate < 1) || !(treated > 0 && treated < 1) || q.Change == 0 {
-		return 0, errors.New("a rate and what it becomes lie between 0 % and 100 %, and the change is not 0")
+		return 0, errors.New("the rate must be between 0 % and 100 % before and after the change, and the change must not be 0")
 	}
 	// Textbooks give the order of size.
 	few := int64(min(8*(q.Rate*(1-q.Rate)+treated*(1-treated))/math.Pow(treated-q.Rate, 2), 2*mostAsked))
@@ -50,11 +50,11 @@ func (q Question) PeoplePerVariant() (int64, error) {
 // SmallestChange asks the other way round: which rise of the rate do so many people per variant notice?
 func (q Question) SmallestChange(people float64) (float64, error) {
 	if !(q.Rate > 0 && q.Rate < 1) || !(people >= looks && people <= mostAsked) {
-		return 0, errors.New("a rate lies between 0 % and 100 %, and each variant gets from 50 to a hundred million people")
+		return 0, errors.New("the rate must be between 0 % and 100 %, and each variant needs from 50 to a hundred million people")
 	}
 	small, large := 0.0, 0.999*(1/q.Rate-1) // nearly everybody has the event then
 	if q.Change = large; !q.noticed(int64(people)) {
-		return 0, errors.New("so few people notice no rise of this rate: take more days")
+		return 0, errors.New("too few people to detect any rise of this rate: plan more days")
 	}
 	for large-small > large/50 {
 		if q.Change = (small + large) / 2; q.noticed(int64(people)) {

@@ -21,5 +21,5 @@ func TestThePlannerAsksTheRealTestInBothWays(t *testing.T) {
 	_, err = experiment.Question{Rate: 0.01, Change: 1e-6}.PeoplePerVariant()
 	require.ErrorContains(t, err, "more than a hundred million", "at once, without simulating them")
 	_, err = experiment.Question{Rate: 0.99}.SmallestChange(50)
-	require.ErrorContains(t, err, "take more days")
+	require.ErrorContains(t, err, "plan more days")
 }

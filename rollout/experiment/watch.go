@@ -76,7 +76,7 @@ func (w *Watched) words(m fsm.MetricOutcomes, stable, candidate fsm.OutcomeCount
 	case stable.People+candidate.People == 0:
 		return fmt.Sprintf("nobody was counted since the weight changed; people are counted %s after they first see a variant", Span(m.Metric.Window.Of()+outcomes.Late))
 	case min(stable.People, candidate.People) < fewest:
-		return fmt.Sprintf("%d people with the new variant and %d with the old one were counted since the weight changed; it takes %d each", candidate.People, stable.People, fewest)
+		return fmt.Sprintf("%d people with the new variant and %d with the old one were counted since the weight changed; a verdict needs %d each", candidate.People, stable.People, fewest)
 	}
 	d := estimated(measured(m.Metric, stable), measured(m.Metric, candidate), 1)
 	direction := 0

@@ -40,7 +40,7 @@ func TestWhatAMetricSaysAboutARollout(t *testing.T) {
 		"a margin, not proven yet": {watched(50, 1, [2]int64{100, 100}, [2]int64{5, 5}, 5), experiment.Undecided, true, "checkout errors: no difference, -99.1 to 99.1 %; not decided yet"},
 		"a margin that is proven":  {watched(50, 5, [2]int64{100, 100}, [2]int64{5, 5}, 20), experiment.Harmless, true, "checkout errors: no difference, -45.3 to 45.3 %"},
 		"nobody":                   {watched(50, 0, [2]int64{}, [2]int64{}, 0), experiment.Harmless, false, "checkout errors: nobody was counted since the weight changed; people are counted 7 minutes after they first see a variant"},
-		"too few":                  {watched(10, 0, [2]int64{90, 10}, [2]int64{5, 1}, 1), experiment.Harmless, false, "checkout errors: 10 people with the new variant and 90 with the old one were counted since the weight changed; it takes 20 each"},
+		"too few":                  {watched(10, 0, [2]int64{90, 10}, [2]int64{5, 1}, 1), experiment.Harmless, false, "checkout errors: 10 people with the new variant and 90 with the old one were counted since the weight changed; a verdict needs 20 each"},
 		"a split that is wrong":    {watched(50, 0, [2]int64{100, 50}, [2]int64{1, 40}, 20), experiment.Untrusted, false, "people are split 67:33 instead of 50:50, so no number can be trusted"},
 		"everybody has it":         {watched(100, 0, [2]int64{0, 100}, [2]int64{0, 5}, 20), experiment.Harmless, true, "checkout errors: 5.0 % of 2000 people; nobody is left to compare with"},
 		"people of another weight": {raised, experiment.Harmless, false, "checkout errors: nobody was counted since the weight changed; people are counted 7 minutes after they first see a variant"},

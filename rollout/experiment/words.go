@@ -50,7 +50,7 @@ func (r *Results) about(metric int, variant string) string {
 	m, d := r.Metrics[metric], r.arm(metric, variant).Difference
 	text := fmt.Sprintf("%s is %s: %s %s", variant, d.Verdict, cmp.Or(m.Name, m.Key), d.text(m.Kind))
 	if higher := (d.Verdict == Better) == (m.Good == fsm.GoodUp); d.Estimate != 0 && higher != (d.Estimate > 0) {
-		text += "; it was proven earlier and has turned since, so look at how it went"
+		text += "; this was significant earlier, but the estimate has reversed since, so check the history"
 	}
 	if !m.PerPerson() {
 		text += "; requests were counted, not people, so it may be less sure than it looks"

@@ -159,7 +159,7 @@ func (h haproxy) ask(ctx context.Context, command string) (string, error) {
 		return "", err
 	}
 	if _, err := io.WriteString(connection, command+"\n"); err != nil {
-		return "", fmt.Errorf("HAProxy takes no command: %w", err)
+		return "", fmt.Errorf("cannot send a command to HAProxy: %w", err)
 	}
 	answer, err := io.ReadAll(connection)
 	if err != nil {

@@ -69,7 +69,7 @@ func (k *Keeper) exchange(ctx context.Context) {
 			}
 			first = false
 		} else if !lost && ctx.Err() == nil {
-			k.Logger.Warn("no server tells the routes; proxies keep what they have, and flags go on moving it", "error", err)
+			k.Logger.Warn("cannot fetch routes from any server; the known routes stay and still follow their flags", "error", err)
 		}
 		lost = err != nil
 		pause := time.NewTimer(askEvery)
@@ -87,7 +87,7 @@ func (k *Keeper) warnOfUnknown(routes []Route) {
 	for _, p := range k.Proxies {
 		for _, key := range p.Routes {
 			if !slices.ContainsFunc(routes, func(r Route) bool { return r.Key == key }) {
-				k.Logger.Warn("the file of proxies names a route that does not exist; create it, or correct the file", "proxy", p.Name, "route", key)
+				k.Logger.Warn("the --proxies-file names a route that does not exist; create it, or correct the file", "proxy", p.Name, "route", key)
 			}
 		}
 	}
@@ -146,7 +146,7 @@ func (k *Keeper) report(r fsm.RouteReport) {
 		return
 	}
 	if r.Problem != "" && old.Problem != r.Problem {
-		k.Logger.Warn("a proxy does not do what its route wants", "proxy", r.Name, "route", r.Route, "problem", r.Problem)
+		k.Logger.Warn("a proxy is out of sync with its route", "proxy", r.Name, "route", r.Route, "problem", r.Problem)
 	}
 	k.reports[at] = r
 	select {

@@ -62,7 +62,7 @@ func TestAProxyOnlyGetsWhatIsNewer(t *testing.T) {
 		{name: "older there", there: old, serves: serving(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
 		{name: "newer there", there: old, serves: serving(t, "one", 4, "stable"), then: old, problem: "it has the split of revision 5 already, and this edge knows revision 4 so far"},
 		{name: "restored", there: old, serves: serving(t, "two", 3, "stable"), then: "3|two|cookie:uid||v1|0,v1"},
-		{name: "another epoch, from a file", there: old, serves: serving(t, "two", 3, "stable"), stale: true, then: old, problem: "its split is of another epoch, and no server says which is newer"},
+		{name: "another epoch, from a file", there: old, serves: serving(t, "two", 3, "stable"), stale: true, then: old, problem: "its split is from another cluster or restore; it stays until this edge reaches a server"},
 		{name: "garbage there", there: "x", serves: serving(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
 		{name: "a flag that is gone", there: old, serves: evaluator.EmptySnapshot("one"), then: old, problem: `flag "checkout" is not there, so the last split stays`},
 		{name: "a proxy that refuses", there: old, serves: serving(t, "one", 7, "stable"), broken: errors.New("no backend v1"), then: old, problem: "no backend v1"},
@@ -119,7 +119,7 @@ func TestAnotherClusterOnTheSameProxyIsNamed(t *testing.T) {
 	one, two := line(t, "7|one|cookie:uid||v1|0,v1"), line(t, "9|two|cookie:uid||v2|0,v2")
 	require.Empty(t, first.bring(t, one).Problem)
 	require.Contains(t, second.bring(t, two).Note, "replaced a split of epoch one")
-	require.Equal(t, "another hoist, of epoch two, writes to it too; let only one of them", first.bring(t, one).Problem)
+	require.Equal(t, "another hoist, of epoch two, writes to it too; remove the proxy from the --proxies-file of one of them", first.bring(t, one).Problem)
 	require.Equal(t, two.Line(), at.lines["shop"])
 }
 

@@ -87,7 +87,7 @@ func (n *splitClients) Write(ctx context.Context, split *Split) error {
 	}
 	for _, source := range sources {
 		if strings.Contains(source, ".") || strings.HasPrefix(source, "cookie:") && strings.Contains(source, "-") {
-			return fmt.Errorf("nginx has no variable for %s; rename it, or take kind nginx", source)
+			return fmt.Errorf("nginx has no variable for %s; rename it, or use kind nginx", source)
 		}
 	}
 	before := maps.Clone(n.lines)

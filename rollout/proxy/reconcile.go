@@ -102,9 +102,9 @@ func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, 
 		}
 		return had, nil
 	case foreign && seen.epoch == want.Epoch:
-		return had, fmt.Errorf("another hoist, of epoch %s, writes to it too; let only one of them", old.Epoch)
+		return had, fmt.Errorf("another hoist, of epoch %s, writes to it too; remove the proxy from the --proxies-file of one of them", old.Epoch)
 	case foreign && !r.Current():
-		return had, errors.New("its split is of another epoch, and no server says which is newer")
+		return had, errors.New("its split is from another cluster or restore; it stays until this edge reaches a server")
 	case foreign:
 		next.incident = fmt.Sprintf("replaced a split of epoch %s, from another cluster or from before a restore", old.Epoch)
 	case old != nil && old.Revision > want.Revision:
@@ -119,7 +119,7 @@ func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, 
 		return had, err
 	}
 	if r.seen[want.Route] = next; next.incident != "" {
-		r.Logger.Warn("a proxy had another split", "proxy", r.proxy.Name, "route", want.Route, "what", next.incident)
+		r.Logger.Warn("a proxy had a different split, which was replaced", "proxy", r.proxy.Name, "route", want.Route, "what", next.incident)
 	}
 	return has, nil
 }
@@ -141,7 +141,7 @@ func (r *reconciler) write(ctx context.Context, want *Split) (State, error) {
 		return State{}, err
 	}
 	if !states[want.Route].is(want) {
-		return State{}, errors.New("it took the split and shows another one")
+		return State{}, errors.New("it accepted the split but reports a different one; check what else configures it")
 	}
 	r.Logger.Info("proxy changed", "proxy", r.proxy.Name, "route", want.Route, "revision", want.Revision, "split", sharesText(want.Shares()), "took", time.Since(began))
 	return states[want.Route], nil

@@ -95,7 +95,7 @@ func (s *Split) Line() string {
 	return strings.TrimSuffix(line, "|")
 }
 
-var errNoSplit = errors.New("it is no split of hoist")
+var errNoSplit = errors.New("the split was not written by hoist")
 
 // ParseLine reads what Line wrote. A line does not name the targets that get nobody.
 func ParseLine(route, line string) (*Split, error) {

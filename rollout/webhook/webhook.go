@@ -71,10 +71,10 @@ func (b *Book) Names() []string {
 func (b *Book) Deliver(ctx context.Context, n *fsm.Notice) error {
 	r, ok := b.receivers[n.To]
 	if !ok {
-		return errors.New("the leader's file of webhooks does not name the receiver")
+		return errors.New("the leader's webhooks_file does not name the receiver")
 	}
 	if !b.Serves(n.To, n.Tenant) {
-		return fmt.Errorf("the file of webhooks does not let tenant %s use it: %w", n.Tenant, rollout.ErrRefused)
+		return fmt.Errorf("webhooks_file does not let tenant %s use it: %w", n.Tenant, rollout.ErrRefused)
 	}
 	body, err := formats[cmp.Or(r.Format, formatJSON)](n)
 	if err != nil {
@@ -87,7 +87,7 @@ func (b *Book) Deliver(ctx context.Context, n *fsm.Notice) error {
 func (b *Book) send(ctx context.Context, r receiver, id string, body []byte) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(body))
 	if err != nil {
-		return errors.New("its url does not make a request")
+		return errors.New("its url is not valid")
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "hoist")

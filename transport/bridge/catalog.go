@@ -122,7 +122,7 @@ func (c *Catalog) renew(p *source.Place, s *evaluator.Snapshot, flag *evaluator.
 	t.off = Off(Constant(s, flag))
 	form, err := c.protocol.Flag(s, flag)
 	if other := c.cfg.Places.Others[p.Scope].Of(flag.Key()); other != nil {
-		err = fmt.Errorf("this edge takes it from its source %q, and has no rules of it to pass on", other.Name)
+		err = fmt.Errorf("this edge gets it from its source %q and does not have its rules", other.Name)
 	}
 	if err == nil && form != nil {
 		t.text, err = json.Marshal(form)

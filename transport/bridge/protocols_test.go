@@ -49,7 +49,7 @@ func TestWhatAProtocolCannotSayIsNamed(t *testing.T) {
 		{`attribute: /a/b, operator: matches, values: [x]`, "no operator matches", "nested"},
 		{share + `values: [10-20%]`, "the hash unleash", "begins at 0 %"},
 		{share + `values: [20%], negate: true`, "the hash unleash", "begins at 0 %"},
-		{share + `values: [20%]}, {` + share + `values: [30%]`, "the hash unleash", "one share at most"},
+		{share + `values: [20%]}, {` + share + `values: [30%]`, "the hash unleash", "one percentage rollout at most"},
 	} {
 		content, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(`flags: [{key: f, type: boolean, enabled: true, off: b,
   variants: [{key: a, value: true}, {key: b, value: false}], default: {variant: b}, rules: [{id: r, then: {variant: a}, if: [{` + c.clause + `}]}]}]`)})

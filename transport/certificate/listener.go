@@ -52,7 +52,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	if errors.As(err, &other) && other.Conn != nil && slices.Contains([]string{"GET /", "HEAD ", "POST ", "PUT /", "PATCH", "DELET", "OPTIO", "PRI *"}, string(other.RecordHeader[:])) {
 		answerInClear(other.Conn)
 	}
-	c.logger.Debug("no TLS connection came about", "client", c.RemoteAddr().String(), "error", err)
+	c.logger.Debug("the TLS handshake failed", "client", c.RemoteAddr().String(), "error", err)
 	return n, err
 }
 

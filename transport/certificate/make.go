@@ -92,7 +92,7 @@ func openAuthority(cert, key string) (*tls.Certificate, error) {
 		return nil, fmt.Errorf("the authority cannot be used: %w", err)
 	}
 	if !pair.Leaf.IsCA {
-		return nil, fmt.Errorf("%s is no authority's certificate", cert)
+		return nil, fmt.Errorf("%s is not a CA certificate", cert)
 	}
 	return &pair, nil
 }

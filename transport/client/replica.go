@@ -375,7 +375,7 @@ func (r *Replica) take(a *assembly, m *hoistv1.FollowResponse) error {
 	case a.epoch != served.Epoch && m.GetProgress() == nil:
 		return nil // epochs have no order: the mark that follows tells a restore from a node that missed it
 	case a.epoch != served.Epoch && known.Before(served.KnownAt):
-		err = fmt.Errorf("it serves epoch %s and knows less of the present than epoch %s, which is served here", a.epoch, served.Epoch)
+		err = fmt.Errorf("it serves epoch %s and is less up to date than epoch %s, which is served here", a.epoch, served.Epoch)
 		*a = *r.served()
 		return err
 	case a.epoch == served.Epoch && known.Before(served.KnownAt):

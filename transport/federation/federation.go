@@ -139,7 +139,7 @@ func (h *health) failed(public string, cause error) {
 
 func (h *health) worked() {
 	if h.trouble.Swap(nil) != nil {
-		h.logger.Info("a source is in order again")
+		h.logger.Info("a source has recovered")
 	}
 }
 

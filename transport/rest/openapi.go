@@ -140,7 +140,7 @@ func parameters(query map[string]jsontext.Value) document {
 		"UserID":      header("X-User-ID", "Whom a token that may act for people acts for."),
 		"UserEmail":   header("X-User-Email", "Likewise, their address."),
 		"Idempotency": header("Idempotency-Key", "At most 64 bytes. The same key on the same path with the same body is the same request: it happens once."),
-		"Correlation": header("X-Correlation-ID", "Names the caller's whole undertaking; kept in the audit rows. At most 128 bytes."),
+		"Correlation": header("X-Correlation-ID", "Ties related requests together; kept in the audit rows. At most 128 bytes."),
 		"Comment":     header("Hoist-Comment", "Why; kept in the audit rows. At most 512 bytes."),
 		"Change":      header(auth.HeaderChange, "Do not write: open a change with this title, which others approve."),
 		"ChangeID":    header(auth.HeaderChangeID, "Do not write: give the waiting change with this id the write instead."),

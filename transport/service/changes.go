@@ -57,7 +57,7 @@ func findChange(state *fsm.State, who auth.Caller, id string) (*fsm.Environment,
 	env, c, ok := state.Change(who.Tenant, id)
 	if !ok {
 		return nil, nil, &fsm.Error{Kind: fsm.KindNotFound, Op: "get change", Target: id,
-			Detail: "tenant " + who.Tenant + " has no such promotion or change; list them with their ids"}
+			Detail: "tenant " + who.Tenant + " has no such promotion or change request; `hoist promotion list` and `hoist change list` show the ids"}
 	}
 	return env, c, who.May(auth.Right{Verb: fsm.VerbReadConfig}, env.Key())
 }

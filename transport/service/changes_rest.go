@@ -259,7 +259,7 @@ func (a approvalREST) act(ctx context.Context, r *rest.Call) (*rest.Reply, error
 		return a.config(ctx, r)
 	}
 	if !slices.Contains([]string{"approve", "reject", "request-changes", "apply", "schedule", "cancel"}, name) {
-		return nil, &fsm.Error{Kind: fsm.KindNotFound, Detail: "there is nothing here; what waits is approved, rejected, applied, scheduled, cancelled, or sent back by request-changes"}
+		return nil, &fsm.Error{Kind: fsm.KindNotFound, Detail: "there is no such action; use approve, reject, request-changes, apply, schedule or cancel"}
 	}
 	move, err := moveBody(a.calendars, r.Body, name)
 	if err != nil {

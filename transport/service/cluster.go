@@ -206,7 +206,7 @@ func (s clusterService) Finalize(ctx context.Context, _ *hoistv1.FinalizeRequest
 	}
 	upgrader, ok := admin.(Upgrader)
 	if !ok {
-		return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Detail: "this node cannot end an upgrade"}
+		return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Detail: "this server cannot finalize an upgrade"}
 	}
 	if err := upgrader.Finalize(ctx); err != nil {
 		return nil, err
@@ -222,7 +222,7 @@ func (s clusterService) Keyring(ctx context.Context, r *hoistv1.KeyringRequest) 
 	}
 	keeper, ok := admin.(KeyringKeeper)
 	if !ok {
-		return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Detail: "this node shares no keys with others"}
+		return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Detail: "this server has no gossip keyring"}
 	}
 	if !slices.Contains([]string{"list", "install", "use", "remove"}, r.GetAction()) {
 		return nil, &fsm.Error{Kind: fsm.KindMalformed, Op: "read", Target: "action", Detail: "use list, install, use or remove"}

@@ -91,16 +91,16 @@ func (s EventService) hide(scope fsm.Scope, r *hoistv1.RecordEventsRequest) (hid
 func validTimes(r *hoistv1.RecordEventsRequest) error {
 	bad := func(t *timestamppb.Timestamp) bool { return t != nil && !t.IsValid() }
 	if bad(r.GetSentAt()) {
-		return rest.Malformed("sentAt", "it is no time")
+		return rest.Malformed("sentAt", "must be a valid timestamp")
 	}
 	for i, e := range r.GetExposures() {
 		if bad(e.GetAt()) {
-			return rest.Malformed(fmt.Sprintf("exposures[%d].at", i), "it is no time")
+			return rest.Malformed(fmt.Sprintf("exposures[%d].at", i), "must be a valid timestamp")
 		}
 	}
 	for i, e := range r.GetOutcomes() {
 		if bad(e.GetAt()) {
-			return rest.Malformed(fmt.Sprintf("outcomes[%d].at", i), "it is no time")
+			return rest.Malformed(fmt.Sprintf("outcomes[%d].at", i), "must be a valid timestamp")
 		}
 	}
 	return nil

@@ -129,7 +129,7 @@ func (s experimentService) replace(ctx context.Context, r *rest.Call) (*rest.Rep
 		return nil, err
 	}
 	if plan.Key != r.Key {
-		return nil, complaint("/key", "key.path", "is another key than that of the path; leave it out")
+		return nil, complaint("/key", "key.path", "differs from the key in the path; leave it out")
 	}
 	return s.answer(ctx, r, r.Key, fsm.PutExperiment{Scope: r.Scope, Plan: plan})
 }
@@ -148,7 +148,7 @@ func (s experimentService) act(ctx context.Context, r *rest.Call) (*rest.Reply, 
 		move = other
 	}
 	if !slices.Contains([]string{"start", "pause", "resume", "ship", "keep", "archive"}, move) {
-		return nil, &fsm.Error{Kind: fsm.KindNotFound, Detail: "there is no such move; an experiment is started, paused, resumed, shipped, kept or archived"}
+		return nil, &fsm.Error{Kind: fsm.KindNotFound, Detail: "there is no such action; use start, pause, resume, ship, keep or archive"}
 	}
 	in := struct {
 		Variant string `json:"variant"`
@@ -216,7 +216,7 @@ func (s experimentService) putMetric(ctx context.Context, r *rest.Call) (*rest.R
 		return nil, err
 	}
 	if m.Key != r.Key {
-		return nil, complaint("/key", "key.path", "is another key than that of the path; leave it out")
+		return nil, complaint("/key", "key.path", "differs from the key in the path; leave it out")
 	}
 	receipt, err := s.write(ctx, requestOfRoute(r), s.readable(fsm.PutMetric{Scope: r.Scope, Metric: m}))
 	if err != nil {

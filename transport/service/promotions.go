@@ -22,7 +22,7 @@ type promotionService struct{ *writer }
 func findPromotion(state *fsm.State, who auth.Caller, id string) (*fsm.Environment, *fsm.Change, error) {
 	env, c, err := findChange(state, who, id)
 	if err == nil && c.Kind != fsm.ChangePromotion {
-		err = &fsm.Error{Kind: fsm.KindNotFound, Op: "get promotion", Target: id, Detail: "it is a change, not a promotion; ask for it under approvals"}
+		err = &fsm.Error{Kind: fsm.KindNotFound, Op: "get promotion", Target: id, Detail: "it is a change request, not a promotion; use `hoist change`, or /api/v1/config/approvals"}
 	}
 	return env, c, err
 }
@@ -294,7 +294,7 @@ func drifted(env *fsm.Environment, c *fsm.Change) ([]fsm.ChangeItem, error) {
 	items, kept := env.Drift(c)
 	if !kept {
 		return nil, &fsm.Error{Kind: fsm.KindState, Op: "read drift", Target: "promotion " + c.ID, State: string(c.Status),
-			Detail: "it is " + string(c.Status) + ": only a promotion that was executed, and is not too old to remember, can drift"}
+			Detail: "it is " + string(c.Status) + ": drift is known only for executed promotions whose details are still kept"}
 	}
 	return items, nil
 }

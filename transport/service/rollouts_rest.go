@@ -97,7 +97,7 @@ func (s rolloutREST) show(_ context.Context, r *rest.Call) (*rest.Reply, error) 
 func (s rolloutREST) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	move := r.HTTP.PathValue("move")
 	if !slices.Contains([]string{"pause", "resume", "promote", "skip", "approve", "abort", "dismiss", "retry"}, move) {
-		return nil, &fsm.Error{Kind: fsm.KindNotFound, Detail: "there is no such move; a rollout is paused, resumed, promoted, skipped, approved, aborted, dismissed or retried"}
+		return nil, &fsm.Error{Kind: fsm.KindNotFound, Detail: "there is no such action; use pause, resume, promote, skip, approve, abort, dismiss or retry"}
 	}
 	in := struct {
 		Reason string `json:"reason"`

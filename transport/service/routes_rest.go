@@ -120,7 +120,7 @@ func (s routeService) replace(ctx context.Context, r *rest.Call) (*rest.Reply, e
 		return nil, err
 	}
 	if plan.Key != r.Key {
-		return nil, complaint("/key", "key.path", "is another key than that of the path; leave it out")
+		return nil, complaint("/key", "key.path", "differs from the key in the path; leave it out")
 	}
 	return s.answer(ctx, r, r.Key, fsm.PutRoute{Scope: r.Scope, Plan: plan})
 }

@@ -235,7 +235,7 @@ func (s scheduleService) instant(field, text, zone string) (string, error) {
 	}
 	at, err := readTime(s.calendars, text, zone)
 	if err != nil {
-		return "", complaint(field, "schedule.at", fmt.Sprintf("%q is not a time such as 2026-12-24T18:00:00Z, or 2026-12-24T18:00 on the clocks of timezone", text))
+		return "", complaint(field, "schedule.at", fmt.Sprintf("%q is not a time such as 2026-12-24T18:00:00Z, or 2026-12-24T18:00 together with timezone", text))
 	}
 	return fsm.Instant(at.UnixMilli()), nil
 }

@@ -68,7 +68,7 @@ func (d *document) gate(n node) (any bool) {
 	case n.kind == scalarNode && n.scalar.text == "or":
 		return true
 	}
-	d.refuse(n.at, "operator", "the gate is and or or")
+	d.refuse(n.at, "operator", "the logic gate must be 'and' or 'or'")
 	return false
 }
 
@@ -252,13 +252,13 @@ func (d *document) count(p *predicate, v node, kind shape) {
 		high = 2
 	case pairShape:
 		low, high = 2, 2
-		d.report(v.at, manifest.SeverityInfo, "in-between-bounds", "the bounds themselves are not in between")
+		d.report(v.at, manifest.SeverityInfo, "in-between-bounds", "in-between excludes both bounds")
 	}
 	if len(p.operands) < low || len(p.operands) > high {
 		d.refuse(v.at, "operand-missing", "%s does not take %d operands", p.operator, len(p.operands))
 	}
 	if kind == patternShape && len(p.operands) > 0 && !admitted(p.pattern()) {
-		d.warn(v.at, "regex", "%q is not a pattern of RE2: the test never holds (correct the pattern)", p.operands[0].text)
+		d.warn(v.at, "regex", "%q is not an RE2 regular expression: the test never holds (correct the pattern)", p.operands[0].text)
 	}
 }
 

@@ -124,7 +124,7 @@ func (d *document) experiment(n node, archived bool) *experiment {
 	x.labels = d.labels(n.get("labels"))
 	if e := n.get("enabled"); !e.missing() {
 		if e.kind != scalarNode || e.scalar.kind != boolScalar {
-			d.refuse(e.at, "shape", "enabled is true or false")
+			d.refuse(e.at, "shape", "enabled must be true or false")
 		}
 		x.enabled = e.scalar.isTrue()
 	}
@@ -146,7 +146,7 @@ func (d *document) header(n node) {
 		return
 	}
 	if v.kind != scalarNode || v.scalar.text != "1" && !strings.HasPrefix(v.scalar.text, "1.") {
-		d.warn(v.at, "version", "version %q of the form is not known here (this reads %s)", v.scalar.text, formatVersion)
+		d.warn(v.at, "version", "format version %q is not known (hoist reads %s)", v.scalar.text, formatVersion)
 	}
 }
 
@@ -160,7 +160,7 @@ func (d *document) keys(n node, severity manifest.Severity, known ...string) {
 		if near := nearest(e.key, known); near != "" {
 			hint = "did you mean " + near + "?"
 		}
-		d.report(e.at, severity, "key-unknown", "%q is not a key of this place (%s)", e.key, hint)
+		d.report(e.at, severity, "key-unknown", "%q is not a known key here (%s)", e.key, hint)
 	}
 }
 

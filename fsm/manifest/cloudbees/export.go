@@ -58,7 +58,7 @@ type exporter struct {
 
 func (e *exporter) refuse(kind, key string, err error) {
 	f := manifest.Finding{File: kind + "/" + key, Severity: manifest.SeverityError, Rule: "not-expressible",
-		Message: "the form has no words for " + kind + " " + strconv.Quote(key) + ": " + err.Error()}
+		Message: "the CloudBees format cannot express " + kind + " " + strconv.Quote(key) + ": " + err.Error()}
 	var why *inexpressible
 	if errors.As(err, &why) {
 		f.Path = why.field
@@ -140,7 +140,7 @@ func (e *exporter) takeBack(back *Imported, kind, key, at string) {
 	name := e.out.Objects[kind+"/"+key]
 	delete(e.out.Files, name)
 	delete(e.out.Objects, kind+"/"+key)
-	err := cannot(at, "it would come back changed")
+	err := cannot(at, "importing the exported file would give a different definition")
 	for _, f := range back.Findings {
 		if f.File == name && f.Severity == manifest.SeverityError {
 			err = cannot(at, "%s", f.Message)

@@ -48,7 +48,7 @@ func (im *importer) flag(x *experiment) {
 		Enabled: x.enabled, Archived: x.archived, Annotations: map[string]string{}}}
 	if b.flag.Key != x.flag {
 		b.note(annotationName, x.flag)
-		im.report(x.file, x.flagAt, manifest.SeverityInfo, "renamed", fmt.Sprintf("%q is no key; the flag is %s here", x.flag, b.flag.Key))
+		im.report(x.file, x.flagAt, manifest.SeverityInfo, "renamed", fmt.Sprintf("%q is not a valid key; the flag is renamed to %s", x.flag, b.flag.Key))
 	}
 	b.list()
 	b.platforms()

@@ -66,13 +66,13 @@ type lifting struct {
 func (l *lifter) experiment(f *evaluator.Flag) (*experiment, error) {
 	switch {
 	case f.Kind == evaluator.KindConfig:
-		return nil, cannot("/kind", "a config is not a flag there")
+		return nil, cannot("/kind", "CloudBees has no configs")
 	case f.Type == evaluator.TypeObject:
-		return nil, cannot("/type", "there are no objects there")
+		return nil, cannot("/type", "CloudBees has no object values")
 	case f.Off != "":
-		return nil, cannot("/off", "a flag that is off gives the value in code there")
+		return nil, cannot("/off", "CloudBees has no off variant: a disabled flag serves the default in code")
 	case len(f.Prerequisites) > 0:
-		return nil, cannot("/prerequisites", "only conditions depend on flags there")
+		return nil, cannot("/prerequisites", "CloudBees has no prerequisites; test the other flag in a rule instead")
 	case f.Default == nil:
 		return nil, cannot("/default", "it has no default")
 	}
@@ -127,7 +127,7 @@ func (w *lifting) rules() error {
 		first := list[0]
 		id := ruleID.FindStringSubmatch(first.ID)
 		if id == nil {
-			return cannot("/rules/"+first.ID, "conditions have no ids of their own there")
+			return cannot("/rules/"+first.ID, "CloudBees has no rule ids; name the rules c1, c2 and so on")
 		}
 		n := 1
 		// c1.2 and c1.3 are other ways in which condition c1 can hold.
@@ -161,7 +161,7 @@ func (w *lifting) rule(id []string, rules []evaluator.Rule) error {
 		}
 		to, skip = &p.branch, 1
 	} else if id[4] != "" {
-		return cannot(at, "conditions have no ids of their own there")
+		return cannot(at, "CloudBees has no rule ids; name the rules c1, c2 and so on")
 	}
 	value, err := w.value(at+"/then", rules[0].ID, rules[0].Then)
 	if err != nil {
@@ -183,7 +183,7 @@ func (w *lifting) rule(id []string, rules []evaluator.Rule) error {
 // platform finds or adds the platform whose rules have the prefix.
 func (w *lifting) platform(prefix string, r evaluator.Rule) (*platform, error) {
 	if len(r.If) == 0 || r.If[0].Operator != evaluator.OpIn || w.property(r.If[0].Attribute) != platformName || len(r.If[0].Values) != 1 {
-		return nil, cannot("/rules/"+r.ID+"/if", "a rule with this id tests the platform first")
+		return nil, cannot("/rules/"+r.ID+"/if", "a rule whose id has a platform prefix must test the platform first")
 	}
 	name := r.If[0].Values[0].AsString()
 	if n := len(w.x.platforms); n > 0 && w.x.platforms[n-1].name == name {
@@ -224,7 +224,7 @@ func (w *lifting) once(at, by, salt string) error {
 		by = targetingKey
 	}
 	if w.split && (w.sticky != by || w.salt != salt) {
-		return cannot(at, "all shares of a flag have one stickiness property and one seed there")
+		return cannot(at, "in CloudBees all splits of a flag have the same stickiness property and seed")
 	}
 	w.split, w.sticky, w.salt = true, by, salt
 	return nil
@@ -233,7 +233,7 @@ func (w *lifting) once(at, by, salt string) error {
 // shares lifts a split. The value in code has no entry there: it gets what the other shares leave over.
 func (w *lifting) shares(at string, s *evaluator.Split) (value, error) {
 	if s.Missing != "" {
-		return value{}, cannot(at+"/split/missing", "there is no value for people without a stickiness property there")
+		return value{}, cannot(at+"/split/missing", "CloudBees has no value for users without the stickiness property")
 	}
 	if err := w.once(at+"/split", s.By, s.Salt); err != nil {
 		return value{}, err
@@ -241,7 +241,7 @@ func (w *lifting) shares(at string, s *evaluator.Split) (value, error) {
 	v := value{kind: shareValue}
 	for _, weight := range s.Weights {
 		if weight.Variant == "" {
-			return value{}, cannot(at+"/split", "no share goes on to the next rule there")
+			return value{}, cannot(at+"/split", "in CloudBees a share cannot fall through to the next rule")
 		}
 		option, ok := w.option(weight.Variant)
 		if !ok {
@@ -262,7 +262,7 @@ func (w *lifting) shares(at string, s *evaluator.Split) (value, error) {
 // levels lifts a schedule. The form has no value beside it, so the flag must declare what people have before the first level.
 func (w *lifting) levels(at string, s evaluator.Serve, from *fsm.Schedule) (value, error) {
 	if s.Variant != from.Base {
-		return value{}, cannot(at, "a schedule starts from %s there", from.Base)
+		return value{}, cannot(at, "in CloudBees the flag must serve %s before its schedule starts", from.Base)
 	}
 	if err := w.once(at, from.By, from.Salt); err != nil {
 		return value{}, err
@@ -297,9 +297,9 @@ func (l *lifter) property(attribute string) string {
 func (l *lifter) group(s *evaluator.Segment) (*targetGroup, error) {
 	switch {
 	case len(s.Include)+len(s.Exclude) > 0:
-		return nil, cannot("/include", "there are no lists of members there")
+		return nil, cannot("/include", "CloudBees has no member lists; use a rule instead")
 	case s.By != "":
-		return nil, cannot("/by", "there are no lists of members there")
+		return nil, cannot("/by", "CloudBees has no member lists; use a rule instead")
 	case len(s.Rules) == 0:
 		return nil, cannot("/rules", "a target group needs a test")
 	}
@@ -312,7 +312,7 @@ func (l *lifter) group(s *evaluator.Segment) (*targetGroup, error) {
 			return nil, err
 		}
 		if g.any && len(tests) != 1 {
-			return nil, cannot(at, "groups join their tests all by and, or all by or, there")
+			return nil, cannot(at, "a CloudBees target group cannot mix 'and' with 'or'")
 		}
 		g.tests = append(g.tests, tests...)
 	}

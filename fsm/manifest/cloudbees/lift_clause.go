@@ -36,7 +36,7 @@ func (w *lifting) condition(rules []evaluator.Rule, skip int) (condition, error)
 	if c, ok := foldTypes(ways); ok {
 		return c, nil
 	}
-	return condition{}, cannot("/rules/"+rules[0].ID, "these alternatives cannot be said in one condition")
+	return condition{}, cannot("/rules/"+rules[0].ID, "these alternatives cannot be expressed in one condition")
 }
 
 // foldProperties joins ways that differ in one property test each: the second form of builder.ways, backwards.
@@ -130,11 +130,11 @@ func (r *clauseReader) place(i int) string { return r.at + "/if/" + strconv.Itoa
 // others have another text, the file does not come back the same and is refused then.
 func (w *lifting) dependsOn(c *condition, clause evaluator.Clause, at string) error {
 	if c.dependency != nil {
-		return cannot(at, "a condition depends on one flag there")
+		return cannot(at, "a CloudBees condition depends on one flag at most")
 	}
 	to := w.flags[clause.Attribute]
 	if to == nil || len(clause.Values) == 0 {
-		return cannot(at, "flag %s is not there", clause.Attribute)
+		return cannot(at, "flag %s is not in the export", clause.Attribute)
 	}
 	for _, v := range to.Variants {
 		if v.Key == clause.Values[0].AsString() && v.Value != nil {
@@ -154,7 +154,7 @@ func (r *clauseReader) joins(c *condition, clause evaluator.Clause, i int) error
 	for _, v := range clause.Values {
 		name, ok := r.groups[v.AsString()]
 		if !ok {
-			return cannot(r.place(i), "segment %s is not there", v.AsString())
+			return cannot(r.place(i), "segment %s is not in the export", v.AsString())
 		}
 		m.names = append(m.names, name)
 	}
@@ -163,7 +163,7 @@ func (r *clauseReader) joins(c *condition, clause evaluator.Clause, i int) error
 		return nil
 	}
 	if len(m.names) != 1 || m.gate != anyGroup || c.group.gate == noGroup || c.group.gate == anyGroup && len(c.group.names) > 1 {
-		return cannot(r.place(i), "a condition has one test of groups there")
+		return cannot(r.place(i), "a CloudBees condition has one target group test at most")
 	}
 	c.group.gate = allGroups
 	c.group.names = append(c.group.names, m.names...)
@@ -248,17 +248,17 @@ func (r *clauseReader) predicate(clauses []evaluator.Clause, i int) (predicate, 
 	c := clauses[i]
 	p := predicate{property: r.lifter.property(c.Attribute)}
 	if strings.HasPrefix(c.Attribute, "/") && p.property == c.Attribute {
-		return p, i, cannot(r.place(i)+"/attribute", "there are no paths into objects there")
+		return p, i, cannot(r.place(i)+"/attribute", "CloudBees has no nested attributes")
 	}
 	if c.IgnoreCase {
-		return p, i, cannot(r.place(i)+"/ignoreCase", "texts are compared as they are there")
+		return p, i, cannot(r.place(i)+"/ignoreCase", "CloudBees cannot ignore case")
 	}
 	if text := r.note(annotationRegex, i); text != "" && isNever(c) {
 		p.operator, p.operands = "regex", []scalar{{kind: textScalar, text: text}}
 		return p, i, nil
 	}
 	if p.operator = operatorOf(c); p.operator == "" {
-		return p, i, cannot(r.place(i)+"/operator", "there is no test like %s with these settings there", c.Operator)
+		return p, i, cannot(r.place(i)+"/operator", "CloudBees has no operator like %s with these settings", c.Operator)
 	}
 	if p.operator == "after" && i+1 < len(clauses) && clauses[i+1].Attribute == c.Attribute && operatorOf(clauses[i+1]) == "before" &&
 		len(c.Values) == 1 && len(clauses[i+1].Values) == 1 {
@@ -268,7 +268,7 @@ func (r *clauseReader) predicate(clauses []evaluator.Clause, i int) (predicate, 
 	}
 	if kind := operatorShapes[p.operator]; kind != noneShape {
 		if kind != listShape && len(c.Values) != 1 {
-			return p, i, cannot(r.place(i)+"/values", "%s takes one operand there", p.operator)
+			return p, i, cannot(r.place(i)+"/values", "%s takes one operand in CloudBees", p.operator)
 		}
 		for _, v := range c.Values {
 			p.operands = append(p.operands, operandOf(v))

@@ -230,7 +230,7 @@ func (r *resolver) mapping(y *yaml.Node, at place, depth int) node {
 			return node{}
 		}
 		if seen[k.Value] {
-			r.refuse(place{line: k.Line, column: k.Column}, "yaml", "key %q stands here twice (remove one)", k.Value)
+			r.refuse(place{line: k.Line, column: k.Column}, "yaml", "key %q appears twice (remove one)", k.Value)
 			return node{}
 		}
 		seen[k.Value] = true

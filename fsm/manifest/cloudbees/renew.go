@@ -14,7 +14,7 @@ func renewed(content fsm.Content) (fsm.Content, manifest.Findings) {
 	var found manifest.Findings
 	tell := func(object string) {
 		found = append(found, manifest.Finding{File: object, Severity: manifest.SeverityWarning, Rule: "missing-property",
-			Message: `"ne false" holds here for people without the property too, and there it does not; apply the exported files to have the same here`})
+			Message: `"ne false" matches users without the property in hoist, but not in CloudBees; apply the exported files to make both agree`})
 	}
 	content.Flags, content.Segments = slices.Clone(content.Flags), slices.Clone(content.Segments)
 	for i, f := range content.Flags {

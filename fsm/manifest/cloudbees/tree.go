@@ -132,7 +132,7 @@ func (s *source) document(d *document, data []byte) {
 	case text == "target-group" && !slices.Contains(dirs, experimentsFolder):
 		s.groups = append(s.groups, d.targetGroup(n))
 	case text == "experiment" || text == "target-group":
-		d.refuse(kind.at, "type", "%s does not belong into this folder (move it, or correct the type)", text)
+		d.refuse(kind.at, "type", "%s does not belong in this folder (move it, or correct the type)", text)
 	default:
 		d.refuse(kind.at, "type", "type %q is not known (write experiment or target-group)", text)
 	}

@@ -113,7 +113,7 @@ func (c typeChecker) sum(v *value) {
 	switch {
 	case sum == whole:
 	case sum > whole+tolerance:
-		c.file.refuse(v.at, "split-sum", "the shares add up to %s %%, more than everybody", percent(sum))
+		c.file.refuse(v.at, "split-sum", "the shares add up to %s %%, more than 100 %%", percent(sum))
 	case sum < whole-tolerance:
 		v.rest = whole - sum
 		to := "the value in code"
@@ -122,7 +122,7 @@ func (c typeChecker) sum(v *value) {
 		}
 		c.file.warn(v.at, "split-sum", "the shares add up to %s %%; the rest gets %s", percent(sum), to)
 	case last.percentage+whole-sum < 0:
-		c.file.refuse(v.at, "split-sum", "the shares add up to %s %%, more than everybody", percent(sum))
+		c.file.refuse(v.at, "split-sum", "the shares add up to %s %%, more than 100 %%", percent(sum))
 	default:
 		c.file.report(v.at, manifest.SeverityInfo, "split-rounded", "the shares add up to %s %%; the last one takes the difference", percent(sum))
 		last.percentage += whole - sum

@@ -119,7 +119,7 @@ func (u *unify) folder(folder, kind string, read func(*document, node)) error {
 				if !ok {
 					u.unreadable++
 				} else if said := d.text(n, "kind"); said != "" && said != kind {
-					d.refuse(n.get("kind").at, "type", "kind %q does not belong into this folder (write %s, or move the file)", said, kind)
+					d.refuse(n.get("kind").at, "type", "kind %q does not belong in this folder (write %s, or move the file)", said, kind)
 				} else {
 					read(d, n)
 				}

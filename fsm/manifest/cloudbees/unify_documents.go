@@ -27,7 +27,7 @@ func (d *document) oneOf(n node, key string, words ...string) string {
 func (d *document) truth(n node, key string) bool {
 	v := n.get(key)
 	if !v.missing() && v.scalar.kind != boolScalar {
-		d.refuse(v.at, "shape", "%s is true or false", key)
+		d.refuse(v.at, "shape", "%s must be true or false", key)
 	}
 	return v.scalar.isTrue()
 }

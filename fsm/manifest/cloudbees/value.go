@@ -77,7 +77,7 @@ func (d *document) list(v *value, n node) {
 		d.keys(item, manifest.SeverityError, "percentage", "option", "from")
 		from := item.get("from")
 		if timed && i > 0 && from.missing() {
-			d.refuse(item.at, "schedule-mixed", "a list is either shares or levels in time (give every entry after the first a from, or none)")
+			d.refuse(item.at, "schedule-mixed", "a list is either a split or a schedule (give every entry after the first a from, or none)")
 			return
 		}
 		percentage, option := d.percentage(item.get("percentage")), item.get("option")
@@ -146,7 +146,7 @@ var always = time.UnixMilli(0).UTC()
 // level adds one level. All levels of a schedule are about one value, and their times rise.
 func (d *document) level(v *value, n, from node, percentage int, option node, i int) {
 	if i > 0 && !same(option.scalar, v.option) {
-		d.refuse(option.at, "schedule-mixed", "the levels of one schedule are for one value")
+		d.refuse(option.at, "schedule-mixed", "all steps of a schedule must have the same option")
 	}
 	v.option = option.scalar
 	at, ok := instant(from.scalar)
@@ -157,7 +157,7 @@ func (d *document) level(v *value, n, from node, percentage int, option node, i 
 		return
 	}
 	if len(v.levels) > 0 && !at.After(v.levels[len(v.levels)-1].from) {
-		d.refuse(n.at, "schedule-order", "the dates of a schedule do not rise")
+		d.refuse(n.at, "schedule-order", "the dates of a schedule must be in ascending order")
 	}
 	v.levels = append(v.levels, level{from: at, percentage: percentage})
 }

@@ -230,7 +230,7 @@ func (it *Item) Pattern(pattern string) bool {
 	var wrong *syntax.Error
 	broken := []syntax.ErrorCode{syntax.ErrMissingParen, syntax.ErrUnexpectedParen, syntax.ErrMissingRepeatArgument, syntax.ErrInvalidRepeatOp, syntax.ErrMissingBracket}
 	if errors.As(err, &wrong) && slices.Contains(broken, wrong.Code) {
-		it.Differs("%q is no pattern and matches nobody", pattern)
+		it.Differs("%q is not a valid regular expression and matches nobody", pattern)
 	} else if err != nil {
 		it.Refuse("the pattern %q is not RE2; write it without look-around and back-references", pattern)
 	}

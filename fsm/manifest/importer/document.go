@@ -66,7 +66,7 @@ func Decode(data []byte, into any) error {
 	case wrong.JSONPointer == "":
 		return fmt.Errorf("an object is expected, not %.40s", bytes.TrimSpace(data))
 	}
-	return fmt.Errorf("%s holds a value that cannot stand there", wrong.JSONPointer)
+	return fmt.Errorf("%s has a value of the wrong type or format", wrong.JSONPointer)
 }
 
 // Decode reads the source of the item, and leaves the item out when it cannot.

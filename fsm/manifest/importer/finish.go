@@ -54,7 +54,7 @@ func (b *Builder) finish() *Result {
 func (g graph) add(it *Item, check func() evaluator.Problems, references func() evaluator.References) {
 	name, n := string(it.Kind)+" "+it.Key, &node{Item: it}
 	if twin := g[name]; twin != nil {
-		const twice = "two have this key; rename one at the source"
+		const twice = "two items have this key; rename one at the source"
 		twin.Refuse(twice)
 		it.Refuse(twice)
 	}
@@ -83,14 +83,14 @@ func (g graph) judge(n *node) {
 	for _, name := range n.needs {
 		other := g[name]
 		if other == nil {
-			n.Refuse("it needs %s, which is not in this import; import what the SDKs are served", name)
+			n.Refuse("it needs %s, which is not in this import; import the full payload that the SDKs fetch", name)
 			continue
 		}
 		switch g.judge(other); {
 		case !other.judged:
 			n.Refuse("it is in a cycle with %s; break the cycle at the source", name)
 		case other.Status == LeftOut:
-			n.Refuse("it needs %s, which is left out; mend that first", name)
+			n.Refuse("it needs %s, which is left out; fix that first", name)
 		case other.Status == Different:
 			n.Differs("it needs %s, which has a difference", name)
 		}
@@ -102,7 +102,7 @@ func (g graph) judge(n *node) {
 		n.segments++
 	}
 	if n.flags > maxFlagChain || n.segments > maxSegmentChain {
-		n.Refuse("at most %d flags and %d segments need each other in a row; shorten the chain", maxFlagChain, maxSegmentChain)
+		n.Refuse("a chain of dependencies has at most %d flags and %d segments; shorten the chain", maxFlagChain, maxSegmentChain)
 	}
 	n.judged = true
 }

@@ -37,7 +37,7 @@ func (b *Builder) Companion(name, suffix string) *Flag {
 	f := &Flag{Item: &Item{Kind: fsm.ObjectFlag, Key: Key(name) + suffix, Status: Exact}}
 	f.Def = evaluator.Flag{Key: f.Key, Enabled: true, Annotations: b.source(Key(name))}
 	if Key(name) != name {
-		f.Differs("%q cannot be a key; ask for the new one", name)
+		f.Differs("%q is not a valid key in hoist; use the new key in your code", name)
 	}
 	b.flags = append(b.flags, f)
 	return f
@@ -51,7 +51,7 @@ func (b *Builder) source(name string) map[string]string {
 func (f *Flag) Named(name string, value Value) string {
 	key := f.add(Key(name), value)
 	if key != name {
-		f.Differs("variant %q is called %s", name, key)
+		f.Differs("variant %q is renamed to %s", name, key)
 	}
 	return key
 }
@@ -118,7 +118,7 @@ func (f *Flag) Default(serve evaluator.Serve) { f.Def.Default = &serve }
 func (f *Flag) Metadata(metadata map[string]Value) {
 	for _, name := range Sorted(metadata) {
 		if !IsScalar(metadata[name]) {
-			f.Differs("metadata %q is dropped: it is no text, number or boolean", name)
+			f.Differs("metadata %q is dropped: it is not a string, number or boolean", name)
 			continue
 		}
 		if f.Def.Metadata == nil {

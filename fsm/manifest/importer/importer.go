@@ -103,7 +103,7 @@ func (s *System) Import(file []byte, o Options) (*Result, error) {
 	case o.Environment != "" && !b.chose:
 		return nil, errors.New("it holds a single environment; leave out --source-env")
 	case len(b.flags) == 0:
-		return nil, fmt.Errorf("it holds no flags of %s", s.Name)
+		return nil, fmt.Errorf("it holds no flags of %s; check the file and --from", s.Name)
 	}
 	return b.finish(), nil
 }

@@ -96,7 +96,7 @@ func (r rule) fit(split *proxy.Split, own []change) error {
 		return nil
 	}
 	if len(shares) > 1 {
-		return fmt.Errorf("backend %s is no target of the route; remove it, or give it weight 0", r.BackendRefs[foreign].Name)
+		return fmt.Errorf("backend %s is not a target of the route; remove it, or give it weight 0", r.BackendRefs[foreign].Name)
 	}
 	for i := range own {
 		if own[i].to > 0 {
@@ -156,7 +156,7 @@ func (h *httpRoute) state(manager string) proxy.State {
 		state.Keeps = model.KeepsSessions
 	}
 	if len(state.Split.Matches) > 0 {
-		state.Note = "matches are not followed; write them as rules of the HTTPRoute"
+		state.Note = "the route's matches are not applied; write them as rules of the HTTPRoute"
 	}
 	return state
 }

@@ -158,9 +158,9 @@ func (cs *clients) state(split *proxy.Split, t *topology) proxy.State {
 	case len(connected) == 0:
 		return proxy.State{Split: split, Problem: errors.New("no xDS client asks for the route; is Envoy or a gRPC client connected?")}
 	case connected[proxyless]:
-		state.Keeps, state.Note = model.KeepsShare, "gRPC clients draw a target for each call"
+		state.Keeps, state.Note = model.KeepsShare, "gRPC clients pick a random target for each call"
 	case !listens:
-		state.Keeps, state.Note = "", "people and matches are kept if Envoy's own listener has a Lua filter named "+luaFilter
+		state.Keeps, state.Note = "", "users stay on their target, and matches apply, only if Envoy's own listener has a Lua filter named "+luaFilter
 	}
 	return state
 }
@@ -174,7 +174,7 @@ func (c *client) lacks(split *proxy.Split, t *topology) string {
 	case c.has[split.Route] == split.Line():
 		return ""
 	case c.dialect == proxyless && t.ownCluster(split) != "":
-		return "needs addresses of target " + t.ownCluster(split) + "; add them in the file of proxies"
+		return "needs addresses of target " + t.ownCluster(split) + "; add them in the --proxies-file"
 	}
 	return "has not acknowledged the split yet"
 }

@@ -130,7 +130,7 @@ func TestSettingsSayWhatIsWrong(t *testing.T) {
 	for want, settings := range map[string]proxy.Settings{
 		"is not HOST:PORT":    target("http://127.0.0.1:1"),
 		"one host name alone": target("localhost:1", "127.0.0.1:1"),
-		"is there twice":      target("127.0.0.1:1", "127.0.0.1:1"),
+		"is listed twice":     target("127.0.0.1:1", "127.0.0.1:1"),
 		"is not among routes": {Listeners: map[string]string{"shop": "127.0.0.1:1"}},
 		"is not IP:PORT":      {Routes: []string{"shop"}, Listeners: map[string]string{"shop": "8000"}},
 		"missing port":        {Listen: "18000"},

@@ -73,7 +73,7 @@ func readTopology(s proxy.Settings) (*topology, error) {
 			case at.isName() && len(s.Targets[target]) > 1:
 				return nil, fmt.Errorf("targets: %s: give IP addresses, or one host name alone", target)
 			case slices.Contains(all, at):
-				return nil, fmt.Errorf("targets: %s: %s is there twice; remove one", target, text)
+				return nil, fmt.Errorf("targets: %s: %s is listed twice; remove one", target, text)
 			}
 			all = append(all, at)
 		}
@@ -86,7 +86,7 @@ func readTopology(s proxy.Settings) (*topology, error) {
 func (t *topology) lacks(split *proxy.Split) error {
 	for _, target := range split.Used() {
 		if _, ok := t.targets[target]; !ok {
-			return fmt.Errorf("there is no target %s; add it under targets in the file of proxies", target)
+			return fmt.Errorf("there is no target %s; add it under targets in the --proxies-file", target)
 		}
 	}
 	return nil

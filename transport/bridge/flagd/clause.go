@@ -99,7 +99,7 @@ func (t *translator) member(segment evaluator.Value) logic {
 func (t *translator) before(v evaluator.Value) logic {
 	moment, err := time.Parse(time.RFC3339, v.AsString())
 	if err != nil || moment.Nanosecond() != 0 {
-		t.Refuse("flagd's clock has whole seconds; write the time so, in RFC 3339")
+		t.Refuse("flagd's clock has whole seconds; write the time in RFC 3339 without fractions")
 	}
 	return op("<", variable("$flagd.timestamp"), moment.Unix())
 }
@@ -127,7 +127,7 @@ func (t *translator) compare(c evaluator.Clause, x logic) (hit, usable logic) {
 	case c.IgnoreCase:
 		t.Refuse("flagd cannot ignore case")
 	case version && (t.inList || c.As != evaluator.AsTaggedVersion):
-		t.Refuse("flagd compares versions only like scalar: true with as: tagged-version")
+		t.Refuse("flagd compares versions only if the clause has 'scalar: true' and 'as: tagged-version'")
 	case version:
 		single := and(isThere(x), is(x, x), isSingle(x))
 		return and(single, anyValue(c, func(v evaluator.Value) logic { return op("sem_ver", x, sign, v) })), and(single, op("sem_ver", x, ">=", "0.0.0-0"))

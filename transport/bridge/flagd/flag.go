@@ -182,7 +182,7 @@ func (t *translator) fractional(split *evaluator.Split, pieces []evaluator.Range
 	}
 	total := totalWeight(pieces)
 	if total == 0 {
-		t.Refuse("no whole weights give its ranges")
+		t.Refuse("flagd needs integer weights, and none reproduce the ranges of this split")
 	}
 	for _, p := range pieces {
 		if weight := p.To*total/bridge.HashSpace - p.From*total/bridge.HashSpace; weight > 0 {

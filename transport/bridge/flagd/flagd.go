@@ -117,7 +117,7 @@ func (c *call) admit(verb string) (err error) {
 		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
 		if selectorHeaders[name] == "" { // it is not quoted: it may be a token
 			return &fsm.Error{Kind: apierror.KindMalformedToken, Op: "read", Target: "selector",
-				Detail: "write token=hst_…; beside it only environment=NAME and tenant=NAME may stand, after commas"}
+				Detail: "write token=hst_…; only environment=NAME and tenant=NAME may be added, separated by commas"}
 		}
 		c.header.Set(selectorHeaders[name], value)
 	}

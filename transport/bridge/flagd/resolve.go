@@ -51,7 +51,7 @@ func served[T any](r resolved, v T) *T {
 func undecidable(err error) error { return connect.NewError(connect.CodeFailedPrecondition, err) }
 
 func mismatch(key, asked string) error {
-	return connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("flag %q serves no %s; ask for its own type", key, asked))
+	return connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("flag %q is not of type %s; use the method for its type", key, asked))
 }
 
 func readContext(m *structpb.Struct) (*evaluator.Context, error) {

@@ -118,7 +118,7 @@ func follow[Out any](ctx context.Context, c *call, out *connect.ServerStream[Out
 	for wasCurrent := false; ctx.Err() == nil; {
 		now, current := c.place.Live.Snapshot(), c.Places.Source.Age(c.place.Scope) <= cutOffAfter
 		if wasCurrent && !current {
-			return &fsm.Error{Kind: apierror.KindNotReady, Detail: "this server is cut off from its cluster; follow another one"}
+			return &fsm.Error{Kind: apierror.KindNotReady, Detail: "this server is cut off from its cluster; connect to another one"}
 		}
 		message, err := next(seen, now)
 		if err != nil {
@@ -136,7 +136,7 @@ func follow[Out any](ctx context.Context, c *call, out *connect.ServerStream[Out
 	}
 	var tokenEnded *fsm.Error
 	if !errors.As(context.Cause(ctx), &tokenEnded) && c.Streams.Planned(ctx) {
-		return &fsm.Error{Kind: apierror.KindNotReady, Detail: "this server is shutting down; follow another one"}
+		return &fsm.Error{Kind: apierror.KindNotReady, Detail: "this server is shutting down; connect to another one"}
 	}
 	return context.Cause(ctx)
 }

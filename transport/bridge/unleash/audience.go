@@ -92,7 +92,7 @@ func (t *translator) and(left, right audience) (both audience) {
 			if l.Name == "" {
 				s = r
 			} else if !l.hasTestOf(r) {
-				t.Refuse("a strategy of Unleash has one share at most")
+				t.Refuse("an Unleash strategy has one percentage rollout at most")
 			}
 			if s.Constraints, s.needs = union(l.Constraints, r.Constraints), union(l.needs, r.needs); !s.contradicts() {
 				both = append(both, s)

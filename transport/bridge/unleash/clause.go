@@ -99,9 +99,9 @@ func (t *translator) constraints(c evaluator.Clause) (fits, usable []constraint)
 	case c.As == evaluator.AsFullVersion:
 		return each(operator, t.texts(c)...), each("SEMVER_GTE", "0.0.0-0")
 	case family == "NUM", family == "SEMVER", c.As != "":
-		t.Refuse("Unleash compares numbers only like as: number, and versions like as: full-version")
+		t.Refuse("Unleash compares numbers only if the clause has 'as: number', and versions only with 'as: full-version'")
 	case c.Operator == evaluator.OpIn && c.IgnoreCase:
-		t.Refuse("Unleash cannot ignore case with in")
+		t.Refuse("Unleash cannot ignore case with the operator 'in'")
 	case c.Operator == evaluator.OpIn, family == "STR":
 		return list(cmp.Or(operator, "IN"), t.texts(c)...), exists
 	case c.Operator == evaluator.OpMatches:

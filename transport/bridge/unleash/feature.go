@@ -163,7 +163,7 @@ func (t *translator) enabled(d *definition) audience {
 	}
 	for _, p := range d.Prerequisites {
 		if t.Where = "prerequisites"; boolean && t.isOn(d, d.Off) {
-			t.Refuse("in Unleash a feature that lacks one is false")
+			t.Refuse("in Unleash a feature with an unmet prerequisite is false, but this flag's off variant is true")
 		}
 		on = t.and(on, t.dependency(p.Flag, func(variant string) bool { return slices.Contains(p.Variants, variant) }, false))
 	}
@@ -223,7 +223,7 @@ func (t *translator) dependency(key string, wanted func(variant string) bool, mi
 	if parent := inner.feature(main, d); inner.Err != nil {
 		t.Refuse("it needs %q, which is left out", key)
 	} else if len(parent.Dependencies) > 0 {
-		t.Refuse("it needs %q, which needs others; Unleash follows only one step", key)
+		t.Refuse("it needs %q, which needs others; Unleash has no transitive dependencies", key)
 	}
 	var a audience
 	var names []string

@@ -54,7 +54,7 @@ func New(cfg bridge.Config, fail func(http.ResponseWriter, *http.Request, *fsm.E
 func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	route, known := routes[strings.TrimPrefix(r.URL.Path, Prefix)]
 	if !known {
-		return &fsm.Error{Kind: fsm.KindNotFound, Detail: "of Unleash's client API there are features, register and metrics; let the SDK poll"}
+		return &fsm.Error{Kind: fsm.KindNotFound, Detail: "hoist serves only features, register and metrics of Unleash's client API; set the SDK to polling"}
 	}
 	if r.Method != route.method {
 		w.Header().Set("Allow", route.method)

@@ -99,7 +99,7 @@ func TestTwoVersionsOfAFlagAreCompared(t *testing.T) {
 	revision := strings.Fields(strings.Split(does(t, "flag", "history", "timeout"), "\n")[1])[0]
 	require.Contains(t, does(t, "flag", "history", "timeout", "--diff", revision, revision), "the two are the same")
 	refuses(t, failure.ExitNotFound, "no version of revision 1", "flag", "history", "timeout", "--diff", "1", "2")
-	refuses(t, failure.ExitUsage, "--diff, both", "flag", "history", "timeout", "1")
+	refuses(t, failure.ExitUsage, "both FROM and TO, together with --diff", "flag", "history", "timeout", "1")
 	refuses(t, failure.ExitFailed, "limit: must be between 1 and 1000", "flag", "history", "timeout", "--limit", "5000")
 }
 
@@ -121,7 +121,7 @@ func TestSchedulesOnTheCommandLine(t *testing.T) {
 	require.NotContains(t, does(t, "flag", "schedule", "list"), id)
 	does(t, "flag", "schedule", "create", "checkout", "--percentage", "12.5%", "--cron", "0 9 * * 1-5", "--timezone", "America/New_York")
 	refuses(t, failure.ExitUsage, "what happens", "flag", "schedule", "create", "checkout", "--at", "2190-12-24T18:00:00Z")
-	refuses(t, failure.ExitUsage, "does not say where", "flag", "schedule", "create", "checkout", "--enable", "--at", "2190-12-24T18:00")
+	refuses(t, failure.ExitUsage, "has no time zone", "flag", "schedule", "create", "checkout", "--enable", "--at", "2190-12-24T18:00")
 	does(t, "flag", "schedule", "create", "checkout", "--enable", "--at", "2190-12-24T18:00Z", "--dry-run") // as that refusal says
 	refuses(t, failure.ExitFailed, "five", "flag", "schedule", "create", "checkout", "--enable", "--cron", "soon")
 	refuses(t, failure.ExitFailed, "past", "flag", "schedule", "create", "checkout", "--enable", "--at", "2001-01-01T00:00:00Z")

@@ -36,10 +36,10 @@ of servers, environments and people are in it.`,
 		Example: "  hoist cluster debug hoist-debug.tar.gz\n  hoist cluster debug hoist-debug.tar.gz --all --seconds 30", Args: command.Takes("FILE"),
 	}
 	c.Flags().BoolVar(&all, "all", false, "ask every server of the cluster, not only the one at --addr")
-	c.Flags().IntVar(&seconds, "seconds", 5, "how long to watch what the processor does, 0 to 60")
+	c.Flags().IntVar(&seconds, "seconds", 5, "length of the CPU profile in seconds, 0 to 60")
 	return onCluster(a, c, func(ctx context.Context, n *remote.Node, args []string) error {
 		if seconds < 0 || seconds > 60 {
-			return failure.Usage(c, "--seconds is %d; the most is 60", seconds)
+			return failure.Usage(c, "--seconds is %d; use 0 to 60", seconds)
 		}
 		status, err := n.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
 		if err != nil {
@@ -70,7 +70,7 @@ of servers, environments and people are in it.`,
 				missing = append(missing, fmt.Errorf("%s: %w", f.server, f.err))
 			}
 		}
-		a.Print("%s holds what %d of %d servers told\n", args[0], len(found)-len(missing), len(found))
+		a.Print("%s holds the data of %d of %d servers\n", args[0], len(found)-len(missing), len(found))
 		return errors.Join(missing...)
 	})
 }

@@ -155,12 +155,12 @@ func parseWeights(text string) ([]*hoistv1.Weight, error) {
 		}
 		switch {
 		case !percent && value > 1:
-			return nil, fmt.Errorf("%q is more than everything; for percent write %s%%", part, part)
+			return nil, fmt.Errorf("%q is more than 100 %%; for percent write %s%%", part, part)
 		case number == "1" && !percent && !strings.Contains(text, ","): // beside another share of one it is clear
 			return nil, fmt.Errorf("%q can mean 1 %% or everybody; write %s=1%% or %s=100%%", part, variant, variant)
 		}
 		if math.Abs(units-math.Round(units)) > 1e-6 || units > 100_000 {
-			return nil, fmt.Errorf("%q is finer than 0.001 %% or more than everything", part)
+			return nil, fmt.Errorf("%q is finer than 0.001 %% or more than 100 %%", part)
 		}
 		weights = append(weights, &hoistv1.Weight{Variant: variant, Weight: int32(math.Round(units))})
 	}

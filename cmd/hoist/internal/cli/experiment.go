@@ -46,9 +46,9 @@ which people get today. Nothing changes for anybody before it is started.`,
 	f.StringArrayVar(&x.Guardrails, "guardrail", nil, "a metric that must not get worse; repeat for more")
 	f.StringVar(&x.Hypothesis, "hypothesis", "", "what you expect, and why")
 	f.StringVar(&x.Name, "name", "", "name for people")
-	f.StringVar(&x.Controls, "controls", "", "what of the flag is split: default, or rule:ID (default: default)")
-	f.StringVar(&x.SplitBy, "split-by", "", "attribute by which people are told apart (default: targetingKey)")
-	f.StringVar(&group, "group", "", "group of experiments that have nobody in common, and the share of its people who take part: checkout=30%")
+	f.StringVar(&x.Controls, "controls", "", "the part of the flag that is split: default, or rule:ID (default: default)")
+	f.StringVar(&x.SplitBy, "split-by", "", "attribute that identifies a person (default: targetingKey)")
+	f.StringVar(&group, "group", "", "group of mutually exclusive experiments, and this one's share of its people: checkout=30%")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		arms, err := armsOf(cmd, split)
 		if err != nil {

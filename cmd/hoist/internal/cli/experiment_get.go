@@ -123,7 +123,7 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 	split := x.GetResults().GetSplit()
 	said := "as it should be"
 	if split.GetWrong() {
-		said = "wrong: some people are lost or counted twice, so do not trust the numbers"
+		said = "wrong (sample ratio mismatch): some people are lost or counted twice, so do not trust the numbers"
 	}
 	said += " (p " + number(split.GetPValue(), 2) + ")"
 	if !slices.ContainsFunc(split.GetPeople(), func(n uint32) bool { return n > 0 }) {

@@ -27,7 +27,7 @@ func (s *experimentSize) solve() (err error) {
 	q, variants := experiment.Question{Rate: s.rate / 100, Change: s.Change / 100, Treatments: s.treatments}, float64(s.treatments+1)
 	switch {
 	case s.treatments < 1 || s.treatments > 9 || !(s.perDay >= 0):
-		return errors.New("--treatments is 1 to 9, and --people-per-day is not negative")
+		return errors.New("--treatments must be 1 to 9, and --people-per-day must not be negative")
 	case (s.Change == 0) == (s.Days == 0) || s.Days != 0 && s.perDay == 0:
 		return errors.New("give either --change, or --days with --people-per-day")
 	case s.Days != 0:

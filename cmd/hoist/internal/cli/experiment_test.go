@@ -50,8 +50,8 @@ func TestAnExperimentIsPlanned(t *testing.T) {
 	require.Contains(t, does(t, "experiment", "plan", "--rate", "20", "--change", "50", "--people-per-day", "1000"), "people per variant")
 	require.Contains(t, does(t, "experiment", "plan", "--rate", "20", "--days", "2", "--people-per-day", "1000"), "2000 together: enough to notice a rise by")
 	refuses(t, failure.ExitUsage, "--days with --people-per-day", "experiment", "plan", "--rate", "20", "--days", "2")
-	refuses(t, failure.ExitUsage, "--treatments is 1 to 9", "experiment", "plan", "--rate", "20", "--change", "50", "--treatments", "-1")
-	refuses(t, failure.ExitUsage, "lie between 0 % and 100 %", "experiment", "plan", "--rate", "60", "--change", "100")
+	refuses(t, failure.ExitUsage, "--treatments must be 1 to 9", "experiment", "plan", "--rate", "20", "--change", "50", "--treatments", "-1")
+	refuses(t, failure.ExitUsage, "must be between 0 % and 100 %", "experiment", "plan", "--rate", "60", "--change", "100")
 }
 
 func TestExperimentsOfAGroupFromTheCommandLine(t *testing.T) {

@@ -236,7 +236,7 @@ FROM and TO, or the last two.`,
 		Args:    command.Between(1, "KEY", "FROM", "TO"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !diff && len(args) > 1 || len(args) == 2 {
-				return failure.Usage(cmd, "FROM and TO go with --diff, both")
+				return failure.Usage(cmd, "give both FROM and TO, together with --diff")
 			}
 			n, err := a.Connect()
 			if err != nil {

@@ -49,7 +49,7 @@ func flagUndoCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "undo KEY", Short: "Undo the last change of a flag",
 		Long: `Take back the last change of a flag, whoever made it: an edit, a kill or unkill, a deletion. It says what that changes; with --dry-run it only
-says it. Taking back twice is as it was before.`,
+says it. A second undo reverts the first.`,
 		Example: "  hoist flag undo new-checkout --dry-run\n  hoist flag undo new-checkout --comment \"wrong environment\"",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {

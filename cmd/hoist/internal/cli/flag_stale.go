@@ -28,7 +28,7 @@ nobody can tell which flags are not evaluated, and the command says so.`,
 				return err
 			}
 			if got.GetReadWhole() {
-				a.Talk("%s is also read as a whole, so flags that nobody evaluates cannot be told", n.Environment)
+				a.Talk("%s is also read as a whole, so unused flags cannot be detected", n.Environment)
 			}
 			if len(got.GetFlags()) == 0 {
 				if err := whyNoneIsStale(ctx, a, n, request.GetDays()); err != nil {
@@ -43,7 +43,7 @@ nobody can tell which flags are not evaluated, and the command says so.`,
 			return a.Show(v)
 		}),
 	}
-	c.Flags().Int32Var(&request.Days, "days", 30, "for how long nothing must have changed, or asked")
+	c.Flags().Int32Var(&request.Days, "days", 30, "days without a change or an evaluation after which a flag is stale")
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 

@@ -123,7 +123,7 @@ func TestPlansAskOnlyWhomTheServersKnow(t *testing.T) {
 		return file(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: {background: {metrics: [
   {name: ci, scope: global, interval: 1s, successCondition: "result == true", web: {url: "`+url+`"}}]}}}`)
 	}
-	refuses(t, failure.ExitFailed, "/metrics/ci: "+ci.URL+"/admin is below no url of the servers' metrics_file", "rollout", "start", "-f", plan(ci.URL+"/admin"))
+	refuses(t, failure.ExitFailed, "/metrics/ci: "+ci.URL+"/admin is not under any url in the servers' metrics_file", "rollout", "start", "-f", plan(ci.URL+"/admin"))
 	does(t, "rollout", "start", "-f", plan(ci.URL+"/api/builds"))
 	require.Equal(t, "Bearer from a file", <-asked)
 }

@@ -47,7 +47,7 @@ func promotionCreateCommand(a *command.App) *cobra.Command {
 	var execute bool
 	c := &cobra.Command{
 		Use: "create --from ENV --to ENV", Annotations: command.Subject("FROM", "from", "TO", "to"), Short: "Create a promotion of everything, or of what is named",
-		Long: `Create a promotion as a draft. Without more it takes everything, and archives in the target what the source does not have. With --flag,
+		Long: `Create a promotion as a draft. By default it takes everything, and archives in the target what the source does not have. With --flag,
 --config or --pattern it adds and changes what these name, and leaves the rest. --validate looks at once whether it can happen, and shows the
 diff; --execute goes on and carries it out, where the target needs no approval, and warns of edits in the target that it overwrites.`,
 		Example: "  hoist promotion create --from dev --to staging --validate\n  hoist promotion create --from staging --to production --flag checkout --config query.timeout\n" +

@@ -28,7 +28,7 @@ one with --provider METRIC=FILE, where FILE holds prometheus, web or burnRate, a
 		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if in.File == "" || in.Flag == "" || in.Variant == "" {
-				return failure.Usage(cmd, "-f, --flag and --variant are needed: Argo's form names no flag")
+				return failure.Usage(cmd, "-f, --flag and --variant are needed: an Argo Rollout names no flag")
 			}
 			return convert(a, in, providers)
 		},

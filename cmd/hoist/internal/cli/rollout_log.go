@@ -215,7 +215,7 @@ func (x *account) close(id string) error {
 		return failure.New("ask another server: --addr", "the log of this server does not reach back to the start of %s, so its plan is not here", id)
 	}
 	if x.doubts > 0 {
-		return failure.New("hoist audit verify", "%d record(s) do not lead to what was done", x.doubts)
+		return failure.New("hoist audit verify", "%d record(s) do not match the decisions that were made", x.doubts)
 	}
 	return nil
 }

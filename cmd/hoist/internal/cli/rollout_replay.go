@@ -89,7 +89,7 @@ func replayRollout(ctx context.Context, a *command.App, n *remote.Node, id strin
 	}
 	a.Print("\n%d verdict(s) and %d automatic move(s) decided again; %s\n", judged, moves, chain)
 	if doubts > 0 {
-		return failure.New("hoist rollout explain "+id, "%d record(s) do not lead to what was done", doubts)
+		return failure.New("hoist rollout explain "+id, "%d record(s) do not match the decisions that were made", doubts)
 	}
 	return nil
 }

@@ -184,7 +184,7 @@ func instantOf(cmd *cobra.Command, option, text, zone string) (*timestamppb.Time
 			continue
 		}
 		if zone == "" {
-			return nil, failure.Usage(cmd, "--%s %s does not say where: add --timezone, or an offset as in %sZ", option, text, written)
+			return nil, failure.Usage(cmd, "--%s %s has no time zone: add --timezone, or an offset as in %sZ", option, text, written)
 		}
 		at, err := rollout.Local(shown, zone)
 		if err != nil {

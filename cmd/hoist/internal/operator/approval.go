@@ -40,7 +40,7 @@ func (o *operator) writeOrPropose(ctx context.Context, set *flagSet, call write)
 // waiting returns an error while the FlagSet has a change request.
 func waiting(set *flagSet) error {
 	if id := set.Status.Change.ID; id != "" {
-		return notReady{"WaitingForApproval", fmt.Sprintf("change request %s is waiting; see hoist change get %s", id, id)}
+		return notReady{"WaitingForApproval", fmt.Sprintf("change request %s is waiting to be approved or applied; see hoist change get %s", id, id)}
 	}
 	return nil
 }

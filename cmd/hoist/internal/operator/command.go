@@ -25,7 +25,7 @@ func Command(a *command.App) *cobra.Command {
 	var interval time.Duration
 	c := &cobra.Command{
 		Use: "operator", Short: "Apply the FlagSet resources of a Kubernetes cluster, and keep them applied",
-		Long: `Watch the FlagSet resources of a Kubernetes cluster and apply each as "hoist apply" would. The result stands in its status.
+		Long: `Watch the FlagSet resources of a Kubernetes cluster and apply each as "hoist apply" would. The result is written to its status.
 
 Edits by hand are overwritten. Kills, rollouts and experiments stay. In a protected environment the operator opens a change request,
 and applies it when it is approved.`,

@@ -54,7 +54,7 @@ func (o *operator) pass(ctx context.Context, pause time.Duration) (edited bool) 
 		edited, err = o.store.awaitEdit(waiting, version)
 	}
 	if err != nil && waiting.Err() == nil {
-		o.log.Warn("cannot follow FlagSets; flags stay as they are", "error", err)
+		o.log.Warn("cannot watch FlagSets; flags stay as they are", "error", err)
 	}
 	if !edited {
 		timing.SleepUntil(ctx, until)

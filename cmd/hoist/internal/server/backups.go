@@ -106,7 +106,7 @@ func (b *backups) run(ctx context.Context) {
 	var newest time.Time
 	files, err := b.list(ctx)
 	if err != nil {
-		b.logger.Warn("the place of backups cannot be read yet", "place", b.to.String(), "error", err)
+		b.logger.Warn("the backup folder or bucket cannot be read yet", "place", b.to.String(), "error", err)
 	}
 	if len(files) > 0 {
 		newest = b.madeAt(files[len(files)-1])
@@ -180,7 +180,7 @@ func (b *backups) removeOldest(ctx context.Context, written string) {
 		err = errors.Join(err, b.to.remove(ctx, old))
 	}
 	if err != nil {
-		b.logger.Warn("old backups cannot be removed; remove them, or the place fills up", "place", b.to.String(), "error", err)
+		b.logger.Warn("old backups cannot be removed; remove them, or the folder or bucket fills up", "place", b.to.String(), "error", err)
 	}
 }
 

@@ -116,7 +116,7 @@ func serverOptions() []option {
 		{"no_fast_path", false, "serve everything by the general HTTP server: slower, for incidents in which the fast path is suspected"},
 		{"no_flagd", false, "do not answer the providers of flagd"},
 		{"no_unleash", false, "do not answer the SDKs of Unleash"},
-		{"no_preview", false, "keep nobody in memory whom applications ask about: then the web page cannot say whom a change touches before it is saved"},
+		{"no_preview", false, "keep no evaluation contexts in memory; the web page then cannot preview whom a change affects"},
 		{"trace_every", 1000, "one evaluation in so many becomes a span, where OTEL_* variables say that traces are sent; 0 for none"},
 		{"dial_via", []string{}, "SERVER=OTHER: connect to OTHER to reach the peer or gossip address SERVER, behind address translation or a proxy; repeatable"},
 	}

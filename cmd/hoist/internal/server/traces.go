@@ -68,7 +68,7 @@ func openTraces(ctx context.Context, logger *slog.Logger) (end func(), err error
 	about, err := resource.New(ctx, resource.WithTelemetrySDK(), resource.WithHost(),
 		resource.WithAttributes(attribute.String("service.name", "hoist"), attribute.String("service.version", build.Version)), resource.WithFromEnv())
 	if err != nil { // what could be read is there
-		logger.Warn("traces say less of this server than they could; correct OTEL_RESOURCE_ATTRIBUTES", "error", err)
+		logger.Warn("traces lack some resource attributes; correct OTEL_RESOURCE_ATTRIBUTES", "error", err)
 	}
 	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(to), sdktrace.WithResource(about))
 	otel.SetTracerProvider(provider)

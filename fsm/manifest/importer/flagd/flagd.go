@@ -127,7 +127,7 @@ func (t *translator) variant(result importer.Value) string {
 	name := importer.Text(result)
 	value, known := t.source.Variants[name]
 	if !known {
-		t.Differs("it serves %q, which is no variant; callers get their own default there, but no error", name)
+		t.Differs("it serves %q, which is not one of its variants; in hoist callers get their own default, without an error", name)
 		return t.out.Variant(value)
 	}
 	return t.out.Named(name, value)

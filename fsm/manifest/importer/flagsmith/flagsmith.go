@@ -145,7 +145,7 @@ func (d *document) value(out *importer.Flag, s state) evaluator.Serve {
 
 func (d *document) byIdentity(it *importer.Item, id string) importer.Draw {
 	if composite := d.UseIdentityCompositeKeyForHashing; composite != nil && !*composite {
-		it.Differs("buckets are those of local evaluation; Flagsmith's API draws by ids of its database in this environment")
+		it.Differs("buckets are those of local evaluation; in this environment Flagsmith's API buckets by database ids, so its answers differ")
 	}
 	return importer.Draw{By: importer.TargetingKey, Hash: evaluator.HashFlagsmith, Salt: id + "," + d.APIKey + "_" + evaluator.KeyMark}
 }

@@ -75,7 +75,7 @@ func (t translator) condition(property, operator, text string) importer.Conditio
 	case isTrait && !strings.ContainsAny(trait, ".[*"):
 		property = trait
 	case strings.HasPrefix(property, "$."):
-		t.Refuse("hoist cannot ask about %s; send it as a trait, or write a prerequisite", property)
+		t.Refuse("hoist cannot target by %s; send it as a trait, or write a prerequisite", property)
 	}
 	return t.test(importer.Attribute(property), operator, text)
 }
@@ -220,6 +220,6 @@ func (t translator) compareNumbers(name, operator string, negate bool, text stri
 	if !strings.ContainsAny(text, ".eE") {
 		return c
 	}
-	t.Differs("Flagsmith compares no integer with %s, and to hoist the number 5.0 is one; send such values of %s as text", text, name)
+	t.Differs("in Flagsmith an integer trait never matches %s, and hoist treats 5.0 as an integer; send such values of %s as text", text, name)
 	return importer.And(c, importer.Condition{Attribute: name, Operator: evaluator.OpContains, Values: importer.Texts("."), Coerce: true})
 }

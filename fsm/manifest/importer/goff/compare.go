@@ -28,7 +28,7 @@ func (p *parser) compare(c importer.Condition, literal string) importer.Conditio
 		p.fail(literal, "a number, a version or a text")
 	case order:
 		if isText {
-			p.Differs("%s is put in order as a text, with upper case before lower case", c.Attribute)
+			p.Differs("%s is compared as text, with upper case before lower case", c.Attribute)
 		}
 		return importer.Order(c.Attribute, c.Operator, v)
 	case v.Kind() == evaluator.KindNull:

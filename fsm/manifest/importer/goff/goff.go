@@ -108,7 +108,7 @@ func (t *translator) needKey() {
 		return // the split says so itself
 	}
 	if f.BucketingKey == "key" {
-		t.Differs("its bucketingKey is a custom attribute called key; hoist draws by targetingKey")
+		t.Differs("its bucketingKey is a custom attribute called key; hoist buckets by targetingKey")
 	}
 	noText := importer.And(importer.Bool(f.BucketingKey != ""), importer.Not(importer.HasType(by, "string")))
 	empty := importer.And(importer.Bool(f.draws()), importer.Is(by, evaluator.String(""), importer.Value{}))
@@ -151,7 +151,7 @@ func (t *translator) percentages(shares map[string]float64) evaluator.Serve {
 	}
 	buckets, draw := int(total*perPercent), t.draw
 	if buckets <= 0 {
-		t.Refuse("its percentages add up to nothing; correct them at the source")
+		t.Refuse("its percentages add up to 0; correct them at the source")
 		return evaluator.Serve{}
 	}
 	if buckets != 100*perPercent {

@@ -25,7 +25,7 @@ func (t *translator) query(text string) importer.Condition {
 		text = joined
 	} else {
 		t.Differs("GO Feature Flag may skip all or part of the query %.60q, and hoist reads it whole; "+
-			"write and and or in lower case, one space between words and before a line break, and lists as [1, 2]", text)
+			"write 'and' and 'or' in lower case, one space between words and before a line break, and lists as [1, 2]", text)
 	}
 	p := parser{translator: t, tokens: token.FindAllString(text, -1)}
 	c := p.chain(0)
@@ -82,7 +82,7 @@ func (p *parser) take(word string) bool {
 
 func (p *parser) expect(want string) {
 	if got := p.next(); got != want {
-		p.fail(got, cmp.Or(want, "and, or, or the end"))
+		p.fail(got, cmp.Or(want, "'and', 'or' or the end"))
 	}
 }
 
@@ -120,7 +120,7 @@ func (p *parser) operand(depth int) importer.Condition {
 	}
 	path := p.next()
 	if last := strings.LastIndex(path, "."); last >= 0 && p.compared {
-		p.Differs("without %s, GO Feature Flag takes the attribute compared before for %s; in hoist it is missing", path[:last], path)
+		p.Differs("if %s is missing, GO Feature Flag reuses the previous attribute's value for %s; in hoist it is missing", path[:last], path)
 	}
 	p.compared = true
 	return p.comparison(p.attribute(path))

@@ -15,7 +15,7 @@ func (t *translator) takeSteps() {
 	slices.SortStableFunc(steps, func(x, y flag) int { return x.Date.Compare(y.Date) })
 	for _, step := range steps {
 		if step.Date.After(t.builder.Now) {
-			t.Differs("its scheduled step at %s is not taken; import again then, or add a schedule", step.Date.Format(time.RFC3339))
+			t.Differs("its scheduled step at %s is not imported; import again then, or add a schedule", step.Date.Format(time.RFC3339))
 		} else {
 			t.source.merge(step)
 		}

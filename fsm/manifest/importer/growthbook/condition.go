@@ -114,7 +114,7 @@ func (t *translator) equal(name string, want value) condition {
 		}
 		return all
 	case evaluator.KindObject:
-		t.Differs("%s is compared with an object member by member, and may have more", name)
+		t.Differs("%s is compared with an object member by member, so it also matches with extra members", name)
 		all := importer.HasType(name, "object")
 		for _, m := range want.Members() {
 			inner := importer.Attribute(name, m.Name)
@@ -229,7 +229,7 @@ func (t *translator) size(name string, want value) condition {
 		case "$lt", "$lte", "$gt", "$gte":
 			c.Operator = m.Name[1:]
 		default:
-			t.Refuse("hoist cannot say %s inside $size; compare the size with numbers", m.Name)
+			t.Refuse("hoist cannot express %s inside $size; compare the size with numbers", m.Name)
 		}
 		all = importer.And(all, c)
 	}

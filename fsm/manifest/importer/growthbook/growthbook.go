@@ -16,7 +16,7 @@ import (
 // System is GrowthBook. Its dialects are the major versions of its JavaScript SDK. Attributes keep their names: id may be a number.
 var System = &importer.System{Name: "growthbook", Dialects: []string{"v1", "v2"}, Header: "Authorization", Translate: translate,
 	Limits: []string{"--dialect v1 (the default) converts types as GrowthBook's JavaScript SDK 1 does; v2 is strict, as SDK 2.",
-		"Sticky buckets stay behind: everybody gets what the hash says today.", importer.JavaScriptLimit}}
+		"Sticky bucket assignments are not imported: everybody gets what the hash says today.", importer.JavaScriptLimit}}
 
 type document struct {
 	Features                                map[string]importer.Raw
@@ -139,7 +139,7 @@ func (t *translator) rule(id string, r rule) {
 	}
 	switch {
 	case r.ContextualBanditRef != "":
-		t.Refuse("hoist has no contextual bandits; end it before the move")
+		t.Refuse("hoist has no contextual bandits; end the bandit in GrowthBook, then import again")
 	case r.Force != nil:
 		t.Rule(id, importer.And(when, t.rollout(r)), r.forced(t.Flag))
 	case len(r.Variations) > 1:
@@ -245,7 +245,7 @@ func (t *translator) draw(attribute, seed string, version int) draw {
 	case 2:
 		return draw{importer.Draw{By: by, Hash: evaluator.HashGrowthBookV2, Salt: seed + evaluator.KeyMark}, 10_000, hashable}
 	}
-	t.Differs("hash version %d is unknown and draws nobody", version)
+	t.Differs("hash version %d is unknown and matches nobody", version)
 	return draw{hashable: hashable}
 }
 

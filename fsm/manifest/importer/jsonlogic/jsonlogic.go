@@ -95,7 +95,7 @@ func (t *Translator) spend(steps int) bool {
 
 // Unsupported leaves the flag out.
 func (t *Translator) Unsupported(what string) []Case {
-	t.Refuse("hoist cannot say %s; compute that in the application and send it as an attribute", what)
+	t.Refuse("hoist cannot express %s; compute that in the application and send it as an attribute", what)
 	return Constant(value{})
 }
 

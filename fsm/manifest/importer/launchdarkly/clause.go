@@ -45,7 +45,7 @@ func (d *document) clause(it *importer.Item, c clause) importer.Condition {
 			either = append(either, importer.And(importer.Bool(v.AsString() != ""), importer.Exists(keyOf(v.AsString()))))
 		}
 	case c.Attribute == "kind":
-		it.Differs("it asks about kinds with %s; send the kinds of a context as the list kind", c.Op)
+		it.Differs("it tests the context kind with %s; send the kinds as a list in the attribute 'kind'", c.Op)
 		either = append(either, c.compare(it, "kind"))
 	case name == attribute(c.ContextKind, "anonymous"): // false unless a context says otherwise
 		holds := importer.IfMissing(name, c.compare(it, name), importer.HoldsFor(c.compare(it, evaluator.Item), evaluator.Bool(false)))

@@ -151,7 +151,7 @@ func (d *document) flag(key string, f *flag) {
 	def.Enabled = f.On
 	def.ClientVisible = f.ClientSide || f.ClientSideAvailability.UsingEnvironmentID
 	if !def.ClientVisible && f.ClientSideAvailability.UsingMobileKey {
-		f.out.Differs("mobile apps could read it and browsers not; hoist has one switch for both, clientVisible, which is left off")
+		f.out.Differs("it was available to mobile apps but not to browsers; hoist has one switch for both, clientVisible, which is left off")
 	}
 	if f.OffVariation != nil {
 		def.Off = f.variant(*f.OffVariation)
@@ -197,7 +197,7 @@ func (f *flag) variant(index int) string {
 	if index >= 0 && index < len(f.variants) {
 		return f.variants[index]
 	}
-	f.out.Differs("it serves a variation that it does not have; callers get their own default there, but no error")
+	f.out.Differs("it serves a variation that it does not have; in hoist callers get their own default, without an error")
 	return f.out.Variant(importer.Value{})
 }
 
@@ -229,7 +229,7 @@ func (f *flag) serve(key string, r rule) evaluator.Serve {
 		return evaluator.Serve{Variant: f.variant(-1)}
 	}
 	if rollout.ExperimentAllocation != nil {
-		f.out.Refuse("the flag API need not show the buckets of an experiment or managed rollout as SDKs get them; import /sdk/latest-all")
+		f.out.Refuse("the flag API may not show the buckets of an experiment or managed rollout as SDKs get them; import /sdk/latest-all")
 	}
 	salt := key + "." + f.Salt
 	if rollout.Seed != nil {

@@ -21,7 +21,7 @@ type segment struct {
 // segment keeps LaunchDarkly's order: included of any kind, excluded of any kind, rules.
 func (d *document) segment(out *importer.Segment, key string, s *segment) {
 	if s.Unbounded {
-		out.Refuse("the members of a big segment are in no export; list them under included, and take unbounded away")
+		out.Refuse("the members of a big segment are not exported; list them under 'included' in the file, and remove 'unbounded'")
 	}
 	out.Def.Include = s.Included
 	included := slices.Sorted(slices.Values(s.Included))

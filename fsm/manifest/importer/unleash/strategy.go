@@ -75,7 +75,7 @@ func (s strategy) audience(it *importer.Item, f *feature) importer.Condition {
 func sticky(it *importer.Item, stickiness string, more ...string) []string {
 	switch stickiness {
 	case "random":
-		it.Differs("Unleash draws anew at each call; hoist gives the same user the same answer")
+		it.Differs("Unleash picks at random on each call; hoist gives the same user the same answer")
 	case "", "default":
 	default:
 		return []string{attribute(stickiness)}
@@ -93,7 +93,7 @@ func rollout(it *importer.Item, percentage, group, stickiness string) importer.C
 	}
 	names := sticky(it, stickiness)
 	if needsNoKey {
-		it.Differs("without %s Unleash draws at random; hoist leaves the context out of the rollout", either(names))
+		it.Differs("without %s Unleash decides at random; hoist leaves the context out of the rollout", either(names))
 	}
 	drawn, keyless := importer.Bool(false), importer.Bool(true)
 	for _, by := range names {
@@ -140,13 +140,13 @@ func (t *translator) constraint(it *importer.Item, c constraint) importer.Condit
 	case family == "DATE":
 		moment, err := time.Parse(time.RFC3339, c.Value.AsString())
 		if err != nil {
-			it.Differs("%s is no time of RFC 3339 and matches nobody", importer.Text(c.Value))
+			it.Differs("%s is not an RFC 3339 time and matches nobody", importer.Text(c.Value))
 			return importer.Bool(false)
 		}
 		if name == importer.CurrentTime {
 			return it.Clock(operator, moment, t.Now)
 		}
-		it.Differs("%s is compared as a time; some of Unleash's SDKs compare the present instead", name)
+		it.Differs("%s is compared as a time; some of Unleash's SDKs compare the current time instead", name)
 		return importer.AnyOf(importer.Condition{Attribute: name, Operator: operator, Coerce: true}, c.Value)
 	case operator == evaluator.OpCIDR:
 		return inNetworks(name, trimmed(c.Values))

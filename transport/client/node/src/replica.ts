@@ -100,7 +100,7 @@ export class Replica implements Kept {
     } else if (knownAt === undefined) {
       return false;
     } else if (knownAt < this.#knownAt) {
-      throw new Error(`it serves the epoch ${next.epoch} and knows less of the present than ${before.epoch}, which is served here`);
+      throw new Error(`it serves the epoch ${next.epoch} and is less up to date than ${before.epoch}, which is served here`);
     }
     this.copy = next;
     this.complete = true;

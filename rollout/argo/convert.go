@@ -18,11 +18,11 @@ import (
 
 // Input is what is converted, and what Argo's form does not name.
 type Input struct {
-	File      string
+	File      string // only for messages
 	Data      []byte
 	Rollout   string // metadata.name; needed when the file has several
 	Flag      string
-	Seat      string
+	Seat      string            // what the rollout controls: "default" or "rule:ID"
 	Variant   string            // the target
 	Preview   []string          // segments that see a blue-green candidate first
 	Lenient   bool              // leave out what is about pods, with a note
@@ -313,7 +313,7 @@ func (c *converter) span(f field, args map[string]string) fsm.Duration {
 	return fsm.Duration(d.Milliseconds())
 }
 
-// fill puts arguments into a text.
+// fill substitutes {{args.NAME}}. Unknown names stay: the controller fills in its own, such as cohort, when it measures.
 func fill(text string, args map[string]string) string {
 	return regexp.MustCompile(`\{\{\s*args\.([A-Za-z0-9_-]+)\s*\}\}`).ReplaceAllStringFunc(text, func(match string) string {
 		name := strings.TrimSpace(strings.Trim(match, "{} "))[len("args."):]

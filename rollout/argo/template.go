@@ -53,8 +53,8 @@ func scalars(root *yaml.Node) string {
 	return text.String()
 }
 
-// arguments are those of the template, overridden by those of the Rollout, overridden by those of the caller. hashes names
-// those that stood for the hash of pods, which a flag has not, with whose it was.
+// arguments merges those of the template, the Rollout and the caller; the later wins. An argument that was a pod template hash becomes
+// the name of a variant, and hashes says which: "new" or "stable".
 func (c *converter) arguments(own, given field) (args, hashes map[string]string) {
 	args, hashes = map[string]string{}, map[string]string{}
 	from := map[string]field{}

@@ -54,6 +54,8 @@ type Document struct {
 	leftOut  map[string]string
 }
 
+// translation is the cached result for one flag. Compiled flags are immutable, so equal pointers and an equal revision mean that it is
+// still valid.
 type translation struct {
 	of, companion *evaluator.Compiled
 	revision      uint64 // of both and all they refer to
@@ -77,7 +79,7 @@ type cached struct {
 // NewCatalog makes an empty catalog.
 func NewCatalog(cfg Config, p Protocol) *Catalog { return &Catalog{cfg: cfg, protocol: p} }
 
-// Of gives the document of what a place serves now.
+// Of returns the current document of an environment. Concurrent callers wait for one translation and share it.
 func (c *Catalog) Of(p *source.Place) (*Document, error) {
 	found, _ := c.newest.LoadOrStore(p.Scope, &cached{document: &Document{}})
 	held := found.(*cached)

@@ -104,7 +104,8 @@ func Pieces(split *evaluator.Split) (pieces []evaluator.Range) {
 // maxWork bounds the clauses and values of one flag, with its segments and prerequisites written out.
 const maxWork = 200_000
 
-// Translation is the state that the translations of a flag into any protocol have. They go on after a refusal, and the first one counts.
+// Translation is the state that all protocols share while they translate one flag. Translation goes on after a refusal, so callers need
+// no error checks; the first refusal is kept.
 type Translation struct {
 	Snapshot *evaluator.Snapshot // has what the flag refers to
 	Where    string              // the part that is being translated, such as `rule "beta"`
@@ -112,14 +113,14 @@ type Translation struct {
 	work     int
 }
 
-// Refuse notes why the flag cannot be said.
+// Refuse records why the protocol cannot express the flag.
 func (t *Translation) Refuse(format string, args ...any) {
 	if t.Err == nil {
 		t.Err = fmt.Errorf("%s: %s", t.Where, fmt.Sprintf(format, args...))
 	}
 }
 
-// Afford counts clauses and values, and tells whether it is worth going on.
+// Afford charges n clauses or values to the flag's budget. It returns false once the flag is refused, which ends the recursion.
 func (t *Translation) Afford(n int) bool {
 	if t.work += n; t.work > maxWork {
 		t.Refuse("with its segments and prerequisites written out, the flag has more than %d clauses and values", maxWork)

@@ -26,7 +26,7 @@ type Ledger interface {
 type changeLog struct {
 	ledger    Ledger        // nil: the newest rows only
 	rollouts  Ledger        // of the steps of rollouts; nil: none are kept
-	verifying chan struct{} // holds who reads everything
+	verifying chan struct{} // semaphore: one verification at a time
 }
 
 // scanRows bounds how many rows one answer looks at when it goes through them in order.

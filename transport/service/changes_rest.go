@@ -110,7 +110,7 @@ func single(env *fsm.Environment, c *fsm.Change, command fsm.Command) (name stri
 	return strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(command.Verb())), current, wanted
 }
 
-// truth is a member that is left out when it is false.
+// truth reads a boolean member. Canonical JSON omits false.
 func truth(record jsontext.Value, name string) jsontext.Value {
 	if string(memberOf(record, name)) == "true" {
 		return jsontext.Value("true")
@@ -251,7 +251,7 @@ func (a approvalREST) open(ctx context.Context, r *rest.Call, change func(*fsm.S
 	return out, err
 }
 
-// act is one move of what waits. config is no id: below it are the configs whose change is asked for.
+// act serves POST /approvals/{id}/{move}. /approvals/config/{key} has the same shape, so it is dispatched here too.
 func (a approvalREST) act(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	id, name := r.HTTP.PathValue("id"), r.HTTP.PathValue("move")
 	if id == "config" {

@@ -62,8 +62,8 @@ type ClusterStatus struct {
 	CanLose     int    // healthy voters that may still fail
 	Margin      string // the same in words
 	Waiting     string // what this server waits for before it answers evaluations; empty: nothing
-	Insecure    bool
-	InClear     bool // other machines reach its API without TLS
+	Insecure    bool   // traffic between the servers is not encrypted
+	InClear     bool   // other machines reach its API without TLS
 	Members     []ClusterMember
 
 	CertificateExpires time.Time // when the certificate of its API ends; zero: it has none

@@ -73,7 +73,7 @@ func (s EventService) record(ctx context.Context, who auth.Caller, scope fsm.Sco
 	return forClients(out), nil
 }
 
-// hide takes exposures of flags out of a batch that a page cannot have shown, and counts them.
+// hide removes the exposures of flags that a client token cannot see. Such a token is public, so it must not affect their experiments.
 func (s EventService) hide(scope fsm.Scope, r *hoistv1.RecordEventsRequest) (hidden int, err error) {
 	place, err := s.Places.Get(scope)
 	if err != nil {
@@ -87,7 +87,7 @@ func (s EventService) hide(scope fsm.Scope, r *hoistv1.RecordEventsRequest) (hid
 	return all - len(r.GetExposures()), nil
 }
 
-// validTimes refuses times that are none.
+// validTimes refuses timestamps outside protobuf's range, which the binary encoding lets through.
 func validTimes(r *hoistv1.RecordEventsRequest) error {
 	bad := func(t *timestamppb.Timestamp) bool { return t != nil && !t.IsValid() }
 	if bad(r.GetSentAt()) {
@@ -106,7 +106,7 @@ func validTimes(r *hoistv1.RecordEventsRequest) error {
 	return nil
 }
 
-// forClients says no more than evaluations do: which flags and variants there are is not for pages to know.
+// forClients merges the results that would tell a client token which flags, variants, experiments or metrics exist.
 func forClients(all *hoistv1.RecordEventsResponse) *hoistv1.RecordEventsResponse {
 	out := &hoistv1.RecordEventsResponse{}
 	var hidden *hoistv1.EventResult

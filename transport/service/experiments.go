@@ -74,7 +74,8 @@ func (s experimentService) Delete(ctx context.Context, r *hoistv1.DeleteExperime
 	return s.change(ctx, ask, scope, r.GetKey(), fsm.DeleteExperiment{Scope: scope, Key: r.GetKey()})
 }
 
-// change writes, and answers with the experiment as the write left it: not when it waits for others, or others have changed it since.
+// change writes, and answers with the experiment as the write left it. The answer has only the receipt after a dry run, while the write
+// awaits approval, or when the experiment has changed again.
 func (s experimentService) change(ctx context.Context, ask request, scope fsm.Scope, key string, c fsm.Command) (*hoistv1.ExperimentReceipt, error) {
 	receipt, err := s.write(ctx, ask, fixed(c))
 	if err != nil {

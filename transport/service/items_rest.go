@@ -68,8 +68,8 @@ func (s *Services) collections() (flags, configs, segments collection) {
 		collection{s.items, s.cfg.Places, configPath + "/segments", fsm.ObjectSegment, ""}
 }
 
-// part answers below an item: its versions and, for a flag, whether it is enabled. tag is no item: below it are the flags
-// with that tag.
+// part serves GET /{key}/versions and /{key}/enabled. /tag/{tag} has the same shape and comes first, so a flag with the key "tag" cannot
+// use these two paths.
 func (c collection) part(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	part, flags := r.HTTP.PathValue("part"), c.kind == evaluator.KindFlag
 	switch {
@@ -171,7 +171,7 @@ func (c collection) definition(body []byte, key string) (fsm.Command, string, er
 	return fsm.PutFlag{Flag: flag}, flag.Key, nil
 }
 
-// complete says for a config what its path and its value say already.
+// complete fills in kind and type of a config, which follow from the path and the value.
 func complete(members map[string]jsontext.Value) {
 	if _, ok := members["kind"]; !ok {
 		members["kind"] = jsontext.Value(`"config"`)
@@ -340,8 +340,8 @@ func (c collection) delete(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 	})
 }
 
-// write proposes the command and answers with the item as this write left it, also when it is answered again. One that is
-// gone leaves the position only.
+// write proposes the command and answers with the item as this write left it, also on an idempotent retry. For a deleted item the answer
+// has only epoch and revision.
 func (c collection) write(ctx context.Context, r *rest.Call, key string, make makeCommand) (*rest.Reply, error) {
 	receipt, err := c.writer.write(ctx, requestOfRoute(r), make)
 	if err != nil {

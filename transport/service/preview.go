@@ -21,11 +21,11 @@ const mostExamples = 200
 // previewTime is how long a preview may try people. Costly expressions get less far, which the answer says.
 const previewTime = 500 * time.Millisecond
 
-// namesPeople is what it takes to see keys of people. Rules can ask for anything that applications send, so a list of who changes tells
-// such things of each. Others see how many change.
+// namesPeople is the right to see targeting keys in a preview. A draft can test any attribute, so the list of affected users would
+// reveal their attributes. Without this right a caller gets only counts.
 var namesPeople = auth.Right{Verb: fsm.VerbReadTokens}
 
-// Turn lets in as many at a time as it has room for.
+// Turn is a semaphore; its capacity is the number of concurrent holders.
 type Turn chan struct{}
 
 // take waits until it is one's turn, or the context ends.
@@ -118,7 +118,7 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 	return out, nil
 }
 
-// previewed is what happens to somebody.
+// previewed is the key by which a preview groups users: the flag, the rule that would decide, and the variants before and after.
 type previewed struct{ flag, rule, before, after string }
 
 func draftOf(r *hoistv1.PreviewRequest) (draft source.Draft, err error) {

@@ -59,8 +59,8 @@ func (s *writer) openPromotion(ctx context.Context, ask request, c fsm.OpenPromo
 	return receipt, opened, nil
 }
 
-// endpoints names the fields of environments that a promotion cannot have. A source is read, so the caller has to be
-// allowed to.
+// endpoints validates source and target of a promotion. The right is checked before existence, so that an error does not reveal which
+// environments there are.
 func endpoints(state *fsm.State, who auth.Caller, c fsm.OpenPromotion) error {
 	var problems fsm.Problems
 	for _, end := range []struct{ field, key, verb string }{{"/sourceEnvironment", c.Source, fsm.VerbReadConfig}, {"/targetEnvironment", c.Environment, c.Verb()}} {
@@ -153,8 +153,8 @@ func promotions(state *fsm.State, who auth.Caller, f promotionFilter) (page []wa
 	return page, ""
 }
 
-// changePlace sorts changes, the newest first. A page ends with the place of its last one, which may be forgotten before
-// the next page is read.
+// changePlace is a sort key, the newest first. A cursor holds this key and not just an id, so it still works after its change was
+// dropped from the state.
 func changePlace(c *fsm.Change) string {
 	return fmt.Sprintf("%020d %s", math.MaxUint64-c.Created, c.ID)
 }

@@ -160,7 +160,7 @@ func (p promotionREST) rendered(r *rest.Call, id string, receipt *hoistv1.Receip
 	return &rest.Reply{Value: b, Revision: c.Revision, Volatile: receipt == nil, Receipt: receipt}, c.Status, nil
 }
 
-// receiptOnly is the answer to a write of which nothing is known but where it stands, or in which change it waits for others.
+// receiptOnly answers a write without the object: epoch and revision, or 202 with the id of the change request that it opened.
 func receiptOnly(receipt *hoistv1.Receipt) *rest.Reply {
 	out := &rest.Reply{Receipt: receipt, Revision: receipt.GetObjectRevision(), Value: placeOf(receipt)}
 	if id := receipt.GetChangeId(); id != "" {
@@ -256,7 +256,7 @@ func (p promotionREST) act(name string) func(context.Context, *rest.Call) (*rest
 	}
 }
 
-// seen lets whoever approves approve the diff that this node has, unless they say which.
+// seen binds an approval without a diffHash to the diff that this server has now. An edit that commits first then makes it fail.
 func seen(move fsm.MoveChange) func(*fsm.Change) fsm.MoveChange {
 	return func(c *fsm.Change) fsm.MoveChange {
 		if move.Move == fsm.ChangeMoveApprove && move.Hash == "" {

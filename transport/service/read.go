@@ -93,7 +93,7 @@ func (s items) history(ctx context.Context, object fsm.ObjectKind, r *hoistv1.Hi
 	return out, nil
 }
 
-// oneOf refuses to look for a word that nothing listed here can have: the empty answer would say that there is nothing.
+// oneOf refuses an unknown filter value. A typing error would otherwise look like an empty list.
 func oneOf(field, word string, known ...string) error {
 	if word == "" || slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, word) }) {
 		return nil

@@ -31,7 +31,7 @@ type request struct {
 // because it is not called for a request that was answered before. Its errors are remembered like the refusals of fsm.Apply.
 type makeCommand func(state *fsm.State) (fsm.Command, error)
 
-// fixed is the command of a request that says it whole.
+// fixed is the makeCommand of a request that does not depend on the state.
 func fixed(c fsm.Command) makeCommand {
 	return func(*fsm.State) (fsm.Command, error) { return c, nil }
 }
@@ -60,8 +60,7 @@ type WriteRequest interface {
 	GetWrite() *hoistv1.WriteOptions
 }
 
-// request takes a Connect call in. What says how the answer is to be found again, and why the write is made, is no part of
-// the fingerprint.
+// request prepares a Connect call for writing. Request id, comment and dry run are not part of its fingerprint.
 func (s *writer) request(ctx context.Context, r WriteRequest) (request, error) {
 	who, err := s.callerFrom(ctx)
 	if err != nil {

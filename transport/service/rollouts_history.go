@@ -71,7 +71,7 @@ func (s rolloutService) history(ctx context.Context, who auth.Caller, r *hoistv1
 	}
 }
 
-// known tells a rollout that never was from one of which there is nothing more.
+// known tells an unknown rollout, which is an error, from the empty last page of a history.
 func (s rolloutService) known(env *fsm.Environment, r *hoistv1.RolloutHistoryRequest, out *hoistv1.RolloutHistoryResponse) error {
 	if _, ok := env.Rollout(r.GetId()); ok || len(out.Rows) > 0 || r.GetBefore() > 0 {
 		return nil

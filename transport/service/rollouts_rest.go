@@ -54,7 +54,7 @@ func (s rolloutREST) create(ctx context.Context, r *rest.Call) (*rest.Reply, err
 	return replyProto(out, answer)
 }
 
-// unread calls a plan that reads, but not as a plan, INVALID.
+// unread reports all problems of a plan as INVALID (422), also those of decoding, which would otherwise be MALFORMED (400).
 func unread(err error) error {
 	var problems fsm.Problems
 	if !errors.As(err, &problems) {

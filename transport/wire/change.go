@@ -5,7 +5,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// EncodeChange turns an edit or a review into a message, without its items.
+// EncodeChange turns a change request into a message. Its events come only with detail; the caller adds the items, which are costly.
 func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Change {
 	m := &hoistv1.Change{
 		Id: c.ID, Kind: string(c.Kind), Status: string(c.Status), Environment: env.Key(), Title: c.Title, Notes: c.Notes,

@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// EvaluateCall is a plain EvaluateRequest. It may be used again and again; what it holds points into the bytes that were
-// read, and into what it keeps for itself.
+// EvaluateCall is an EvaluateRequest as the fast path decodes it. It can be reused. Its fields point into the input and into its own
+// buffer, so they are valid only until either is used again.
 type EvaluateCall struct {
 	Environment []byte
 	Key         []byte
@@ -27,8 +27,8 @@ const (
 	fieldContext
 )
 
-// ReadProto reads an EvaluateRequest without reflection. It is false when the message is not of the plainest form, right or
-// wrong: whoever reads messages properly then decides.
+// ReadProto decodes an EvaluateRequest without reflection. False does not mean invalid: the message is not of the simple form, and the
+// caller falls back to the general decoder, which also words the errors.
 func (c *EvaluateCall) ReadProto(data []byte) bool {
 	c.Environment, c.Key, c.text = nil, nil, c.text[:0]
 	seen := protowire.Number(0) // fields come in their order, each once, as every encoder writes them
@@ -261,8 +261,8 @@ func (r *plainJSON) text() (text []byte, ok bool) {
 	return text, utf8.Valid(text)
 }
 
-// object finds the end of an object, which whoever reads it properly judges. What protobuf's JSON and a context's may
-// read differently is not plain: escapes, exponents, long numbers, a negative zero.
+// object finds the end of an object without validating it. It gives up on what protojson and evaluator.ParseContext might read
+// differently: escapes, exponents, long numbers, a negative zero.
 func (r *plainJSON) object() (object []byte, ok bool) {
 	if r.peek() != '{' {
 		return nil, false

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// Place is a Position.
+// Place is hoistv1.Position as a plain value, so that the fast path allocates no message.
 type Place struct {
 	Epoch    string
 	Revision uint64

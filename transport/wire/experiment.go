@@ -24,7 +24,7 @@ func EncodeExperiment(env *fsm.Environment, x *fsm.Experiment) *hoistv1.Experime
 	return m
 }
 
-// known is a time that may not have come yet.
+// known converts Unix milliseconds; 0 means "not yet" and gives nil.
 func known(ms int64) *timestamppb.Timestamp {
 	if ms == 0 {
 		return nil

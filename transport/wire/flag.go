@@ -56,6 +56,7 @@ func DecodeFlag(m *hoistv1.Flag) (*evaluator.Flag, error) {
 	return f, nil
 }
 
+// decodeOptional keeps an absent value (nil) apart from null. A variant without a value means the default in the caller's code.
 func decodeOptional(m *structpb.Value, field string) (*evaluator.Value, error) {
 	if m == nil {
 		return nil, nil

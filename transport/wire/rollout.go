@@ -64,7 +64,7 @@ func EncodeRecords(r *fsm.Rollout) (records [][]byte, head string) {
 	return records, r.Head()
 }
 
-// EncodeReceivers tells how it goes with those a plan names.
+// EncodeReceivers gives the delivery status of each webhook that a plan notifies. The counts are the webhook's, not this rollout's.
 func EncodeReceivers(state *fsm.State, p *fsm.Plan) (out []*hoistv1.NoticeReceiver) {
 	for _, text := range p.Notify {
 		m := &hoistv1.NoticeReceiver{Name: strings.TrimPrefix(text, fsm.NotifyWebhook)}
@@ -94,7 +94,7 @@ func planStruct(p *fsm.Plan) (*structpb.Struct, error) {
 // percent turns thousandths of a percent, which the state holds, into percent.
 func percent(p fsm.Percent) float64 { return float64(p) / 1000 }
 
-// later is a time that may not have come.
+// later converts Unix milliseconds; 0 means "not set" and gives nil.
 func later(ms int64) *timestamppb.Timestamp {
 	if ms == 0 {
 		return nil

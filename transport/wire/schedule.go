@@ -10,7 +10,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// EncodeSchedule turns the override that a schedule of people's making is stored as into a message.
+// EncodeSchedule turns a schedule into a message. The state stores it as an override of its flag; x.Schedule must not be nil.
 func EncodeSchedule(environment string, x fsm.Override) *hoistv1.Schedule {
 	s := x.Schedule
 	m := &hoistv1.Schedule{

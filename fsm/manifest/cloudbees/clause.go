@@ -10,7 +10,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest"
 )
 
-// unknown is the text of an annotation: tests whose clauses do not hold all they name, as the file has them.
+// unknown is the JSON of an annotation. It keeps references to groups and flags that do not exist, which no clause may hold, so that
+// Export can write them back.
 type unknown struct {
 	Group      *unknownGroup      `json:"group,omitempty"`
 	Dependency *unknownDependency `json:"dependency,omitempty"`

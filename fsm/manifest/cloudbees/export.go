@@ -81,7 +81,7 @@ func (e *exporter) file(s *source, name, kind, key string, write func() ([]byte,
 	s.findings, s.failed[name] = append(s.findings, d.findings...), d.errors > 0
 }
 
-// verify takes back every file that does not mean what it was made from.
+// verify drops every file whose import differs from the definition that it was exported from.
 func (e *exporter) verify(back *Imported) {
 	flags, segments := map[string]*evaluator.Flag{}, map[string]*evaluator.Segment{}
 	for _, f := range back.Content.Flags {

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// inexpressible says which field of a definition the form has no words for.
+// inexpressible names a field of a definition that the CloudBees format cannot express.
 type inexpressible struct{ field, why string }
 
 func (e *inexpressible) Error() string { return e.field + ": " + e.why }
@@ -22,7 +22,8 @@ func cannot(field, format string, args ...any) error {
 	return &inexpressible{field: field, why: fmt.Sprintf(format, args...)}
 }
 
-// lifter turns definitions back into what a file says: the way of builder, backwards.
+// lifter is the inverse of builder: it "lifts" hoist's definitions back into the CloudBees model. It may be lossy, because Export
+// imports each file again and refuses those that differ.
 type lifter struct {
 	options    Options
 	attributes map[string]string // source name by hoist name
@@ -52,7 +53,7 @@ func newLifter(content fsm.Content, o Options) *lifter {
 	return l
 }
 
-// lifting is one flag on its way back.
+// lifting is the state of lifter for one flag.
 type lifting struct {
 	*lifter
 	from   *evaluator.Flag

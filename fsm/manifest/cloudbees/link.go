@@ -60,8 +60,8 @@ type edge struct {
 // graph is who refers to whom, by name.
 type graph struct{ edges map[string][]edge }
 
-// search reports each circle once, from the name at which it was entered; names are tried in order. The place is where
-// the first name points on, without a path when the circle has other members.
+// search reports each cycle once. Names are visited in sorted order, so the findings are the same on every run. at is where the first
+// member of the cycle refers to the next.
 func (g graph) search(report func(path []string, at place)) {
 	const open, done = 1, 2
 	state := map[string]int{}
@@ -109,7 +109,7 @@ func (g graph) first(circle []string) place {
 	return place{}
 }
 
-// fallout leaves out what refers to a file that is left out: with the reference gone it would mean something else.
+// fallout skips every file that refers, directly or not, to a skipped one. Without the reference it would target other users.
 func (im *importer) fallout() {
 	im.nameless.flag, im.nameless.group = im.unnamed(experimentsFolder), im.unnamed(groupsFolder)
 	// A file that is left out may take others with it, so this goes on until nothing changes.
@@ -136,7 +136,7 @@ func (im *importer) fallout() {
 	}
 }
 
-// unnamed finds a file of the folder whose errors hide whom it describes: it may be anybody who is referred to and not there.
+// unnamed finds a file that is too broken to tell which flag or group it defines. Any unresolved reference may point to it.
 func (im *importer) unnamed(folder string) string {
 	named := map[string]bool{}
 	for _, x := range im.experiments {

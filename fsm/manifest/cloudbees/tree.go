@@ -19,7 +19,7 @@ const (
 
 const notPlain = "not a plain file (links are not followed; put the file itself here)"
 
-// source is everything a tree's files say, before they know each other.
+// source holds the parsed files of a tree, before references between them are resolved.
 type source struct {
 	experiments []*experiment
 	groups      []*targetGroup

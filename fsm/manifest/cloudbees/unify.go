@@ -139,7 +139,8 @@ func (u *unify) once(d *document, at place, what, name string) {
 
 const configurationOf = "the configuration of flag"
 
-// unconfigured leaves out the flags without a configuration if one has errors that hide whose it is: they would be disabled otherwise.
+// unconfigured handles a configuration too broken to name its flag. It skips all flags without a configuration: any of them may be the
+// one, and importing it would disable it.
 func (u *unify) unconfigured(folder string) {
 	for _, file := range sortedNames(u.failed) {
 		if !u.failed[file] || !strings.HasPrefix(file, folder+"/") || slices.ContainsFunc(u.experiments, func(x *experiment) bool { return x.file == file }) {

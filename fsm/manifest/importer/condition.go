@@ -34,6 +34,8 @@ func And(parts ...Condition) Condition { return join(true, parts) }
 // Or holds when one part does.
 func Or(parts ...Condition) Condition { return join(false, parts) }
 
+// join builds an "all" (neutral is true) or an "any". It flattens nested groups of the same kind and drops duplicates, so that generated
+// rules stay short enough to read.
 func join(neutral bool, parts []Condition) Condition {
 	group := Bool(neutral)
 	for _, part := range parts {
@@ -146,8 +148,8 @@ func Is(attribute string, values ...Value) Condition {
 	return IfMissing(attribute, AnyOf(Condition{Attribute: attribute, Operator: evaluator.OpIn, Scalar: true}, others...), len(others) < len(values))
 }
 
-// Readable drops the values that mean nothing to an operator, such as a version that is none. Other systems store these, and let them
-// match nothing. A value that is only beyond a limit of hoist stays, and leaves its flag out by name.
+// Readable drops the values that an operator cannot parse, such as an invalid version. Other systems store these and let them match
+// nothing. A value that only exceeds a limit of hoist is kept, so that validation refuses the flag and names the reason.
 func Readable(operator string, values ...Value) []Value {
 	return slices.DeleteFunc(slices.Clone(values), func(v Value) bool {
 		switch operator {
@@ -186,7 +188,8 @@ func probe(c Condition) *evaluator.Flag {
 	return &f.Def
 }
 
-// Holds asks the evaluator about c, for what is known at the import already. What it does not accept holds for nobody; see Accepts.
+// Holds evaluates c at import time with the real evaluator, so no operator is implemented twice. An invalid condition gives false; call
+// Accepts first to have it reported.
 func Holds(c Condition, attributes ...evaluator.Attribute) bool {
 	s, err := Snapshot(fsm.Content{Flags: []*evaluator.Flag{probe(c)}})
 	return err == nil && s.Evaluate("probe", evaluator.NewContext("", attributes...)).Value.AsBool()

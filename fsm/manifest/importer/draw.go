@@ -7,19 +7,20 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// Space is the number of places that a hash can give.
+// Space is the size of the hash space. A "place" is a position in it, from 0 to Space-1. The buckets of every other system are mapped
+// onto it, so that one kind of split serves them all.
 const Space = 1 << 32
 
 // units is the sum of the weights of a split.
 const units = 100_000
 
-// Draw is one way to give everybody a place; the fields are those of evaluator.Split.
+// Draw is a way to bucket users: the attribute, the hash profile and the salt, as in evaluator.Split.
 type Draw struct{ By, Hash, Salt string }
 
 // Piece is the places from the end of the piece before it up to End.
 type Piece struct {
 	Variant string // empty: on to the next rule
-	End     uint64 // its first place no longer
+	End     uint64 // exclusive
 }
 
 // Fraction is the first place that is not below k/n of all. n must be below 2^32.

@@ -15,8 +15,8 @@ const maxFlagChain, maxSegmentChain = 9, 4
 type node struct {
 	*Item
 	needs           []string // as "flag checkout"
-	entered, judged bool
-	flags, segments int // the longest chains that begin here
+	entered, judged bool     // of the depth-first search: entered but not judged means a cycle
+	flags, segments int      // the longest chains that begin here
 }
 
 // graph has the nodes by the names that node.needs uses.
@@ -74,7 +74,7 @@ func (g graph) add(it *Item, check func() evaluator.Problems, references func() 
 	}
 }
 
-// judge hands on to n what was found about those it needs.
+// judge propagates the status of n's dependencies to n, and measures the longest chain that starts at it.
 func (g graph) judge(n *node) {
 	if n.entered {
 		return

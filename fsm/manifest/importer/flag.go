@@ -14,7 +14,8 @@ import (
 
 var notInKeys = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
-// Key is a name as hoist can have it. One that has to change gets a checksum, so that it stays apart from its like at every import.
+// Key turns a name into a valid key. A name that has to change gets a checksum, so that "a b" and "a/b" do not collide and every import
+// gives the same key.
 func Key(name string) string {
 	if evaluator.ValidKey(name) {
 		return name
@@ -72,7 +73,7 @@ func (f *Flag) Variant(value Value) string {
 // Serve serves the Variant with a value.
 func (f *Flag) Serve(value Value) evaluator.Serve { return evaluator.Serve{Variant: f.Variant(value)} }
 
-// add finds or makes a variant. Each truth value has only one.
+// add finds or creates a variant, with a numeric suffix if the name is taken. Booleans are merged by value, whatever their names.
 func (f *Flag) add(name string, value Value) string {
 	key := name
 	for n := 2; ; n++ {

@@ -49,7 +49,7 @@ const (
 // AnnotationSource is the annotation of every imported definition: the system, a slash, and the name that it had there.
 const AnnotationSource = "import.source"
 
-// Item is the account of one flag or segment.
+// Item is the import report of one flag or segment.
 type Item struct {
 	Kind   fsm.ObjectKind `json:"kind"`            // flag or segment
 	Key    string         `json:"key"`             // in hoist
@@ -67,6 +67,7 @@ func (it *Item) Differs(format string, args ...any) {
 // Refuse leaves the item out. Translation goes on, so that one run names every reason.
 func (it *Item) Refuse(format string, args ...any) { it.note(LeftOut, fmt.Sprintf(format, args...)) }
 
+// note keeps only the notes of the worst status: differences no longer matter once the item is left out.
 func (it *Item) note(status Status, text string) {
 	if it.Status != status {
 		it.Status, it.Notes = status, nil

@@ -74,8 +74,8 @@ func (r *rehasher) split(place string, s *evaluator.Split) {
 	}
 }
 
-// draw keeps profile and salt in the new salt: draws that chose the same people still do, and independent ones stay so.
-// The old place says nothing about the new one, so somebody stays on a side with the square of its share.
+// draw switches one percentage to hoist's hash. The old profile and salt go into the new salt, so percentages that chose the same users
+// still do. Old and new hash are independent: the chance to keep one's variant is the sum of the squared shares.
 func (r *rehasher) draw(place string, hash, salt *string, sides []evaluator.Weight) {
 	if *hash == "" || *hash == evaluator.HashMurmur3 {
 		return

@@ -28,7 +28,7 @@ type clients struct {
 	heard   chan struct{} // capacity 1: a client said something
 }
 
-// client is one stream. Splits are held as their lines.
+// client is one ADS stream. Splits are stored and compared in their text form, proxy.Split.Line.
 type client struct {
 	dialect    dialect
 	node       string
@@ -61,6 +61,8 @@ func (cs *clients) callbacks() serverv3.Callbacks {
 	}
 }
 
+// request sees every DiscoveryRequest before the cache does. In xDS a request is also the ACK or NACK of the response whose nonce it
+// repeats. One with an older nonce says nothing about the current split.
 func (cs *clients) request(id int64, r *discoveryv3.DiscoveryRequest) error {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -133,7 +135,7 @@ func (cs *clients) behind(route, line string) bool {
 	return false
 }
 
-// state sums the clients of a split up. The oldest that lacks it speaks for all.
+// state sums up the clients of a route. If some lack the split, the one connected longest gives the problem and the shares.
 func (cs *clients) state(split *proxy.Split, t *topology) proxy.State {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

@@ -58,6 +58,7 @@ func (l *load) join(clients int) {
 	l.reporting += clients
 }
 
+// add accumulates a report, which holds only the requests since the previous one. Dropped requests count as errors.
 func (l *load) add(report *loadv3.LoadStatsRequest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

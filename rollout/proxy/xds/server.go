@@ -51,7 +51,7 @@ func dialectOf(node *corev3.Node) dialect {
 	return envoy
 }
 
-// server is the output. It is a proxy.Counter by its load.
+// server is the proxy.Output for xDS. The embedded load makes it a proxy.Counter too.
 type server struct {
 	*load
 	topology *topology
@@ -64,6 +64,7 @@ type server struct {
 	ended    chan error // what Serve returned
 }
 
+// open restores the stored splits before it listens, so that the first client already gets them.
 func open(settings proxy.Settings, secure Secure) (*server, error) {
 	t, err := readTopology(settings)
 	if err != nil {

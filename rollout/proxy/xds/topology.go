@@ -137,6 +137,8 @@ func manager(d dialect, route string) *anypb.Any {
 	return pack(m)
 }
 
+// cluster serves IP addresses over EDS, and leaves a host name to the client's DNS, because EDS takes no names. readTopology ensures
+// that a name is the only address of its target.
 func cluster(d dialect, target string, addresses []address) *clusterv3.Cluster {
 	c := &clusterv3.Cluster{Name: target, ConnectTimeout: durationpb.New(2 * time.Second)}
 	discovery := clusterv3.Cluster_STRICT_DNS

@@ -38,6 +38,8 @@ type translator struct {
 	inList bool   // attributes are read from the element of a list
 }
 
+// translate writes a flag as one JSONLogic "if". A killed or disabled flag goes out as ENABLED with its off variant: DISABLED would make
+// providers use the default in code.
 func translate(s *evaluator.Snapshot, flag *evaluator.Compiled) (any, error) {
 	f, err := evaluator.FlagOf(flag.Record())
 	if err != nil {

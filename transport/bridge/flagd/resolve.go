@@ -65,6 +65,7 @@ func readContext(m *structpb.Struct) (*evaluator.Context, error) {
 	return about, nil
 }
 
+// evaluate counts the evaluation as use and as an exposure, unless a person's token is only trying the flag.
 func (c *call) evaluate(ctx context.Context, key string, about *evaluator.Context) (source.Answer, error) {
 	if other := c.others.Of(key); other != nil {
 		return other.Evaluate(ctx, c.view, key, about)

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// audience is a condition in the one form that Unleash has: strategies, of which one must hold. Without any it holds for nobody.
+// audience is a condition in disjunctive normal form, the only form that Unleash has: one of the strategies must hold. An empty audience
+// is nobody.
 type audience []strategy
 
 // everybody has one strategy that asks nothing.
@@ -81,7 +82,7 @@ func (s strategy) contradicts() bool {
 	})
 }
 
-// and holds where both do.
+// and multiplies two audiences out, so its size is the product of theirs. Afford bounds that.
 func (t *translator) and(left, right audience) (both audience) {
 	for _, l := range left {
 		for _, r := range right {

@@ -77,7 +77,7 @@ func (d *definition) value(key string) *evaluator.Value {
 	return d.Value
 }
 
-// mainOf is the boolean flag whose variants d has, or nil. That flag being true is the one prerequisite of d.
+// mainOf returns the boolean flag KEY if d is its companion KEY.variant, as the importer creates them; otherwise nil.
 func (t *translator) mainOf(d *definition) *definition {
 	if d == nil || d.Type == evaluator.TypeBoolean || len(d.Prerequisites) != 1 || d.Key != d.Prerequisites[0].Flag+variantSuffix {
 		return nil
@@ -146,7 +146,8 @@ func (s strategy) finished() strategy {
 	return s
 }
 
-// enabled holds where a boolean flag is true, and where any other flag is not off.
+// enabled is who gets true from isEnabled: where a boolean flag is true, or any other flag is not off. Strategies can only enable, so
+// the rules are folded from last to first, and one that serves false is negated into all later ones.
 func (t *translator) enabled(d *definition) audience {
 	boolean := d.Type == evaluator.TypeBoolean
 	if d.constant != nil {

@@ -59,7 +59,8 @@ func (t *translator) addVariants(f *feature, d *definition) {
 	}
 }
 
-// within is and, but a strategy that lies within one of enabled is not multiplied with the others.
+// within intersects two audiences like translator.and, with fewer strategies: one that already implies a strategy of enabled is combined
+// with that one only.
 func (t *translator) within(when, enabled audience) (both audience) {
 	for _, s := range when {
 		around := enabled

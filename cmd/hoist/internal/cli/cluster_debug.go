@@ -87,8 +87,8 @@ func (c *collected) add(name string, data []byte) {
 	c.names, c.files[name] = append(c.names, name), data
 }
 
-// collect asks a server for its status and its bundle. asked is the one that the command talks to anyway; another one has to be who its
-// address says.
+// collect fetches status, metrics and debug bundle of one server. asked means that n is already connected to it. Any other server's
+// identity is checked first, because its advertised address may lead elsewhere from here.
 func collect(ctx context.Context, n *remote.Node, m *hoistv1.Member, asked bool, seconds int) *collected {
 	c := &collected{server: cmp.Or(m.GetName(), m.GetId()), files: map[string][]byte{}}
 	if !asked {

@@ -158,7 +158,7 @@ func (e *diagnosis) member(m *hoistv1.Member) {
 	}
 }
 
-// staleAfter is how old a node's state may be before it counts.
+// staleAfter is the age of a server's state from which doctor reports a problem. /readyz?current has the same limit.
 const staleAfter = 5 * time.Second
 
 // everyNode compares the servers: whose state is old, and whose differs from the others at the same revision, which must never happen.
@@ -242,6 +242,7 @@ func askMember(ctx context.Context, w remote.Target, m *hoistv1.Member) (*hoistv
 	return its, nil
 }
 
+// askStatus has a short timeout of its own, so that one unreachable member does not use up --timeout.
 func askStatus(ctx context.Context, w remote.Target) (*hoistv1.ClusterStatusResponse, error) {
 	peer, err := remote.Dial(w)
 	if err != nil {

@@ -25,12 +25,11 @@ type evaluation struct {
 	pairs          []string
 	file           string
 	explain, watch bool
-	at             uint64
+	at             uint64 // revision; 0: now
 }
 
-// Eval is "hoist eval". It evaluates on the server, and leaves traces like any other client: the flag counts as used, and in an
-// experiment the user of the context as somebody who saw the variant. With --explain or --at neither is noted. Without KEY the whole
-// environment counts as read, and for as many days as "hoist flag stale" looks back it cannot tell which flags nobody evaluates.
+// Eval is "hoist eval". It evaluates on the server. With an admin or break-glass token, or with --explain or --at, that counts neither
+// as use of the flag nor as an exposure. Otherwise it counts like an application's call, for "hoist flag stale" and for experiments.
 func Eval(a *command.App) *cobra.Command {
 	e := &evaluation{}
 	c := &cobra.Command{

@@ -135,7 +135,8 @@ func showExperiment(a *command.App, x *hoistv1.Experiment) {
 	}
 }
 
-// plotMetric draws for each treatment how its difference from the control went.
+// plotMetric plots each treatment's difference from the control over time. The control is the first arm; it has no difference, and so no
+// plot.
 func plotMetric(a *command.App, m *hoistv1.ExperimentMetric) {
 	for i, arm := range m.GetArms() {
 		relative, scale, unit := arm.GetDifference().GetRelative(), 1.0, ""

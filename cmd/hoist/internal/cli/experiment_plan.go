@@ -14,7 +14,7 @@ import (
 
 // experimentSize is a planned experiment. Of Change and Days people give one, and the rest follows.
 type experimentSize struct {
-	rate, perDay float64
+	rate, perDay float64 // rate in percent; perDay 0: not given
 	treatments   int
 
 	PeoplePerVariant int64   `json:"peoplePerVariant"`
@@ -23,6 +23,7 @@ type experimentSize struct {
 	Change           float64 `json:"change"` // in percent of the rate
 }
 
+// solve finds the sample size for a given change, or the smallest detectable change for a given time. All variants get equal shares.
 func (s *experimentSize) solve() (err error) {
 	q, variants := experiment.Question{Rate: s.rate / 100, Change: s.Change / 100, Treatments: s.treatments}, float64(s.treatments+1)
 	switch {

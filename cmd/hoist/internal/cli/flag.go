@@ -5,7 +5,7 @@
 //
 //   - A write happens once, however often it has to be sent (command.Send). When it returns, the server that was asked shows it; with
 //     --wait every server does.
-//   - A command that changes a part, such as "flag set" or "segment add", fails if somebody else changed the whole since it was read.
+//   - A command that reads, edits and writes back, such as "flag set", fails if somebody else wrote in between.
 //   - Data goes to standard output, everything else to standard error, so output can always be piped.
 package cli
 

@@ -144,7 +144,7 @@ func restoreFlag(ctx context.Context, a *command.App, n *remote.Node, w *command
 		}})
 }
 
-// expectShown lets a restore replace the version that was just shown, and no edit since.
+// expectShown makes a restore conditional on the version whose diff was just shown, unless --if-revision names another.
 func expectShown(o *hoistv1.WriteOptions, now *hoistv1.Version) {
 	if o.ExpectedRevision != nil { // somebody said which
 		return

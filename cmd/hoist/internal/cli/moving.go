@@ -11,8 +11,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// movable is a kind of thing that people move on by its id: change requests and promotions. Both are approved, rejected, scheduled and
-// so on alike, so the commands in this file serve both.
+// movable adapts change requests and promotions to the commands that they share. A "move" is a state transition, such as approve, reject
+// or schedule.
 type movable struct {
 	noun string // of its commands
 	// seen gets the diff as it stands, and its hash.
@@ -21,7 +21,7 @@ type movable struct {
 	move func(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, m nextMove) error
 }
 
-// nextMove is what somebody asks for.
+// nextMove holds the arguments of one transition.
 type nextMove struct {
 	id, move string
 	done     string                 // the move in the past tense, for the report

@@ -129,6 +129,7 @@ func explainAll(ctx context.Context, a *command.App, n *remote.Node, id string) 
 
 func clock(at time.Time) string { return at.Local().Format(time.DateTime) }
 
+// doubt reports a record that does not match its replay. The command goes on, and fails in close.
 func (x *account) doubt(format string, args ...any) {
 	x.doubts++
 	fmt.Fprintf(x.out, "    mismatch: "+format+"\n", args...)

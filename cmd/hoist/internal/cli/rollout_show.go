@@ -118,6 +118,7 @@ func receiverLine(x *hoistv1.NoticeReceiver) string {
 	return line
 }
 
+// metricLine shows the counters of a metric and up to three of its latest measurements.
 func metricLine(m *hoistv1.RolloutMetric) string {
 	name := m.GetName()
 	if m.GetDryRun() {

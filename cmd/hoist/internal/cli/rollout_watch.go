@@ -97,7 +97,7 @@ type record struct {
 	Candidate string           `json:"candidate"`
 	Attempt   int32            `json:"attempt"`
 	Step      int32            `json:"step"`
-	Weight    float64          `json:"weight"`
+	Weight    float64          `json:"weight"` // in percent
 	Reason    string           `json:"reason,omitempty"`
 	Cause     string           `json:"cause,omitempty"`
 	Metrics   []recordedMetric `json:"metrics,omitempty"`
@@ -167,7 +167,8 @@ func by(a *hoistv1.Actor) string {
 	return "automatically"
 }
 
-// verdictOf turns where a rollout stands into what the process returns.
+// verdictOf maps the phase of a rollout to an exit code. It is called when the wait is over, so a rollout that still runs means a
+// timeout.
 func verdictOf(r *hoistv1.Rollout, through bool) error {
 	id := r.GetId()
 	switch {

@@ -156,7 +156,7 @@ func writeSegment(ctx context.Context, a *command.App, n *remote.Node, w *comman
 	return a.Report(ctx, n, w, receipt, fmt.Sprintf("segment %s in %s %s", key, n.Environment, done))
 }
 
-// segmentMembersCommand edits the list of members. Only the named ones travel, and whoever edits others meanwhile is not in the way.
+// segmentMembersCommand sends only the named members, so concurrent edits of other members do not conflict.
 func segmentMembersCommand(a *command.App, verb, short string, name func(r *hoistv1.EditMembersRequest, members []string)) *cobra.Command {
 	var w *command.Writing
 	c := &cobra.Command{

@@ -13,7 +13,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// current keeps a server that is behind from calling a FlagSet applied.
+// current makes reads linearizable. A lagging server could otherwise find no difference, and the FlagSet would count as applied.
 var current = &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LINEARIZABLE}
 
 // written is the answer to any write.

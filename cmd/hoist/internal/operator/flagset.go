@@ -33,10 +33,11 @@ type definitions struct {
 	Schedules []map[string]any `json:"schedules,omitzero"` // an empty list takes schedules away; none leaves them
 }
 
+// status is all that the operator remembers between passes and restarts.
 type status struct {
 	ObservedGeneration int64              `json:"observedGeneration"`
-	Managed            []object           `json:"managed,omitempty"`
-	Change             changeRequest      `json:"change,omitzero"`
+	Managed            []object           `json:"managed,omitempty"` // only these are ever pruned
+	Change             changeRequest      `json:"change,omitzero"`   // zero: none is open
 	Conditions         []metav1.Condition `json:"conditions,omitempty"`
 }
 
@@ -49,7 +50,7 @@ type changeRequest struct {
 // object names a flag or a segment, such as "flag checkout".
 type object string
 
-// among ignores case, as hoist does when it keeps keys apart.
+// among ignores case, because hoist refuses flag keys that differ only in case.
 func (o object) among(list []object) bool {
 	return slices.ContainsFunc(list, func(other object) bool { return strings.EqualFold(string(o), string(other)) })
 }

@@ -27,7 +27,8 @@ type operator struct {
 // firstPause follows an edit. Pauses double from there up to the interval, so a FlagSet that needs another one's segment follows soon.
 const firstPause = 500 * time.Millisecond
 
-// run goes over all FlagSets after each edit and each pause, until ctx ends. One after the other: two cannot claim a flag at once.
+// run reconciles all FlagSets after each edit and each pause, until ctx ends. It is sequential on purpose: two FlagSets cannot claim the
+// same flag at once.
 func (o *operator) run(ctx context.Context, interval time.Duration) {
 	for pause := firstPause; ctx.Err() == nil; {
 		pause = min(pause, interval)

@@ -74,6 +74,7 @@ type translator struct {
 	hash   string
 }
 
+// flag turns each case of the targeting expression into a rule. The first case that always holds becomes the default.
 func (d *document) flag(b *importer.Builder, f flag) {
 	out := b.Flag(f.Key)
 	if out.Def.Enabled = f.State == "ENABLED"; !out.Def.Enabled && f.State != "DISABLED" {
@@ -101,6 +102,8 @@ func (d *document) flag(b *importer.Builder, f flag) {
 	out.Default(rest)
 }
 
+// serve is what one case serves. Where the variant's name comes from an attribute, it also adds a rule for each variant, because a rule
+// in hoist cannot compute its variant.
 func (t *translator) serve(id string, c jsonlogic.Case) evaluator.Serve {
 	switch {
 	case c.Split != nil:

@@ -23,6 +23,7 @@ func (t *translator) unreadable() cases {
 
 func null() cases { return jsonlogic.Constant(importer.Value{}) }
 
+// operators are flagd's extensions of JSONLogic.
 func (t *translator) operators() map[string]func([]importer.Value) cases {
 	takes := func(n int, do func([]jsonlogic.Term) cases) func([]importer.Value) cases {
 		return func(args []importer.Value) cases {
@@ -70,6 +71,8 @@ var versionOperators = map[string]string{"=": evaluator.OpSemverEqual, "!=": eva
 // sharedNumbers says how many numbers two versions have in common for ^ and ~.
 var sharedNumbers = map[string]int{"^": 1, "~": 2}
 
+// semver translates sem_ver. In flagd ^ means the same major version and ~ the same major and minor, so unlike in npm both also match
+// versions below the bound.
 func (t *translator) semver(terms []jsonlogic.Term) cases {
 	version, name, bound := terms[0], terms[1].Value.AsString(), terms[2]
 	if !bound.IsConstant() {
@@ -104,7 +107,7 @@ func lowest(v importer.Value, n int, step uint64) importer.Value {
 // bucket is one entry of fractional.
 type bucket struct {
 	result cases
-	end    uint64
+	end    uint64 // exclusive, in importer.Space
 }
 
 // fractional takes what is hashed, which may be left out, and pairs of a result and its weight. Each may be an expression.

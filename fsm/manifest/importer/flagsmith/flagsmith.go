@@ -39,7 +39,7 @@ type state struct {
 	Feature          struct{ Name string }
 	Enabled          bool
 	Value            importer.Value `json:"feature_state_value"`
-	DjangoID         int64
+	DjangoID         int64          // salts the multivariate split; 0: the UUID does
 	FeatureStateUUID string
 	FeatureSegment   struct{ Priority *int }
 	Options          []option `json:"multivariate_feature_state_values"`
@@ -59,6 +59,7 @@ type override struct {
 	identifiers []string
 }
 
+// priority orders overrides, the lowest first: identities, then segments by priority, then segments without one.
 func (o override) priority() int {
 	switch {
 	case o.segment == "":
@@ -98,6 +99,8 @@ func translate(b *importer.Builder, data []byte) error {
 	return nil
 }
 
+// feature never disables a flag: in Flagsmith an override can enable a feature that is off for the environment, so "enabled" is a value
+// that rules serve.
 func (d *document) feature(b *importer.Builder, usual state, overrides []override) {
 	slices.SortStableFunc(overrides, func(x, y override) int { return cmp.Compare(x.priority(), y.priority()) })
 	fill := func(out *importer.Flag, off importer.Value, serve func(state) evaluator.Serve) {
@@ -143,6 +146,7 @@ func (d *document) value(out *importer.Flag, s state) evaluator.Serve {
 	return d.byIdentity(out.Item, id).Split(control.Variant, append(pieces, importer.Piece{Variant: control.Variant, End: importer.Space})...)
 }
 
+// byIdentity hashes "ID,APIKEY_IDENTIFIER", as Flagsmith's local evaluation does. id is that of the segment or feature state.
 func (d *document) byIdentity(it *importer.Item, id string) importer.Draw {
 	if composite := d.UseIdentityCompositeKeyForHashing; composite != nil && !*composite {
 		it.Differs("buckets are those of local evaluation; in this environment Flagsmith's API buckets by database ids, so its answers differ")
@@ -150,7 +154,8 @@ func (d *document) byIdentity(it *importer.Item, id string) importer.Draw {
 	return importer.Draw{By: importer.TargetingKey, Hash: evaluator.HashFlagsmith, Salt: id + "," + d.APIKey + "_" + evaluator.KeyMark}
 }
 
-// border lies before the first bucket whose percentage is beyond.
+// border finds the first bucket for which beyond holds. It searches with Flagsmith's floating-point formula, so that users at the edge
+// of a share are rounded to the same side.
 func border(beyond func(percent float64) bool) uint64 {
 	const buckets = 9998
 	return importer.Border(sort.Search(buckets, func(k int) bool { return beyond(float64(k) / buckets * 100) }), buckets)

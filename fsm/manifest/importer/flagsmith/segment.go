@@ -64,6 +64,8 @@ func (t translator) rule(r rule) importer.Condition {
 	return importer.And(join(conditions), join(rules))
 }
 
+// condition resolves the property, which may be a JSONPath into Flagsmith's evaluation context. The name of the environment is known at
+// import time, so a test of it becomes a constant.
 func (t translator) condition(property, operator, text string) importer.Condition {
 	switch trait, isTrait := strings.CutPrefix(property, "$.identity.traits."); {
 	case operator == "PERCENTAGE_SPLIT" && (property == "" || property == "$.identity.key"):
@@ -85,6 +87,7 @@ func share(draw importer.Draw, text string) importer.Condition {
 	return importer.And(importer.Bool(ok), draw.Share(0, border(func(percent float64) bool { return percent > most })))
 }
 
+// number parses an operand. It refuses blank text, and numbers too large for a float64 to hold exactly.
 func number(text string) (float64, bool) {
 	n, ok := evaluator.LooseNumber(text)
 	return n, ok && strings.TrimSpace(text) != "" && max(n, -n) < 1<<53
@@ -141,7 +144,8 @@ func in(name, text string) importer.Condition {
 	return importer.In(name, values...)
 }
 
-// booleans lists those that pass a test, which is given what Python takes them for.
+// booleans lists the boolean traits that pass a test. forFalse and forTrue are what Flagsmith's Python engine compares in their place: 0
+// and 1, or "False" and "True".
 func booleans(test importer.Condition, forFalse, forTrue importer.Value) (values []importer.Value) {
 	test.Attribute = evaluator.Item
 	for i, v := range []importer.Value{forFalse, forTrue} {
@@ -161,6 +165,7 @@ func pattern(name, text string) importer.Condition {
 	return importer.Or(importer.And(c, importer.Not(importer.In(name, ours...))), importer.In(name, theirs...))
 }
 
+// modulo reads the operand "DIVISOR|REMAINDER". A malformed one matches nobody.
 func modulo(name, text string) importer.Condition {
 	before, after, _ := strings.Cut(text, "|")
 	divisor, first := number(before)

@@ -16,6 +16,8 @@ var System = &importer.System{Name: "goff", Header: "Authorization", Translate: 
 	Limits: []string{"Send key as targetingKey, and what the relay proxy adds, such as env, as attributes.",
 		"A query for a.b where a is no object fails as a whole in GO Feature Flag; in hoist a.b is missing.", importer.JavaScriptLimit}}
 
+// flag is a flag of GO Feature Flag, and also one step of its scheduled rollout. A step names only what it changes, so pointers tell
+// "not set" from a zero value, here and in rule.
 type flag struct {
 	Variations       map[string]importer.Value
 	Targeting        []rule
@@ -71,6 +73,7 @@ func translate(b *importer.Builder, data []byte) error {
 	return nil
 }
 
+// flag emits the rules in order of precedence: a missing key, the window of the experiment, then targeting.
 func (t *translator) flag(name string) {
 	f, now := &t.source, t.builder.Now
 	t.takeSteps()
@@ -117,7 +120,7 @@ func (t *translator) needKey() {
 	}
 }
 
-// draws counts disabled rules and later steps too.
+// draws reports whether the flag uses percentages anywhere, in disabled rules and future steps too.
 func (f flag) draws() bool {
 	return orZero(f.DefaultRule).draws() || slices.ContainsFunc(f.Targeting, rule.draws) || slices.ContainsFunc(f.ScheduledRollout, flag.draws)
 }
@@ -167,7 +170,8 @@ func (t *translator) percentages(shares map[string]float64) evaluator.Serve {
 	return draw.Split(t.Variant(importer.Value{}), pieces...)
 }
 
-// progressive stands still where the rollout is now.
+// progressive freezes a progressive rollout at its percentage at import time, because evaluation in hoist has no clock. An end
+// percentage that is missing or 0 means 100.
 func (t *translator) progressive(initial, end ramp) evaluator.Serve {
 	now, from, to := t.builder.Now, t.variant(importer.Text(initial.Variation)), t.variant(importer.Text(end.Variation))
 	first, percent := orZero(initial.Percentage), min(cmp.Or(orZero(end.Percentage), 100), 100)
@@ -194,6 +198,7 @@ func (t *translator) attribute(path string) string {
 	return t.Path(path)
 }
 
+// flatten moves the custom attributes to the top level. A top-level attribute of the same name wins.
 func flatten(theirs map[string]any) map[string]any {
 	custom, _ := theirs["custom"].(map[string]any)
 	ours := importer.WithKey(merged(custom, theirs), "key")

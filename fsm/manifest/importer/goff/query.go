@@ -93,7 +93,7 @@ func (p *parser) fail(got, want string) {
 	}
 }
 
-// chain reads from left to right: and binds no closer than or.
+// chain parses operands joined by "and" and "or". Both have the same precedence: a or b and c is (a or b) and c.
 func (p *parser) chain(depth int) importer.Condition {
 	c := p.operand(depth)
 	for {

@@ -50,7 +50,7 @@ func (r *rule) merge(step rule) {
 		r.Variation = step.Variation
 	}
 	r.Percentage = merged(r.Percentage, step.Percentage)
-	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 })
+	maps.DeleteFunc(r.Percentage, func(_ string, percent float64) bool { return percent < 0 }) // a negative share removes it
 }
 
 func (r ramp) with(step ramp) ramp {

@@ -52,6 +52,7 @@ func member(v value, name string) value {
 // maxGroups bounds how often one feature expands saved groups, which may name each other many times over.
 const maxGroups = 1000
 
+// savedGroup inlines a saved group. One that is unknown or refers to itself matches nobody.
 func (t *translator) savedGroup(base string, reference value) condition {
 	id := member(reference, "id").AsString()
 	group := t.groups[id]
@@ -74,6 +75,7 @@ func (t *translator) savedGroup(base string, reference value) condition {
 	return importer.Bool(false)
 }
 
+// isOperators tells {"$gt": 1} from an object to compare with. The empty object counts as operators only in SDK 2.
 func (t *translator) isOperators(v value) bool {
 	return v.Kind() == evaluator.KindObject && (t.strict || len(v.Members()) > 0) &&
 		!slices.ContainsFunc(v.Members(), func(m evaluator.Attribute) bool { return !strings.HasPrefix(m.Name, "$") })
@@ -173,6 +175,7 @@ func (t *translator) operator(name, operator string, v value) condition {
 	return importer.Bool(false)
 }
 
+// members reads both forms of a saved group: a bare list, or an object with type and values.
 func (t *translator) members(id string) value {
 	group := t.groups[id]
 	if group.Kind() != evaluator.KindObject {

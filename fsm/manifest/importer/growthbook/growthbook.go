@@ -40,15 +40,15 @@ type rule struct {
 	ParentConditions []parent
 	Force            importer.Raw // null is a value too
 	Variations       []importer.Value
-	Meta             []struct{ Passthrough bool }
+	Meta             []struct{ Passthrough bool } // by variation; passthrough goes on to the next rule
 
 	HashAttribute, FallbackAttribute string
 	HashVersion                      int
-	Coverage                         *float64
+	Coverage                         *float64 // share of users, 0 to 1; nil: everybody
 	Range                            *span
 	Ranges                           []span
 	Weights                          []float64
-	Namespace                        []importer.Value
+	Namespace                        []importer.Value // [name, from, to]; ignored when there are Filters
 	Filters                          []struct {
 		Attribute, Seed string
 		HashVersion     int
@@ -60,14 +60,14 @@ type rule struct {
 type parent struct {
 	ID        string
 	Condition importer.Value
-	Gate      bool
+	Gate      bool // if unmet, the whole feature has no value; otherwise only this rule is skipped
 }
 
 // translator translates one feature.
 type translator struct {
 	*importer.Flag
 	name     string
-	strict   bool
+	strict   bool // dialect v2: no type coercion
 	features map[string]*feature
 	groups   map[string]importer.Value
 	entered  []string // the saved groups around what is being translated
@@ -98,7 +98,8 @@ func translate(b *importer.Builder, data []byte) error {
 	return nil
 }
 
-// declare makes the variants, which the conditions of other features are tried on.
+// declare creates the variants. It runs for all features before any rule is translated, because parent needs the values of the other
+// feature.
 func (f *feature) declare() {
 	f.out.Default(f.out.Serve(f.DefaultValue))
 	f.out.Def.Off = f.out.Def.Default.Variant
@@ -151,7 +152,8 @@ func (t *translator) rule(id string, r rule) {
 	}
 }
 
-// parent tries the condition on each value that the other feature can have.
+// parent translates a prerequisite. GrowthBook tests the parent's value and hoist its variant, so the condition is evaluated for each
+// variant at import time.
 func (t *translator) parent(p parent) importer.Condition {
 	about := *t
 	if !t.strict {
@@ -185,6 +187,7 @@ func (t *translator) rollout(r rule) importer.Condition {
 	return d.Share(0, d.border(func(n float64) bool { return n > *r.Coverage })) // SDK 1 takes the bucket at the border too
 }
 
+// experiment cuts the hash space at both ends of every range. Users in a gap or in a passthrough variation go on to the next rule.
 func (t *translator) experiment(d draw, r rule) evaluator.Serve {
 	ranges := r.ranges()
 	var ends []uint64

@@ -121,6 +121,7 @@ func (t *Translator) Cases(expr value) []Case {
 	return t.bounded(t.cases(expr))
 }
 
+// bounded charges every clause of the result to the budget: a short expression can expand to very many.
 func (t *Translator) bounded(cases []Case) []Case {
 	for _, c := range cases {
 		for range evaluator.AllClauses([]condition{c.When}) {
@@ -177,6 +178,7 @@ func arg(args []value, i int) value {
 	return value{}
 }
 
+// choice translates "if", whose arguments are pairs of condition and result, with an optional else at the end.
 func (t *Translator) choice(args []value) []Case {
 	if len(args) < 2 {
 		return t.Cases(arg(args, 0))
@@ -184,7 +186,7 @@ func (t *Translator) choice(args []value) []Case {
 	return If(t.Condition(args[0]), t.Cases(args[1]), t.choice(args[2:]))
 }
 
-// firstDecisive is and and or, which give the operand that decided.
+// firstDecisive translates "or" (truth is true) and "and". As in JavaScript, they return the deciding operand, not a boolean.
 func (t *Translator) firstDecisive(truth bool, args []value) []Case {
 	first := t.Cases(arg(args, 0))
 	if len(args) < 2 {
@@ -314,6 +316,7 @@ func (t *Translator) Where(cases []Case, test func(Term) condition) condition {
 	return rest
 }
 
+// truthy differs from JavaScript in one point: in JSONLogic the empty list is false.
 func (t *Translator) truthy(term Term) condition {
 	of := func(name string) condition {
 		empty := condition{Attribute: name, Operator: evaluator.OpIn, Values: []value{evaluator.Number(0)}, As: evaluator.AsSize}

@@ -52,6 +52,7 @@ func (t *Translator) arithmetic(name string, terms []Term) []Case {
 	return Constant(evaluator.Number(result))
 }
 
+// cat supports one attribute between constant texts, which is what the salt of a split can express.
 func (t *Translator) cat(terms []Term) []Case {
 	joined, text := Term{Joined: true}, ""
 	for _, term := range terms {
@@ -108,7 +109,8 @@ func (t *Translator) compare(name string, left, right Term) condition {
 	})
 }
 
-// longestHaystack is the longest text whose parts are listed as values.
+// longestHaystack bounds a constant text in which an attribute is searched. hoist has no such operator, so every substring is listed,
+// and their number grows with the square of the length.
 const longestHaystack = 64
 
 // in finds an element in a list, or a text in a text.

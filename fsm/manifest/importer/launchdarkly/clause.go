@@ -31,6 +31,8 @@ func (d *document) clauses(it *importer.Item, clauses []clause) importer.Conditi
 	return importer.And(all...)
 }
 
+// clause translates one clause. A segment that the SDK payload lacks matches nobody. The flag API has no segments at all, so there the
+// reference stays, and the flag is later left out for it.
 func (d *document) clause(it *importer.Item, c clause) importer.Condition {
 	var either []importer.Condition
 	switch name := attribute(c.ContextKind, c.Attribute); {

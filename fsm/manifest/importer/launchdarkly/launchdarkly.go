@@ -23,7 +23,7 @@ type flag struct {
 	ClientSideAvailability  struct{ UsingEnvironmentID, UsingMobileKey bool }
 	Salt                    string
 	Variations              []importer.Value
-	OffVariation            *int
+	OffVariation            *int // index into Variations; nil: the default in the caller's code
 	Prerequisites           []struct {
 		Key       string
 		Variation int
@@ -46,10 +46,10 @@ type rule struct {
 	ID        string
 	Disabled  bool // only in the flag API
 	Clauses   []clause
-	Variation *int
+	Variation *int // nil: Rollout decides
 	Rollout   struct {
 		Kind, ContextKind, BucketBy string
-		Seed                        *int64
+		Seed                        *int64 // replaces flag key and salt in the hash
 		Variations                  []struct{ Variation, Weight int }
 		ExperimentAllocation        *struct{} // only in the flag API
 	}
@@ -65,6 +65,7 @@ type listedFlag struct {
 	Environments           map[string]importer.Raw
 }
 
+// document is either the SDK payload (Flags, Segments) or a page of the flag API (Items, TotalCount).
 type document struct {
 	Flags      map[string]importer.Raw
 	Segments   map[string]*segment
@@ -77,6 +78,7 @@ type document struct {
 // whole reports whether the document has everything, so that what it lacks does not exist.
 func (d *document) whole() bool { return len(d.Items) == 0 }
 
+// translate creates the variants of all flags before any rules, because a prerequisite names a variation of another flag by its index.
 func translate(b *importer.Builder, data []byte) error {
 	d := &document{flags: map[string]*flag{}}
 	if err := importer.Decode(data, d); err != nil {
@@ -114,6 +116,7 @@ func translate(b *importer.Builder, data []byte) error {
 	return nil
 }
 
+// readList reads one environment from the flag API. It refuses a partial page, which would otherwise pass for the whole project.
 func (d *document) readList(b *importer.Builder) error {
 	if d.whole() {
 		return nil
@@ -170,6 +173,8 @@ func (d *document) flag(key string, f *flag) {
 	f.out.Default(f.serve(key, f.Fallthrough))
 }
 
+// prerequisites translates those that can be met. One on a flag or variation that does not exist always fails in LaunchDarkly, and hoist
+// refuses such a reference, so it becomes a first rule that serves the off variant.
 func (d *document) prerequisites(f *flag) {
 	for _, p := range f.Prerequisites {
 		other := d.flags[p.Key]
@@ -220,6 +225,7 @@ func (t target) condition() importer.Condition {
 	return importer.In(keyOf(t.ContextKind), importer.Texts(t.Values...)...)
 }
 
+// serve translates a fixed variation or a rollout. Experiments ignore bucketBy and always hash the key.
 func (f *flag) serve(key string, r rule) evaluator.Serve {
 	rollout := r.Rollout
 	if r.Variation != nil {

@@ -7,13 +7,13 @@ import (
 )
 
 type segment struct {
-	Deleted, Unbounded                 bool
+	Deleted, Unbounded                 bool // Unbounded: a big segment, whose members are stored elsewhere
 	Salt                               string
 	Included, Excluded                 []string
 	IncludedContexts, ExcludedContexts []target
 	Rules                              []struct {
 		Clauses                      []clause
-		Weight                       *int
+		Weight                       *int // out of allWeight; nil: everybody who matches
 		BucketBy, RolloutContextKind string
 	}
 }

@@ -52,7 +52,7 @@ type strategy struct {
 
 type variant struct {
 	Name, Stickiness string
-	Weight           int
+	Weight           int // relative to the sum of all, usually 1000
 	Payload          *struct{ Type, Value importer.Value }
 	Overrides        []struct {
 		ContextName string
@@ -62,8 +62,8 @@ type variant struct {
 
 type dependency struct {
 	Feature  string
-	Enabled  *bool
-	Variants []string
+	Enabled  *bool    // nil means true; false: the parent must be off
+	Variants []string // of which the parent must serve one; empty: any
 }
 
 type segment struct {

@@ -35,7 +35,8 @@ func trimmed(texts []string) (out []string) {
 	return out
 }
 
-// strategy holds for those whom it switches on.
+// strategy is the condition under which a strategy enables the feature. A segment that the SDK payload lacks matches nobody. In an
+// export the reference stays, so that the flag is left out for it.
 func (t *translator) strategy(it *importer.Item, f *feature, s strategy) importer.Condition {
 	if s.Disabled {
 		return importer.Bool(false)
@@ -47,6 +48,8 @@ func (t *translator) strategy(it *importer.Item, f *feature, s strategy) importe
 	return importer.And(when, s.audience(it, f))
 }
 
+// audience translates the built-in strategies. flexibleRollout falls back to the feature's name as its group; the older strategies by
+// user and session hash an empty group as it is.
 func (s strategy) audience(it *importer.Item, f *feature) importer.Condition {
 	switch group := s.parameter("groupId"); s.Name {
 	case "default":
@@ -71,7 +74,7 @@ func (s strategy) audience(it *importer.Item, f *feature) importer.Condition {
 	return importer.Bool(false)
 }
 
-// sticky lists the attributes that are drawn: the first one that a context has counts.
+// sticky lists the attributes to hash for a stickiness, in order of preference: the first that a context has is used.
 func sticky(it *importer.Item, stickiness string, more ...string) []string {
 	switch stickiness {
 	case "random":
@@ -85,6 +88,8 @@ func sticky(it *importer.Item, stickiness string, more ...string) []string {
 
 func either(names []string) string { return strings.Join(names, " or ") }
 
+// rollout has one share for each sticky attribute, each used only if the one before is missing or empty. Unleash has 100 buckets, so a
+// fraction of a percent is cut off.
 func rollout(it *importer.Item, percentage, group, stickiness string) importer.Condition {
 	percent, _ := evaluator.LooseNumber(percentage) // what is no number switches nobody on
 	needsNoKey := slices.Contains([]string{"", "default", "random"}, stickiness)
@@ -113,6 +118,7 @@ var operators = map[string]string{
 	"SEMVER_GT": evaluator.OpSemverMore, "SEMVER_GTE": evaluator.OpSemverGTE,
 }
 
+// constraints must all hold. An unknown operator fails even when it is inverted.
 func (t *translator) constraints(it *importer.Item, constraints []constraint) importer.Condition {
 	var all []importer.Condition
 	for _, c := range constraints {

@@ -70,6 +70,8 @@ func translate(b *importer.Builder, data []byte) error {
 
 func segmentName(id int) string { return fmt.Sprint("segment-", id) }
 
+// feature builds the flag that answers isEnabled: unmet dependencies serve off, then any strategy serves on. An enabled feature without
+// strategies is on for everybody.
 func (t *translator) feature(f *feature) {
 	out := t.Flag(f.Name)
 	if f.Environments != nil && !t.export {
@@ -181,8 +183,8 @@ func (v variant) key(out *importer.Flag) string {
 	return key
 }
 
-// remember keeps what keys and values do not tell, for the SDKs of Unleash that hoist serves. It is metadata, because edges have no
-// annotations.
+// remember stores original names and payload types, which transport/bridge/unleash needs to answer Unleash's SDKs as before. It uses
+// metadata, because annotations do not reach edges.
 func remember(out *importer.Flag, what, text string) {
 	out.Metadata(map[string]importer.Value{"unleash." + what: evaluator.String(text)})
 }

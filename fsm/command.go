@@ -115,6 +115,7 @@ func commandRows() []*row {
 		&tellNoticesRow,
 		&editMembersRow,
 		&deleteEnvironmentRow,
+		&deleteTenantRow,
 	}
 }
 

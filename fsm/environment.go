@@ -200,8 +200,8 @@ func someOf(ids []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(ids[:few], ", "), len(ids)-few)
 }
 
-// dropEnvironment takes an environment out of the state, with large writes to it that are on their way.
-func (s *State) dropEnvironment(e *Environment) error {
+// dropContent takes an environment out of the hashes, and drops large writes to it that are on their way.
+func dropContent(s *State, e *Environment) error {
 	domain, rest, err := s.leavesOf(e)
 	if err != nil {
 		return err
@@ -212,9 +212,16 @@ func (s *State) dropEnvironment(e *Environment) error {
 	for {
 		at := slices.IndexFunc(s.staged, func(c *stagedChange) bool { return c.scope == scope })
 		if at < 0 {
-			break
+			return nil
 		}
 		s.staged.drop(at, &s.rest)
+	}
+}
+
+// dropEnvironment takes an environment out of the state.
+func (s *State) dropEnvironment(e *Environment) error {
+	if err := dropContent(s, e); err != nil {
+		return err
 	}
 	t, i, _ := s.tenants.find(e.tenant, e.key)
 	owner := *s.tenants[t]

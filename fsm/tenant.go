@@ -19,6 +19,7 @@ const (
 
 const (
 	verbCreateTenant      = "tenant.create"
+	verbDeleteTenant      = "tenant.delete"
 	verbCreateEnvironment = "environment.create"
 )
 
@@ -58,7 +59,10 @@ func (c CreateTenant) apply(d *draft) error {
 	case exists:
 		return &Error{Kind: KindExists, Op: c.Verb(), Target: c.target().String(), Revision: current,
 			Detail: "it exists already under another name; choose another key"}
-	case len(s.tenants) >= maxTenants:
+	case slices.ContainsFunc(s.tenants, func(t *tenant) bool { return t.deleted() && strings.EqualFold(t.key, c.Tenant) }):
+		return &Error{Kind: KindExists, Op: c.Verb(), Target: c.target().String(),
+			Detail: "a tenant with this key was deleted, and its audit log stays under the key; choose another key", Hint: "another key"}
+	case len(s.tenants) >= maxTenants && len(s.Tenants()) >= maxTenants:
 		return tooMany(c, fmt.Sprintf("the cluster holds %d tenants already", maxTenants))
 	}
 	if err := distinct(s, c, c.Tenant, s.Tenants()); err != nil {
@@ -67,6 +71,86 @@ func (c CreateTenant) apply(d *draft) error {
 	s.addTenant(c.Tenant, c.Name, s.index)
 	d.created(c, c.Tenant, "", "tenant/"+c.Tenant)
 	return nil
+}
+
+// DeleteTenant removes a tenant with its environments and tokens. Its key is never given out again: audit rows, archives, the files of
+// servers and the caches of edges know a tenant by its key alone, and the next one would inherit all that. The revision of a tenant is
+// the highest of its environments.
+type DeleteTenant struct {
+	Tenant string `json:"tenant"`
+}
+
+var deleteTenantRow = row{number: 61, decode: decode[DeleteTenant], rights: rights{verbDeleteTenant: {Role: RoleAdmin, Reach: ReachCluster}}}
+
+// Verb names the change for audit rows and rights.
+func (DeleteTenant) Verb() string { return verbDeleteTenant }
+
+func (DeleteTenant) row() *row                 { return &deleteTenantRow }
+func (DeleteTenant) check() evaluator.Problems { return nil }
+func (DeleteTenant) wide() bool                { return true }
+func (DeleteTenant) since() int                { return 3 }
+
+func (c DeleteTenant) target() Target {
+	return Target{Tenant: c.Tenant, Object: ObjectTenant, Key: c.Tenant}
+}
+
+func (c DeleteTenant) apply(d *draft) error {
+	s := d.state
+	at, ok := s.tenantAt(c.Tenant)
+	if !ok {
+		return notFound(c, fmt.Sprintf("there is no tenant %q; it may be deleted already", c.Tenant))
+	}
+	old, tokens := s.tenants[at], s.Tokens(c.Tenant)
+	if err := d.expectOwn(c, old.revision()); err != nil {
+		return err
+	}
+	if reasons := old.dependents(tokens, s.now); len(reasons) > 0 {
+		return &Error{Kind: KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: old.revision(),
+			Detail: "it stays: " + strings.Join(reasons, "; ")}
+	}
+	for _, e := range old.environments {
+		if err := dropContent(s, e); err != nil {
+			return err
+		}
+	}
+	dropTokens(d, tokens)
+	tombstone := &tenant{key: old.key, created: old.created}
+	s.domain.remove(tenantLeaf(old))
+	s.domain.remove(orderLeaf(old))
+	s.domain.add(tenantLeaf(tombstone))
+	s.domain.add(orderLeaf(tombstone))
+	s.tenants = slices.Clone(s.tenants)
+	s.tenants[at] = tombstone
+	d.created(c, c.Tenant, "", "tenant/"+c.Tenant)
+	return nil
+}
+
+// dependents says what speaks against deleting a tenant, each with the way out. What only the tenant itself needs goes with it, such as
+// rollouts and open changes.
+func (t *tenant) dependents(tokens []*Token, now int64) (reasons []string) {
+	if t.key == DefaultTenant {
+		return []string{"requests that name no tenant go to it; hoist env delete removes single environments"}
+	}
+	var protected, everywhere []string
+	for _, e := range t.environments {
+		if flags, segments := e.Len(); flags+segments > 0 && e.protected() {
+			protected = append(protected, e.key)
+		}
+	}
+	if len(protected) > 0 {
+		reasons = append(reasons, fmt.Sprintf("protected and not empty: %s; hoist env policy %s --tenant %s --protected=false ends that",
+			someOf(protected), protected[0], t.key))
+	}
+	for _, token := range tokens {
+		if token.Everywhere && !token.Ended(now) { // it may be the only way into the cluster
+			everywhere = append(everywhere, token.ID)
+		}
+	}
+	if len(everywhere) > 0 {
+		reasons = append(reasons, fmt.Sprintf("it holds tokens for every tenant: %s; make new ones in tenant %s, then hoist token revoke %s --tenant %s",
+			someOf(everywhere), DefaultTenant, everywhere[0], t.key))
+	}
+	return reasons
 }
 
 // CreateEnvironment adds an environment behind the existing ones of a tenant.
@@ -191,7 +275,7 @@ func (d *draft) expectOwn(c Command, current uint64) error {
 	return compareRevision(c, *d.proposal.ExpectedRevision, current)
 }
 
-// created writes the audit row of a command that makes or orders tenants and environments, and notes the change for the receipt.
+// created writes the audit row of a command that makes, orders or deletes tenants and environments, and notes the change for the receipt.
 func (d *draft) created(c Command, tenant, env, target string) {
 	d.state.audit.append(Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
 		Tenant: tenant, Environment: env, Verb: c.Verb(), Target: target, Reason: d.proposal.Comment})
@@ -211,11 +295,23 @@ type tenant struct {
 	environments []*Environment
 }
 
-// tenants are all of them, sorted by key. They are persistent, and part of the State.
+// deleted tells that only the key is left. Every other tenant has an environment, since the last one cannot be deleted.
+func (t *tenant) deleted() bool { return len(t.environments) == 0 }
+
+func (t *tenant) revision() uint64 {
+	newest := uint64(1)
+	for _, e := range t.environments {
+		newest = max(newest, e.revision)
+	}
+	return newest
+}
+
+// tenants are all of them, the deleted ones too, sorted by key. They are persistent, and part of the State.
 type tenants []*tenant
 
 func (all tenants) tenantAt(key string) (int, bool) {
-	return slices.BinarySearchFunc(all, key, func(t *tenant, key string) int { return cmp.Compare(t.key, key) })
+	at, ok := slices.BinarySearchFunc(all, key, func(t *tenant, key string) int { return cmp.Compare(t.key, key) })
+	return at, ok && !all[at].deleted()
 }
 
 // Environment finds an environment.
@@ -258,7 +354,9 @@ func (all tenants) TenantName(key string) (name string, ok bool) {
 func (all tenants) Tenants() []string {
 	keys := make([]string, 0, len(all))
 	for _, t := range all {
-		keys = append(keys, t.key)
+		if !t.deleted() {
+			keys = append(keys, t.key)
+		}
 	}
 	return keys
 }

@@ -344,6 +344,20 @@ func roomForToken(s *State, tenant string) bool {
 	return false
 }
 
+// dropTokens removes the tokens of a deleted tenant. One stays, revoked and without its owner, because two things are derived from the
+// stored tokens: their revision, which edges must never see go back, and that the first token was made, which needs no token to do.
+func dropTokens(d *draft, tokens []*Token) {
+	if len(tokens) == 0 {
+		return
+	}
+	s, kept := d.state, tokens[0]
+	for _, t := range tokens {
+		s.tokenTable.drop(t.ID, &s.rest)
+	}
+	s.tokenTable.put(&Token{ID: kept.ID, Digest: kept.Digest, Grant: Grant{Tenant: kept.Tenant, Kind: kept.Kind}, Created: kept.Created,
+		CreatedAt: kept.CreatedAt, Revision: s.index, RevokedAt: max(1, s.now), RevokedBy: d.proposal.Actor, Reason: "its tenant was deleted"}, &s.rest)
+}
+
 func tokenRevision(s *State, id string) uint64 {
 	t, ok := s.Token(id)
 	if !ok {

@@ -157,6 +157,11 @@ func rewrites() []rewrite {
 				w.does(ann("POST", "/config/environments", `{"key":"qa"}`))
 				return ann("DELETE", "/config/environments/qa", "")
 			}, mend: doing(ann("POST", "/config/environments", `{"key":"qa"}`))},
+		rewrite{pattern: "POST /config/tenants", write: always(ann("POST", "/config/tenants", `{"key":"acme"}`)), other: `{"key":"globex"}`, short: true},
+		rewrite{pattern: "DELETE /config/tenants/{key}", short: true, write: func(w *twins) operation {
+			w.does(ann("POST", "/config/tenants", `{"key":"acme"}`))
+			return ann("DELETE", "/config/tenants/acme", "")
+		}},
 		rewrite{pattern: "PUT /config/environments/{key}/policy", write: always(ann("PUT", "/config/environments/dev/policy", `{"maxStep":10000}`)), other: `{"maxStep":20000}`,
 			short: true, refused: always(ann("PUT", "/config/environments/qa/policy", `{"maxStep":10000}`)), mend: doing(ann("POST", "/config/environments", `{"key":"qa"}`))},
 	)
@@ -282,6 +287,10 @@ func procedureRows() []rewrite {
 		{pattern: "SegmentService/Restore", write: restoreOf("SegmentService", devSegments+"/staff", "staff", segment("staff", "x")), other: of("staff", `,"revision":"1"`),
 			refused: always(ask("SegmentService/Restore", of("crew", `,"revision":"1"`)))},
 		{pattern: "TenantService/Create", write: always(ask("TenantService/Create", `{"key":"acme"}`)), other: `{"key":"acme","name":"n"}`, short: true},
+		{pattern: "TenantService/Delete", other: `{"key":"globex"}`, short: true, write: func(w *twins) operation {
+			w.does(ask("TenantService/Create", `{"key":"acme"}`))
+			return ask("TenantService/Delete", `{"key":"acme"}`)
+		}},
 		{pattern: "EnvironmentService/Create", write: always(ask("EnvironmentService/Create", `{"key":"qa"}`)), other: `{"key":"qa","name":"n"}`, short: true},
 		{pattern: "EnvironmentService/Delete", write: func(w *twins) operation { qa(w); return ask("EnvironmentService/Delete", `{"key":"qa"}`) }, other: `{"key":"staging"}`,
 			short: true, refused: always(ask("EnvironmentService/Delete", `{"key":"qa"}`)), mend: qa},

@@ -27,6 +27,9 @@ const (
 	useDay   = 24 * time.Hour
 )
 
+// forgetEvery is how soon the memory and the metrics of a deleted environment are freed.
+const forgetEvery = 5 * time.Second
+
 // useReporter collects which flags are in use and writes that into the log.
 type useReporter struct {
 	store  *fsm.Store  // nil on an edge, which only collects
@@ -63,12 +66,16 @@ func (u *useReporter) stop() {
 	}
 }
 
-// run tells the log which flags are in use, until ctx ends.
+// run tells the log which flags are in use, and forgets deleted environments, until ctx ends.
 func (u *useReporter) run(ctx context.Context) {
 	tick := time.NewTicker(useEvery)
 	defer tick.Stop()
+	forget := time.NewTicker(forgetEvery)
+	defer forget.Stop()
 	for {
 		select {
+		case <-forget.C:
+			u.places.ForgetDeleted()
 		case <-tick.C:
 			u.flush(ctx)
 		case <-ctx.Done():
@@ -83,7 +90,6 @@ func (u *useReporter) flush(ctx context.Context) {
 	for scope, p := range *u.places.Known.Load() {
 		env, ok := state.Environment(scope.Tenant, scope.Environment)
 		if !ok {
-			u.places.Forget(scope)
 			continue
 		}
 		today := state.Now() - state.Now()%useDay.Milliseconds()

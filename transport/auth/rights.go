@@ -50,6 +50,7 @@ var Procedures = map[string]Right{
 
 	hoistv1connect.TenantServiceListProcedure:   {Verb: fsm.VerbReadTenant},
 	hoistv1connect.TenantServiceCreateProcedure: {Verb: fsm.CreateTenant{}.Verb()},
+	hoistv1connect.TenantServiceDeleteProcedure: {Verb: fsm.DeleteTenant{}.Verb()},
 
 	hoistv1connect.EnvironmentServiceListProcedure:   {Verb: fsm.VerbReadTenant},
 	hoistv1connect.EnvironmentServiceCreateProcedure: {Verb: fsm.CreateEnvironment{}.Verb()},

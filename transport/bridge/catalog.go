@@ -68,7 +68,6 @@ type translation struct {
 type Catalog struct {
 	cfg      Config
 	protocol Protocol
-	newest   sync.Map // fsm.Scope → *cached
 }
 
 type cached struct {
@@ -81,7 +80,7 @@ func NewCatalog(cfg Config, p Protocol) *Catalog { return &Catalog{cfg: cfg, pro
 
 // Of returns the current document of an environment. Concurrent callers wait for one translation and share it.
 func (c *Catalog) Of(p *source.Place) (*Document, error) {
-	found, _ := c.newest.LoadOrStore(p.Scope, &cached{document: &Document{}})
+	found, _ := p.Cache.LoadOrStore(c, &cached{document: &Document{}})
 	held := found.(*cached)
 	held.Lock()
 	defer held.Unlock()

@@ -71,6 +71,18 @@ func (c *Cohorts) add(key cohort) prometheus.Counter {
 	return counter
 }
 
+// Forget removes the series of a deleted environment.
+func (c *Cohorts) Forget(scope fsm.Scope) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key := range c.known {
+		if key.scope == scope {
+			delete(c.known, key)
+			c.total.DeleteLabelValues(key.labels()...)
+		}
+	}
+}
+
 // drop forgets the cohorts of rollouts that have ended.
 func (c *Cohorts) drop() {
 	for key := range c.known {

@@ -89,16 +89,29 @@ func New(registry prometheus.Registerer, version string) (*Set, error) {
 	return m, errors.Join(failed...)
 }
 
+// reasons are the labels of Counters.
+var reasons = [countReasons]evaluator.Reason{
+	countStatic: evaluator.ReasonStatic, countDefault: evaluator.ReasonDefault, countMatch: evaluator.ReasonTargetingMatch,
+	countSplit: evaluator.ReasonSplit, countDisabled: evaluator.ReasonDisabled,
+	countPrerequisite: evaluator.ReasonPrerequisiteFailed, countFailed: evaluator.ReasonError,
+}
+
 // Reasons are the counters of one API in one environment.
-func (m *Set) Reasons(scope fsm.Scope, d API) Counters {
-	at := func(r evaluator.Reason) prometheus.Counter {
-		return m.evaluations.WithLabelValues(scope.Tenant, scope.Environment, string(r), d.String())
+func (m *Set) Reasons(scope fsm.Scope, d API) (c Counters) {
+	for i, r := range reasons {
+		c[i] = m.evaluations.WithLabelValues(scope.Tenant, scope.Environment, string(r), d.String())
 	}
-	return Counters{
-		countStatic: at(evaluator.ReasonStatic), countDefault: at(evaluator.ReasonDefault), countMatch: at(evaluator.ReasonTargetingMatch),
-		countSplit: at(evaluator.ReasonSplit), countDisabled: at(evaluator.ReasonDisabled),
-		countPrerequisite: at(evaluator.ReasonPrerequisiteFailed), countFailed: at(evaluator.ReasonError),
+	return c
+}
+
+// Forget removes the series of a deleted environment.
+func (m *Set) Forget(scope fsm.Scope) {
+	for api := range APIs {
+		for _, r := range reasons { // one by one: a partial match reads the series of all environments
+			m.evaluations.DeleteLabelValues(scope.Tenant, scope.Environment, string(r), api.String())
+		}
 	}
+	m.LeftOut.DeletePartialMatch(prometheus.Labels{"tenant": scope.Tenant, "environment": scope.Environment})
 }
 
 // Published implements stream.Observer.

@@ -39,7 +39,6 @@ type Handler struct {
 	ages  [agesKept][]string // header values of 0 ms, 1 ms, …
 
 	lastSigned atomic.Pointer[signing] // the newest stream token; the next answer often has the same
-	pages      sync.Map                // *place → *[2]bulkPages: for those who see everything, and for client tokens
 }
 
 // Config is what OFREP needs. All fields are required.

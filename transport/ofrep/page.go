@@ -134,9 +134,9 @@ type bulkPages struct {
 
 // page returns what v sees of s, nil when there is no page yet or it would be too large.
 func (o *Handler) page(p *source.Place, s *evaluator.Snapshot, v caller) *bulkPage {
-	held, ok := o.pages.Load(p)
+	held, ok := p.Cache.Load(o)
 	if !ok {
-		held, _ = o.pages.LoadOrStore(p, new([2]bulkPages))
+		held, _ = p.Cache.LoadOrStore(o, new([2]bulkPages)) // for those who see everything, and for client tokens
 	}
 	both := held.(*[2]bulkPages)
 	if v.Client {

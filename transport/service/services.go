@@ -99,6 +99,7 @@ func (s *Services) Routes() []rest.Route {
 	flags, configs, _ := s.collections()
 	return slices.Concat(
 		s.configRoutes(),
+		tenantService{s.writer}.routes(),
 		environmentService{s.writer}.routes(),
 		[]rest.Route{rest.On("GET "+configPath+"/stale", auth.Right{Verb: fsm.VerbReadConfig}, s.Flags().staleList)},
 		auditService{s.items}.routes(),

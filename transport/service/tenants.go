@@ -2,9 +2,11 @@ package service
 
 import (
 	"context"
+	"slices"
 
 	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 )
 
 // tenantService answers hoist.v1.TenantService.
@@ -21,12 +23,16 @@ func (s tenantService) List(ctx context.Context, r *hoistv1.ListTenantsRequest) 
 	}
 	state := s.store.State()
 	out := &hoistv1.ListTenantsResponse{Position: s.position(state)}
-	for _, key := range state.Tenants() {
-		if who.Token == nil || who.Token.Record.Everywhere || who.Token.Record.Tenant == key {
-			out.Tenants = append(out.Tenants, tenantMessage(state, key))
-		}
+	for _, key := range visibleTenants(state, who) {
+		out.Tenants = append(out.Tenants, tenantMessage(state, key))
 	}
 	return out, nil
+}
+
+func visibleTenants(state *fsm.State, who auth.Caller) []string {
+	return slices.DeleteFunc(state.Tenants(), func(key string) bool {
+		return who.Token != nil && !who.Token.Record.Everywhere && who.Token.Record.Tenant != key
+	})
 }
 
 // Create makes a tenant with the environments that every new tenant has.
@@ -45,6 +51,19 @@ func (s tenantService) Create(ctx context.Context, r *hoistv1.CreateTenantReques
 		out.Tenant = tenantMessage(state, r.GetKey())
 	}
 	return out, nil
+}
+
+// Delete removes a tenant with its environments and tokens.
+func (s tenantService) Delete(ctx context.Context, r *hoistv1.DeleteTenantRequest) (*hoistv1.DeleteTenantResponse, error) {
+	ask, err := s.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	receipt, err := s.write(ctx, ask, fixed(fsm.DeleteTenant{Tenant: r.GetKey()}))
+	if err != nil {
+		return nil, err
+	}
+	return &hoistv1.DeleteTenantResponse{Receipt: receipt}, nil
 }
 
 func tenantMessage(state *fsm.State, key string) *hoistv1.Tenant {

@@ -21,6 +21,7 @@ type Place struct {
 	Live   *evaluator.Live
 	Counts [metrics.APIs]metrics.Counters
 	Cohort *metrics.Cohorts // counts what rollouts serve
+	Cache  sync.Map         // what each handler has made of the flags, by handler; here, so that it is freed with the place
 }
 
 // Count notes one evaluation of a flag.
@@ -85,6 +86,18 @@ func (s *Places) Find(scope fsm.Scope) *Place {
 	next[scope] = p
 	s.replace(next)
 	return p
+}
+
+// ForgetDeleted forgets the places whose environment is gone.
+func (s *Places) ForgetDeleted() {
+	for scope := range *s.Known.Load() {
+		if _, ok := s.Source.Live(scope.Tenant, scope.Environment); !ok {
+			// Metrics first: a place that is made anew must not get counters that are about to go.
+			s.meters.Forget(scope)
+			s.cohort.Forget(scope)
+			s.Forget(scope)
+		}
+	}
 }
 
 // Forget drops the place of an environment that was deleted, with the people who were seen there. The next of that name begins anew.

@@ -107,6 +107,9 @@ func (g *growth) places(ctx context.Context) error {
 			}),
 			g.each(g.environments/2, "make one of %s tenants, median", func(key string) (any, error) {
 				return s.Node.Tenants.Create(ctx, &hoistv1.CreateTenantRequest{Key: key})
+			}),
+			g.each(g.environments/2, "delete one of %s tenants, median", func(key string) (any, error) {
+				return s.Node.Tenants.Delete(ctx, &hoistv1.DeleteTenantRequest{Key: key})
 			}))
 	})
 }

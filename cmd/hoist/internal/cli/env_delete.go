@@ -63,12 +63,17 @@ func askForName(ctx context.Context, a *command.App, c *cobra.Command, n *remote
 		return nil
 	}
 	a.Talk("%s holds %d flag(s) and %d segment(s). Type its name to delete them all:", key, e.GetFlags(), e.GetSegments())
+	return confirmName(c, "environment", key)
+}
+
+// confirmName reads a line, which must be the key of what is to be deleted.
+func confirmName(c *cobra.Command, kind, key string) error {
 	line, err := bufio.NewReader(c.InOrStdin()).ReadString('\n')
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if strings.TrimSpace(line) != key {
-		return failure.New("type the name "+key+", or use --yes in scripts", "environment %s was not deleted: its name was not confirmed", key)
+		return failure.New("type the name "+key+", or use --yes in scripts", "%s %s was not deleted: its name was not confirmed", kind, key)
 	}
 	return nil
 }

@@ -11,24 +11,26 @@ import (
 
 func TestAnEnvironmentIsDeletedByItsName(t *testing.T) {
 	dev(t)
-	typed := func(text string) {
-		in := file(t, "typed", text)
-		read, err := os.Open(in)
-		require.NoError(t, err)
-		was := os.Stdin
-		os.Stdin = read
-		t.Cleanup(func() { os.Stdin = was; _ = read.Close() })
-	}
 	does(t, "env", "create", "branch-1")
 	does(t, "env", "create", "branch-2")
 	does(t, "env", "delete", "branch-2")
 	does(t, "flag", "create", "checkout", "-e", "branch-1")
-	typed("yes\n")
+	types(t, "yes\n")
 	refuses(t, failure.ExitFailed, "its name was not confirmed", "env", "delete", "branch-1")
-	typed("branch-1\n")
+	types(t, "branch-1\n")
 	does(t, "env", "delete", "branch-1")
 	require.NotContains(t, does(t, "env", "list", "-o", "name"), "branch")
 	refuses(t, failure.ExitNotFound, "there is no environment", "env", "delete", "branch-1")
 	refuses(t, failure.ExitConflict, "--protected=false", "env", "delete", "production", "--yes")
 	require.Contains(t, does(t, "audit", "list"), "environment.delete")
+}
+
+// types is what the next command reads from a person.
+func types(t *testing.T, text string) {
+	in := file(t, "typed", text)
+	read, err := os.Open(in)
+	require.NoError(t, err)
+	was := os.Stdin
+	os.Stdin = read
+	t.Cleanup(func() { os.Stdin = was; _ = read.Close() })
 }

@@ -14,8 +14,8 @@ import (
 
 // Tenant is "hoist tenant".
 func Tenant(a *command.App) *cobra.Command {
-	c := command.Noun("tenant", "List and create tenants: teams that share a cluster but see nothing of each other", "  hoist tenant list", []string{"tenants"},
-		tenantListCommand(a), tenantCreateCommand(a))
+	c := command.Noun("tenant", "List, create and delete tenants: teams that share a cluster but see nothing of each other", "  hoist tenant list", []string{"tenants"},
+		tenantListCommand(a), tenantCreateCommand(a), tenantDeleteCommand(a))
 	c.Long = `A tenant owns environments, flags, audit rows and tokens that no other tenant sees. Every cluster starts with one, "default", and most need
 no other. A token belongs to a tenant, so its holder never names one; tokens made with --everywhere do, with --tenant.`
 	return c
@@ -58,4 +58,58 @@ func tenantCreateCommand(a *command.App) *cobra.Command {
 	c.Flags().StringVar(&name, "name", "", "name for people")
 	c, w = a.ChangingAnywhere(c)
 	return c
+}
+
+func tenantDeleteCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	var yes bool
+	c := &cobra.Command{
+		Use: "delete KEY", Aliases: []string{"rm"}, Short: "Delete a tenant with all its environments and tokens",
+		Long: `Delete a tenant with all its environments, flags, rollouts and tokens, after you have typed its name. Its audit log stays, and its key
+cannot be used again. It is refused while a protected environment holds flags or segments, or while the tenant holds a token made with
+--everywhere. The tenant "default" stays.`,
+		Example: "  hoist tenant delete acme\n  hoist tenant delete acme --yes",
+		Args:    command.Takes("KEY"),
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		if !yes && !w.DryRun {
+			if err := askForTenant(ctx, a, c, n, w, args[0]); err != nil {
+				return err
+			}
+		}
+		return command.Write(ctx, a, n, w, "tenant "+args[0]+" deleted", func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.DeleteTenantResponse, error) {
+			return n.Tenants.Delete(ctx, &hoistv1.DeleteTenantRequest{Key: args[0], Write: o})
+		})
+	})
+	c, w = a.ChangingAnywhere(c)
+	return c
+}
+
+// askForTenant lets a person type the name of a tenant, of an empty one too, since its key is lost. A refusal comes before the question.
+// Flags that changed after it are not deleted unseen: the write then fails.
+func askForTenant(ctx context.Context, a *command.App, c *cobra.Command, n *remote.Node, w *command.Writing, key string) error {
+	if _, err := n.Tenants.Delete(ctx, &hoistv1.DeleteTenantRequest{Key: key, Write: &hoistv1.WriteOptions{DryRun: true}}); err != nil {
+		return err
+	}
+	target := n.Target
+	target.Tenant = key
+	inside, err := remote.Dial(target)
+	if err != nil {
+		return err
+	}
+	all, err := inside.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{})
+	if err != nil {
+		return err
+	}
+	flags, revision := 0, uint64(0)
+	for _, e := range all.GetEnvironments() {
+		flags, revision = flags+int(e.GetFlags()), max(revision, e.GetRevision())
+	}
+	if !w.Conditional {
+		w.Conditional, w.IfRevision = true, revision
+	}
+	a.Talk("%s holds %d flag(s) in %d environment(s). Its tokens stop working, and its key cannot be used again. Type %[1]s to delete it:",
+		key, flags, len(all.GetEnvironments()))
+	return confirmName(c, "tenant", key)
 }

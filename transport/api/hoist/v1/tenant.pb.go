@@ -291,6 +291,103 @@ func (x *CreateTenantResponse) GetReceipt() *Receipt {
 	return nil
 }
 
+type DeleteTenantRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	// An expected revision is the highest of the tenant's environments.
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteTenantRequest) Reset() {
+	*x = DeleteTenantRequest{}
+	mi := &file_hoist_v1_tenant_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteTenantRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteTenantRequest) ProtoMessage() {}
+
+func (x *DeleteTenantRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_tenant_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteTenantRequest.ProtoReflect.Descriptor instead.
+func (*DeleteTenantRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_tenant_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DeleteTenantRequest) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *DeleteTenantRequest) GetWrite() *WriteOptions {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
+type DeleteTenantResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Receipt       *Receipt               `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeleteTenantResponse) Reset() {
+	*x = DeleteTenantResponse{}
+	mi := &file_hoist_v1_tenant_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeleteTenantResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeleteTenantResponse) ProtoMessage() {}
+
+func (x *DeleteTenantResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_tenant_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeleteTenantResponse.ProtoReflect.Descriptor instead.
+func (*DeleteTenantResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_tenant_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *DeleteTenantResponse) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
 var File_hoist_v1_tenant_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_tenant_proto_rawDesc = "" +
@@ -311,10 +408,16 @@ const file_hoist_v1_tenant_proto_rawDesc = "" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"m\n" +
 	"\x14CreateTenantResponse\x12(\n" +
 	"\x06tenant\x18\x01 \x01(\v2\x10.hoist.v1.TenantR\x06tenant\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\x9d\x01\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"U\n" +
+	"\x13DeleteTenantRequest\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"C\n" +
+	"\x14DeleteTenantResponse\x12+\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\xe6\x01\n" +
 	"\rTenantService\x12C\n" +
 	"\x04List\x12\x1c.hoist.v1.ListTenantsRequest\x1a\x1d.hoist.v1.ListTenantsResponse\x12G\n" +
-	"\x06Create\x12\x1d.hoist.v1.CreateTenantRequest\x1a\x1e.hoist.v1.CreateTenantResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
+	"\x06Create\x12\x1d.hoist.v1.CreateTenantRequest\x1a\x1e.hoist.v1.CreateTenantResponse\x12G\n" +
+	"\x06Delete\x12\x1d.hoist.v1.DeleteTenantRequest\x1a\x1e.hoist.v1.DeleteTenantResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
 
 var (
 	file_hoist_v1_tenant_proto_rawDescOnce sync.Once
@@ -328,34 +431,40 @@ func file_hoist_v1_tenant_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_tenant_proto_rawDescData
 }
 
-var file_hoist_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_hoist_v1_tenant_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_hoist_v1_tenant_proto_goTypes = []any{
 	(*Tenant)(nil),               // 0: hoist.v1.Tenant
 	(*ListTenantsRequest)(nil),   // 1: hoist.v1.ListTenantsRequest
 	(*ListTenantsResponse)(nil),  // 2: hoist.v1.ListTenantsResponse
 	(*CreateTenantRequest)(nil),  // 3: hoist.v1.CreateTenantRequest
 	(*CreateTenantResponse)(nil), // 4: hoist.v1.CreateTenantResponse
-	(*ReadOptions)(nil),          // 5: hoist.v1.ReadOptions
-	(*Position)(nil),             // 6: hoist.v1.Position
-	(*WriteOptions)(nil),         // 7: hoist.v1.WriteOptions
-	(*Receipt)(nil),              // 8: hoist.v1.Receipt
+	(*DeleteTenantRequest)(nil),  // 5: hoist.v1.DeleteTenantRequest
+	(*DeleteTenantResponse)(nil), // 6: hoist.v1.DeleteTenantResponse
+	(*ReadOptions)(nil),          // 7: hoist.v1.ReadOptions
+	(*Position)(nil),             // 8: hoist.v1.Position
+	(*WriteOptions)(nil),         // 9: hoist.v1.WriteOptions
+	(*Receipt)(nil),              // 10: hoist.v1.Receipt
 }
 var file_hoist_v1_tenant_proto_depIdxs = []int32{
-	5, // 0: hoist.v1.ListTenantsRequest.read:type_name -> hoist.v1.ReadOptions
-	0, // 1: hoist.v1.ListTenantsResponse.tenants:type_name -> hoist.v1.Tenant
-	6, // 2: hoist.v1.ListTenantsResponse.position:type_name -> hoist.v1.Position
-	7, // 3: hoist.v1.CreateTenantRequest.write:type_name -> hoist.v1.WriteOptions
-	0, // 4: hoist.v1.CreateTenantResponse.tenant:type_name -> hoist.v1.Tenant
-	8, // 5: hoist.v1.CreateTenantResponse.receipt:type_name -> hoist.v1.Receipt
-	1, // 6: hoist.v1.TenantService.List:input_type -> hoist.v1.ListTenantsRequest
-	3, // 7: hoist.v1.TenantService.Create:input_type -> hoist.v1.CreateTenantRequest
-	2, // 8: hoist.v1.TenantService.List:output_type -> hoist.v1.ListTenantsResponse
-	4, // 9: hoist.v1.TenantService.Create:output_type -> hoist.v1.CreateTenantResponse
-	8, // [8:10] is the sub-list for method output_type
-	6, // [6:8] is the sub-list for method input_type
-	6, // [6:6] is the sub-list for extension type_name
-	6, // [6:6] is the sub-list for extension extendee
-	0, // [0:6] is the sub-list for field type_name
+	7,  // 0: hoist.v1.ListTenantsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 1: hoist.v1.ListTenantsResponse.tenants:type_name -> hoist.v1.Tenant
+	8,  // 2: hoist.v1.ListTenantsResponse.position:type_name -> hoist.v1.Position
+	9,  // 3: hoist.v1.CreateTenantRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 4: hoist.v1.CreateTenantResponse.tenant:type_name -> hoist.v1.Tenant
+	10, // 5: hoist.v1.CreateTenantResponse.receipt:type_name -> hoist.v1.Receipt
+	9,  // 6: hoist.v1.DeleteTenantRequest.write:type_name -> hoist.v1.WriteOptions
+	10, // 7: hoist.v1.DeleteTenantResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 8: hoist.v1.TenantService.List:input_type -> hoist.v1.ListTenantsRequest
+	3,  // 9: hoist.v1.TenantService.Create:input_type -> hoist.v1.CreateTenantRequest
+	5,  // 10: hoist.v1.TenantService.Delete:input_type -> hoist.v1.DeleteTenantRequest
+	2,  // 11: hoist.v1.TenantService.List:output_type -> hoist.v1.ListTenantsResponse
+	4,  // 12: hoist.v1.TenantService.Create:output_type -> hoist.v1.CreateTenantResponse
+	6,  // 13: hoist.v1.TenantService.Delete:output_type -> hoist.v1.DeleteTenantResponse
+	11, // [11:14] is the sub-list for method output_type
+	8,  // [8:11] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_tenant_proto_init() }
@@ -370,7 +479,7 @@ func file_hoist_v1_tenant_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_tenant_proto_rawDesc), len(file_hoist_v1_tenant_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

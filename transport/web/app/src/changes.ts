@@ -91,6 +91,7 @@ const verbs: Record<string, string> = {
   "environment.budget-measured": "Error budget measured",
   "environment.break-glass": "Changed in an emergency",
   "tenant.create": "Created",
+  "tenant.delete": "Deleted",
   "tenant.freeze": "Every environment frozen",
   "tenant.unfreeze": "Every environment unfrozen",
   "cluster.freeze": "Everything frozen",

@@ -37,6 +37,8 @@ const (
 	TenantServiceListProcedure = "/hoist.v1.TenantService/List"
 	// TenantServiceCreateProcedure is the fully-qualified name of the TenantService's Create RPC.
 	TenantServiceCreateProcedure = "/hoist.v1.TenantService/Create"
+	// TenantServiceDeleteProcedure is the fully-qualified name of the TenantService's Delete RPC.
+	TenantServiceDeleteProcedure = "/hoist.v1.TenantService/Delete"
 )
 
 // TenantServiceClient is a client for the hoist.v1.TenantService service.
@@ -45,6 +47,8 @@ type TenantServiceClient interface {
 	List(context.Context, *v1.ListTenantsRequest) (*v1.ListTenantsResponse, error)
 	// Makes a tenant with the environments that every cluster starts with. The token must be for every tenant.
 	Create(context.Context, *v1.CreateTenantRequest) (*v1.CreateTenantResponse, error)
+	// Deletes a tenant with its environments and tokens. Its key cannot be used again. The token must be for every tenant.
+	Delete(context.Context, *v1.DeleteTenantRequest) (*v1.DeleteTenantResponse, error)
 }
 
 // NewTenantServiceClient constructs a client for the hoist.v1.TenantService service. By default, it
@@ -70,6 +74,12 @@ func NewTenantServiceClient(httpClient connect.HTTPClient, baseURL string, opts 
 			connect.WithSchema(tenantServiceMethods.ByName("Create")),
 			connect.WithClientOptions(opts...),
 		),
+		delete: connect.NewClient[v1.DeleteTenantRequest, v1.DeleteTenantResponse](
+			httpClient,
+			baseURL+TenantServiceDeleteProcedure,
+			connect.WithSchema(tenantServiceMethods.ByName("Delete")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -77,6 +87,7 @@ func NewTenantServiceClient(httpClient connect.HTTPClient, baseURL string, opts 
 type tenantServiceClient struct {
 	list   *connect.Client[v1.ListTenantsRequest, v1.ListTenantsResponse]
 	create *connect.Client[v1.CreateTenantRequest, v1.CreateTenantResponse]
+	delete *connect.Client[v1.DeleteTenantRequest, v1.DeleteTenantResponse]
 }
 
 // List calls hoist.v1.TenantService.List.
@@ -97,12 +108,23 @@ func (c *tenantServiceClient) Create(ctx context.Context, req *v1.CreateTenantRe
 	return nil, err
 }
 
+// Delete calls hoist.v1.TenantService.Delete.
+func (c *tenantServiceClient) Delete(ctx context.Context, req *v1.DeleteTenantRequest) (*v1.DeleteTenantResponse, error) {
+	response, err := c.delete.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // TenantServiceHandler is an implementation of the hoist.v1.TenantService service.
 type TenantServiceHandler interface {
 	// Those the token is for: every one, or its own.
 	List(context.Context, *v1.ListTenantsRequest) (*v1.ListTenantsResponse, error)
 	// Makes a tenant with the environments that every cluster starts with. The token must be for every tenant.
 	Create(context.Context, *v1.CreateTenantRequest) (*v1.CreateTenantResponse, error)
+	// Deletes a tenant with its environments and tokens. Its key cannot be used again. The token must be for every tenant.
+	Delete(context.Context, *v1.DeleteTenantRequest) (*v1.DeleteTenantResponse, error)
 }
 
 // NewTenantServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -124,12 +146,20 @@ func NewTenantServiceHandler(svc TenantServiceHandler, opts ...connect.HandlerOp
 		connect.WithSchema(tenantServiceMethods.ByName("Create")),
 		connect.WithHandlerOptions(opts...),
 	)
+	tenantServiceDeleteHandler := connect.NewUnaryHandlerSimple(
+		TenantServiceDeleteProcedure,
+		svc.Delete,
+		connect.WithSchema(tenantServiceMethods.ByName("Delete")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hoist.v1.TenantService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case TenantServiceListProcedure:
 			tenantServiceListHandler.ServeHTTP(w, r)
 		case TenantServiceCreateProcedure:
 			tenantServiceCreateHandler.ServeHTTP(w, r)
+		case TenantServiceDeleteProcedure:
+			tenantServiceDeleteHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -145,4 +175,8 @@ func (UnimplementedTenantServiceHandler) List(context.Context, *v1.ListTenantsRe
 
 func (UnimplementedTenantServiceHandler) Create(context.Context, *v1.CreateTenantRequest) (*v1.CreateTenantResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.TenantService.Create is not implemented"))
+}
+
+func (UnimplementedTenantServiceHandler) Delete(context.Context, *v1.DeleteTenantRequest) (*v1.DeleteTenantResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.TenantService.Delete is not implemented"))
 }

@@ -1,0 +1,24 @@
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+func TestATenantIsDeletedByItsName(t *testing.T) {
+	dev(t)
+	does(t, "tenant", "create", "acme")
+	does(t, "flag", "create", "checkout", "--tenant", "acme")
+	does(t, "tenant", "delete", "acme", "--dry-run")
+	types(t, "yes\n")
+	refuses(t, failure.ExitFailed, "its name was not confirmed", "tenant", "delete", "acme")
+	refuses(t, failure.ExitConflict, "it stays", "tenant", "delete", "default")
+	types(t, "acme\n")
+	does(t, "tenant", "delete", "acme")
+	require.NotContains(t, does(t, "tenant", "list"), "acme")
+	refuses(t, failure.ExitNotFound, "there is no tenant", "tenant", "delete", "acme", "--yes")
+	require.Contains(t, does(t, "audit", "list", "--tenant", "acme"), "tenant.delete")
+}

@@ -1,0 +1,95 @@
+package fsm_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+)
+
+var (
+	shopDev  = fsm.Scope{Tenant: "shop", Environment: "dev"}
+	dropShop = fsm.DeleteTenant{Tenant: "shop"}
+)
+
+// fillShop makes a tenant that is in the middle of its work, and returns its admins.
+func (n *node) fillShop() []fsm.Actor {
+	n.do(fsm.CreateTenant{Tenant: "shop", Name: "The Shop"})
+	n.do(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(n.t, dark("basket"))})
+	n.do(fsm.StartRollout{Scope: shopDev,
+		Plan: plan(n.t, `{"name":"p","flag":"basket","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)})
+	n.do(fsm.Freeze{Scope: shopDev, Of: fsm.OfTenant, Reason: "closing", For: 60_000})
+	admin := fsm.Grant{Tenant: "shop", Role: fsm.RoleAdmin}
+	return []fsm.Actor{n.grantToken("grocer", admin), n.grantToken("baker", admin)}
+}
+
+func TestADeletedTenantLeavesItsAuditAndItsKey(t *testing.T) {
+	n := newNode(t)
+	admins := n.fillShop()
+	stage := fsm.Stage{Scope: shopDev, Change: "on-its-way", Commands: []fsm.Command{fsm.PutFlag{Flag: decodeFlag(t, dark("search"))}}}
+	n.do(stage)
+	live, _ := n.store.Live("shop", "dev")
+	before := n.store.State()
+	deleted := n.do(dropShop).Revision
+	require.Zero(t, live.Snapshot().Len(), "who still holds it is served nothing")
+	require.Len(t, before.Environments("shop"), 3, "readers of the state before keep it")
+
+	restarted := *n
+	restarted.store = fsm.NewStore()
+	require.NoError(t, restarted.store.Load(bytes.NewReader(n.save())))
+	sameState(t, n.store.State(), restarted.store.State())
+	for _, n := range []*node{n, &restarted} {
+		state := n.store.State()
+		require.Equal(t, []string{fsm.DefaultTenant}, state.Tenants())
+		rows := state.Audit(0, 100)
+		require.Equal(t, "tenant.delete", rows[len(rows)-1].Verb)
+		require.Len(t, state.Tokens("shop"), 1)
+		require.Equal(t, deleted, state.TokensRevision(), "edges refuse a list of tokens that is older than theirs")
+		n.refuse(fsm.KindExists, fsm.BootstrapToken{ID: tokenID("eve"), Digest: tokenDigest("eve"), Owner: "eve"})
+		again := fsm.CreateEnvironment{Tenant: "shop", Environment: "dev"}
+		for _, admin := range admins {
+			n.refuseProposal(fsm.KindUnknownToken, n.by(admin, again))
+		}
+		for _, c := range []fsm.Command{dropShop, again, stage, fsm.OrderEnvironments{Tenant: "shop"},
+			fsm.CreateToken{ID: tokenID("late"), Digest: tokenDigest("late"), Grant: fsm.Grant{Tenant: "shop", Kind: fsm.TokenAdmin, Role: fsm.RoleAdmin, Owner: "ann"}}} {
+			n.refuse(fsm.KindNotFound, c)
+		}
+		for _, key := range []string{"shop", "Shop"} {
+			require.Contains(t, n.refuse(fsm.KindExists, fsm.CreateTenant{Tenant: key}).Detail, "was deleted")
+		}
+		n.now += 60_000 // its freeze would end now
+		n.do(fsm.CreateTenant{Tenant: "shop-2"})
+	}
+	sameState(t, n.store.State(), restarted.store.State())
+}
+
+func TestATenantThatIsNeededStays(t *testing.T) {
+	n := newNode(t)
+	require.Contains(t, n.refuse(fsm.KindConflict, fsm.DeleteTenant{Tenant: fsm.DefaultTenant}).Detail, "name no tenant")
+	n.refuseProposal(fsm.KindDenied, n.by(n.fillShop()[0], dropShop))
+	n.do(fsm.SetPolicy{Scope: shopDev, Policy: fsm.Policy{Protected: new(true)}})
+	root := n.grantToken("root", fsm.Grant{Tenant: "shop", Role: fsm.RoleAdmin, Everywhere: true})
+	detail := n.refuse(fsm.KindConflict, dropShop).Detail
+	require.Contains(t, detail, "hoist env policy dev --tenant shop --protected=false")
+	require.Contains(t, detail, "hoist token revoke "+root.Token+" --tenant shop")
+	require.NotContains(t, detail, "production", "it is empty")
+	n.do(fsm.SetPolicy{Scope: shopDev, Reset: true})
+	n.do(fsm.RevokeToken{Tenant: "shop", ID: root.Token})
+	n.do(dropShop)
+	require.Error(t, oldNode(t).store.State().Knows(dropShop))
+}
+
+func TestATenantThatChangedIsNotDeletedUnseen(t *testing.T) {
+	n := newNode(t)
+	at := func(revision uint64) *fsm.Proposal {
+		p := n.proposal(dropShop)
+		p.ExpectedRevision = &revision
+		return p
+	}
+	seen := n.do(fsm.CreateTenant{Tenant: "shop"}).Revision
+	changed := n.do(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(t, dark("basket"))}).Revision
+	n.refuseProposal(fsm.KindConflict, at(seen))
+	require.NoError(t, n.apply(at(changed)).Err)
+}

@@ -2,8 +2,8 @@ package stream
 
 import (
 	"context"
+	"errors"
 	"io"
-	"time"
 )
 
 // Cursor is one follower's place in the list of a feed. It is used by one goroutine at a time.
@@ -11,16 +11,20 @@ import (
 // A cursor is in one of three situations: frames are pending and are given first; it walks the list, one node after the other; or
 // it has lost the list (at the start, after a gap, when its node left the window) and catches up.
 type Cursor struct {
-	feed    *feed       // of the environment, in the form that the follower reads
-	at      *node       // the newest node that was taken into account
-	pending []*Frame    // to be given before the list is walked on
-	own     uint64      // what the follower holds after everything given so far
-	epoch   string      // of what it holds; empty: nothing yet
-	again   bool        // after pending: catch up from the snapshot's revision
-	greet   bool        // the first catch-up ends with a progress mark
-	age     *time.Timer // ends the stream when it has lived long enough; nil: never
-	leaving bool        // the pending frame is a go-away, the last one
+	feed    *feed    // of the environment, in the form that the follower reads
+	at      *node    // the newest node that was taken into account
+	pending []*Frame // to be given before the list is walked on
+	own     uint64   // what the follower holds after everything given so far
+	epoch   string   // of what it holds; empty: nothing yet
+	again   bool     // after pending: catch up from the snapshot's revision
+	greet   bool     // the first catch-up ends with a progress mark
+	leaving bool     // the pending frame is a go-away, the last one
 	closed  bool
+
+	// life ends at the stream's age, or when the hub is drained. A timer and a channel of all followers would say the same, but each
+	// wait would have to set the one and lock the other.
+	life context.Context
+	end  context.CancelFunc
 }
 
 // Position is what the follower holds after applying every frame it was given.
@@ -78,19 +82,16 @@ func (c *Cursor) step(ctx context.Context) error {
 
 // wait returns when there may be a next node, or when the follower has to leave.
 func (c *Cursor) wait(ctx context.Context) error {
-	var aged <-chan time.Time
-	if c.age != nil {
-		aged = c.age.C
-	}
 	select {
 	case <-c.at.ready:
 		if c.at.next.Load() == nil && !c.at.cut.Load() {
 			return ErrClosed // woken without a next node: the feed has stopped
 		}
 		return nil
-	case <-aged:
-		return c.goAway("the stream has reached its age")
-	case <-c.feed.hub.drained:
+	case <-c.life.Done():
+		if errors.Is(c.life.Err(), context.DeadlineExceeded) {
+			return c.goAway("the stream has reached its age")
+		}
 		return c.goAway("the server is shutting down")
 	case <-ctx.Done():
 		return ctx.Err()
@@ -162,8 +163,6 @@ func (c *Cursor) Close() {
 		return
 	}
 	c.closed = true
-	if c.age != nil {
-		c.age.Stop()
-	}
+	c.end()
 	c.feed.hub.leave(c.feed)
 }

@@ -70,9 +70,9 @@ type place struct {
 // Hub holds the feeds of all followed environments. It is safe for concurrent use.
 type Hub struct {
 	cfg      Config
-	building chan struct{} // holds one element per snapshot that is being encoded, so that a restart does not take all memory
-	drained  chan struct{} // closed by Drain
-	drain    sync.Once
+	building chan struct{}   // holds one element per snapshot that is being encoded, so that a restart does not take all memory
+	open     context.Context // ends with Drain
+	drain    context.CancelFunc
 	running  sync.WaitGroup // one run per feed
 
 	mu     sync.Mutex // guards what follows, and the number of followers of each feed
@@ -82,8 +82,9 @@ type Hub struct {
 
 // NewHub returns a Hub without followers.
 func NewHub(cfg Config) *Hub {
+	open, drain := context.WithCancel(context.Background())
 	return &Hub{
-		cfg: cfg, building: make(chan struct{}, buildersMax), drained: make(chan struct{}), feeds: map[place]*feed{},
+		cfg: cfg, building: make(chan struct{}, buildersMax), open: open, drain: drain, feeds: map[place]*feed{},
 	}
 }
 
@@ -112,7 +113,9 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 	}
 	c := &Cursor{feed: f, own: at.Revision, epoch: at.Epoch, greet: true}
 	if r.Age > 0 {
-		c.age = time.NewTimer(r.Age)
+		c.life, c.end = context.WithTimeout(h.open, r.Age)
+	} else {
+		c.life, c.end = context.WithCancel(h.open)
 	}
 	if err := c.catchUp(ctx); err != nil {
 		c.Close()
@@ -173,7 +176,7 @@ func (h *Hub) Feeds() int {
 }
 
 // Drain asks every follower, once it has been given what is pending, to go to another node.
-func (h *Hub) Drain() { h.drain.Do(func() { close(h.drained) }) }
+func (h *Hub) Drain() { h.drain() }
 
 // Close drains, refuses new followers and stops the feeds. Open cursors end with ErrClosed.
 func (h *Hub) Close() {

@@ -117,7 +117,11 @@ func (p *pace) due(turn int) (time.Time, bool) {
 	if !at.Before(p.end) {
 		return at, false
 	}
-	time.Sleep(time.Until(at))
+	if wait := time.Until(at); wait > 0 {
+		time.Sleep(wait)
+		// Go's timers ring up to a millisecond late on an idle machine. That is the client's time, and more than an answer takes.
+		at = at.Add(min(time.Since(at), time.Millisecond))
+	}
 	return at, true
 }
 

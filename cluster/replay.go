@@ -3,8 +3,10 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,7 +17,7 @@ import (
 
 const (
 	replayBatch = 256
-	replayBytes = 256 << 10 // entries are applied in parts of this size, while the next part is read
+	replayBytes = 8 << 10 // entries are applied in parts of this size, which may be thousands of compressed flags
 )
 
 // replay loads the data that this node served before it stopped: the newest undamaged snapshot, then the log up to the index
@@ -116,14 +118,15 @@ func snapshotTime(id string) int64 {
 
 // replayed is a part of the log that was read and waits to be applied.
 type replayed struct {
-	logs    []*raft.Log
-	entries []fsm.Entry
-	err     error // the log could not be read any further
+	logs      []*raft.Log
+	entries   []fsm.Entry
+	preparing sync.WaitGroup
+	err       error // the log could not be read any further
 }
 
-// replayLog applies a part of the log. A second goroutine reads ahead and prepares the entries.
+// replayLog applies a part of the log. The entries after it are read and prepared meanwhile, on all cores.
 func replayLog(log raft.LogStore, m *machine, from, to uint64) error {
-	parts, leave := make(chan replayed, 1), make(chan struct{})
+	parts, leave := make(chan *replayed, min(runtime.GOMAXPROCS(0), 8)), make(chan struct{})
 	go readAhead(log, from, to, parts, leave)
 	defer func() {
 		close(leave)
@@ -134,6 +137,7 @@ func replayLog(log raft.LogStore, m *machine, from, to uint64) error {
 		if part.err != nil {
 			return part.err
 		}
+		part.preparing.Wait()
 		for _, r := range m.apply(part.logs, part.entries) {
 			var fatal *fsm.LawError
 			if o, ok := r.(fsm.Outcome); ok && errors.As(o.Err, &fatal) {
@@ -145,14 +149,21 @@ func replayLog(log raft.LogStore, m *machine, from, to uint64) error {
 }
 
 // readAhead sends the part of the log and closes parts. It stops early when leave closes.
-func readAhead(log raft.LogStore, from, to uint64, parts chan<- replayed, leave <-chan struct{}) {
+func readAhead(log raft.LogStore, from, to uint64, parts chan<- *replayed, leave <-chan struct{}) {
 	defer close(parts)
-	var part replayed
+	part := &replayed{}
 	size := 0
 	send := func() bool {
+		entries := entriesOf(part.logs)
+		part.entries = entries
+		part.preparing.Go(func() {
+			for i := range entries {
+				entries[i].Prepare()
+			}
+		})
 		select {
 		case parts <- part:
-			part, size = replayed{}, 0
+			part, size = &replayed{}, 0
 			return true
 		case <-leave:
 			return false
@@ -161,7 +172,7 @@ func readAhead(log raft.LogStore, from, to uint64, parts chan<- replayed, leave 
 	for i := from; i <= to; i++ {
 		entry := new(raft.Log)
 		if err := log.GetLog(i, entry); err != nil {
-			part = replayed{err: storage.Corrupted("the log", fmt.Errorf("entry %d of those from %d to %d: %w", i, from, to, err))}
+			part = &replayed{err: storage.Corrupted("the log", fmt.Errorf("entry %d of those from %d to %d: %w", i, from, to, err))}
 			send()
 			return
 		}
@@ -169,9 +180,7 @@ func readAhead(log raft.LogStore, from, to uint64, parts chan<- replayed, leave 
 		if entry.Type != raft.LogCommand && entry.Type != raft.LogConfiguration {
 			continue
 		}
-		e := entriesOf([]*raft.Log{entry})[0]
-		e.Prepare()
-		part.logs, part.entries, size = append(part.logs, entry), append(part.entries, e), size+len(entry.Data)
+		part.logs, size = append(part.logs, entry), size+len(entry.Data)
 		if (len(part.logs) >= replayBatch || size >= replayBytes) && !send() {
 			return
 		}

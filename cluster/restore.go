@@ -74,11 +74,12 @@ func (rs *restores) replaceState(ctx context.Context, state *fsm.State) error {
 		return fmt.Errorf("restore: %w", err)
 	}
 	meta := raft.SnapshotMeta{Version: raft.SnapshotVersionMax, Index: state.Index(), Size: int64(len(content))}
+	now := state.Now() // this copy must not stay in memory while raft reads another
 	err = rs.node.raft().Restore(&meta, bytes.NewReader(content), restoreTime(ctx))
 	if err == nil {
 		command := fsm.LeaderEstablished{Term: rs.node.raft().CurrentTerm(), ServerID: rs.node.id(), LawLow: fsm.OldestStateVersion, LawHigh: fsm.StateVersion}
 		// The backup may be ahead of this clock, and time in the log never goes back.
-		err = rs.node.proposeOwn(ctx, command, max(state.Now(), rs.node.cfg.Hooks.Wall().UnixMilli()))
+		err = rs.node.proposeOwn(ctx, command, max(now, rs.node.cfg.Hooks.Wall().UnixMilli()))
 	}
 	if err != nil {
 		return &fsm.Error{Kind: fsm.KindUnknownOutcome, Op: "restore", Detail: "the restore did not finish: `hoist cluster status` shows whether it happened (the epoch is a new one then); if not, repeat it", Err: err}

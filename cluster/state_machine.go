@@ -101,7 +101,7 @@ func weigh(e fsm.Entry, o fsm.Outcome) int64 {
 const (
 	// heavyWeight is worth asking at once whether a snapshot is due.
 	heavyWeight = 1 << 20
-	// A record of that size weighs one in so many of its bytes: the edit of a long segment is a short entry that writes all of it again.
+	// A record of that size weighs one in so many of its bytes: a short entry can write all of a long segment, as a restore does.
 	recordShare = 8
 )
 

@@ -102,7 +102,7 @@ func TestALargeCommitGetsASnapshot(t *testing.T) {
 	})
 }
 
-// Parts are not worth a snapshot before their commit. That gets one at once, and so do short entries that write long records.
+// Parts are not worth a snapshot before their commit. That gets one at once.
 func TestASnapshotFollowsHeavyEntriesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := cluster.MemoryStores()
@@ -113,22 +113,20 @@ func TestASnapshotFollowsHeavyEntriesAtOnce(t *testing.T) {
 		for i := range 17_000 {
 			segment.Include = append(segment.Include, fmt.Sprintf("%0500d", i))
 		}
-		for _, c := range []fsm.Command{fsm.PutSegment{Scope: dev, Segment: segment}, fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"ann"}}} {
-			parts, err := fsm.Parts(c, "large")
+		parts, err := fsm.Parts(fsm.PutSegment{Scope: dev, Segment: segment}, "large")
+		require.NoError(t, err)
+		for i, part := range parts {
+			time.Sleep(70 * time.Millisecond)
+			receipt, err := node.Propose(t.Context(), &fsm.Proposal{Actor: fsm.Actor{Kind: "system"}, Command: part})
 			require.NoError(t, err)
-			for i, part := range parts {
-				time.Sleep(70 * time.Millisecond)
-				receipt, err := node.Propose(t.Context(), &fsm.Proposal{Actor: fsm.Actor{Kind: "system"}, Command: part})
-				require.NoError(t, err)
-				synctest.Wait()
-				list, err := stores.Snapshots.List()
-				require.NoError(t, err)
-				if i < len(parts)-1 {
-					require.Empty(t, list)
-				} else {
-					require.NotEmpty(t, list)
-					require.Equal(t, receipt.Revision, list[0].Index)
-				}
+			synctest.Wait()
+			list, err := stores.Snapshots.List()
+			require.NoError(t, err)
+			if i < len(parts)-1 {
+				require.Empty(t, list)
+			} else {
+				require.NotEmpty(t, list)
+				require.Equal(t, receipt.Revision, list[0].Index)
 			}
 		}
 	})

@@ -17,7 +17,6 @@ type CompiledSegment struct {
 	form       uint8
 
 	edits  *memberEdits // of the include list; nil: none
-	tail   int          // bytes of a record from the bracket that closes the include list
 	others int          // keys that count towards the limit beside Included: excluded and repeated ones
 }
 
@@ -39,7 +38,6 @@ func compileSegment(s *Segment, record []byte) *CompiledSegment {
 	}
 	if c.Included() >= longList {
 		c.others = len(s.Include) + len(s.Exclude) - c.Included()
-		c.tail = len(appendSegment(nil, &Segment{Exclude: s.Exclude, Rules: s.Rules}, false)) - len(`{"key":""`) + len("]")
 	}
 	names := make(selectors)
 	c.by = names.of(cmp.Or(s.By, targetingKey))

@@ -66,14 +66,17 @@ func (c *CompiledSegment) Plan(add, remove []string) MemberEdit {
 	return MemberEdit{Segment: c.key, Remove: choose(remove, true), Append: choose(add, false)}
 }
 
-// Takes tells whether the list is long before and after an edit, and whether the result certainly passes Check. Otherwise the segment
-// has to be put whole.
+// StaysLong tells whether the list is long before and after an edit.
+func (c *CompiledSegment) StaysLong(e MemberEdit) bool {
+	return min(c.Included(), c.IncludedAfter(e)) >= longList
+}
+
+// Takes tells whether the list stays long, and whether the result certainly passes Check. Otherwise the segment has to be compiled anew.
 func (c *CompiledSegment) Takes(e MemberEdit) bool {
 	if slices.ContainsFunc(e.Append, func(key string) bool { return key == "" || len(key) > maxMemberBytes || c.exclude.has(key) }) {
 		return false
 	}
-	after := c.IncludedAfter(e)
-	return min(c.Included(), after) >= longList && after+c.others <= maxMembers
+	return c.StaysLong(e) && c.IncludedAfter(e)+c.others <= maxMembers
 }
 
 // IncludedAfter is what Included will be after an edit that names each key once.
@@ -87,23 +90,28 @@ func (c *CompiledSegment) IncludedAfter(e MemberEdit) int {
 	return count
 }
 
-// Rewrite gives the canonical JSON after an edit of Plan that the segment takes. record is that before it, with or without prose.
-func (c *CompiledSegment) Rewrite(record []byte, e MemberEdit) []byte {
-	return rewriteList(record, len(record)-c.tail, e.Remove, e.Append)
-}
-
-// rewriteList edits the include list of a canonical record without decoding it. The list is not empty, and its bracket closes at end.
-func rewriteList(record []byte, end int, remove, add []string) []byte {
+// EditRecord gives the canonical JSON of a segment after edits, in one pass and without decoding it. Its include list must not be empty,
+// before or after.
+func EditRecord(record []byte, edits ...MemberEdit) []byte {
+	var named []string
+	var appended [][]byte
+	seen := map[string]bool{}
+	for _, e := range slices.Backward(edits) { // the last one that names a key decides
+		for i, key := range slices.Backward(slices.Concat(e.Remove, e.Append)) {
+			if seen[key] {
+				continue
+			}
+			quoted := appendString(nil, key)
+			if seen[key], named = true, append(named, string(quoted)); i >= len(e.Remove) {
+				appended = append(appended, quoted)
+			}
+		}
+	}
+	slices.Reverse(appended)
 	const opening = `,"include":[` // no text holds this: its quotes would be escaped
 	begin := bytes.Index(record, []byte(opening)) + len(opening)
-	quoted := make([]string, len(remove))
-	for i, key := range remove {
-		quoted[i] = string(appendString(nil, key))
-	}
-	runs := runsWithout(record[begin:end], newTextSet(quoted))
-	for _, key := range add {
-		runs = append(runs, appendString(nil, key))
-	}
+	runs, rest := runsWithout(record[begin:], newTextSet(named))
+	runs = append(runs, appended...)
 	pieces := [][]byte{record[:begin]}
 	for i, run := range runs {
 		if i > 0 {
@@ -111,29 +119,30 @@ func rewriteList(record []byte, end int, remove, add []string) []byte {
 		}
 		pieces = append(pieces, run)
 	}
-	return bytes.Join(append(pieces, record[end:]), nil)
+	return bytes.Join(append(pieces, rest), nil)
 }
 
-// runsWithout cuts some texts, given with their quotes, out of a list such as "a","b","c". It returns the stretches between them.
-func runsWithout(list []byte, gone *textSet) (runs [][]byte) {
-	from := 0
-	for at, end := 0, 0; at < len(list) && len(gone.texts) > 0; at = end + 2 {
+// runsWithout cuts some texts, given with their quotes, out of a list such as "a","b","c"]. It returns the stretches between them, and
+// everything from the closing bracket on.
+func runsWithout(list []byte, gone *textSet) (runs [][]byte, rest []byte) {
+	from, end := 0, 0 // end is behind the closing quote of a text
+	for at := 0; list[end] != ']'; at = end + 1 {
 		for end = at + 1; list[end] != '"'; end++ {
 			if list[end] == '\\' {
 				end++
 			}
 		}
-		if gone.has(stackText(list[at : end+1])) {
+		if end++; gone.has(stackText(list[at:end])) {
 			if from < at {
 				runs = append(runs, list[from:at-1])
 			}
-			from = end + 2
+			from = end + 1
 		}
 	}
-	if from < len(list) {
-		runs = append(runs, list[from:])
+	if from < end {
+		runs = append(runs, list[from:end])
 	}
-	return runs
+	return runs, list[end:]
 }
 
 // edited is the segment after an edit at a revision. before is the revision of its last change.
@@ -156,7 +165,7 @@ func (c *CompiledSegment) edited(e MemberEdit, before, revision uint64) *Compile
 	next.edits, edits.keys, edits.grown = &edits, keys.Done(), c.IncludedAfter(e)-len(c.include.texts)
 	edits.record = sync.OnceValue(func() []byte {
 		all, _ := next.EditSince(edits.base)
-		return rewriteList(next.record, len(next.record)-next.tail, slices.Concat(all.Remove, all.Append), all.Append)
+		return EditRecord(next.record, all)
 	})
 	return &next
 }

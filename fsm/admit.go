@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"fmt"
 	"unicode/utf8"
 
@@ -29,6 +30,10 @@ func (s *State) Admit(p *Proposal) error {
 	}
 	if err := Check(c); err != nil {
 		return err
+	}
+	if stage, ok := c.(Stage); ok {
+		stage.checked = true
+		s.recent.admitted.Store(&admittedStage{bytes.Clone(p.Command), stage})
 	}
 	return canAll(s, p.Actor, c)
 }

@@ -35,7 +35,7 @@ func apply(old *State, e Entry) (*State, Outcome) {
 // that what has expired is gone when it is judged. Rights come before the request table: a token that has ended does not learn
 // what an earlier request was answered. The answer is remembered last, refusals by the state included.
 func (s *State) entry(e Entry) Outcome {
-	p, c, fatal := open(e)
+	p, c, fatal := open(e, s.recent.decode)
 	if fatal != nil {
 		return Outcome{Err: fatal}
 	}
@@ -44,7 +44,7 @@ func (s *State) entry(e Entry) Outcome {
 	s.freezeTable().endExpired()
 	// A newer release wrote a command that older ones may skip. Only its time counts here.
 	if c == nil {
-		return s.unchanged()
+		return Outcome{Receipt: Receipt{Epoch: s.epoch, Revision: s.index}}
 	}
 	if err := s.admit(e, p, c); err != nil {
 		return Outcome{Err: err}
@@ -64,20 +64,15 @@ func (s *State) entry(e Entry) Outcome {
 	return out
 }
 
-// unchanged is the answer to an entry that only brought the time.
-func (s *State) unchanged() Outcome {
-	return Outcome{Receipt: Receipt{Epoch: s.epoch, Revision: s.index}}
-}
-
 // open decodes the entry; a command that may be skipped is nil.
-func open(e Entry) (*Proposal, Command, *LawError) {
+func open(e Entry, decode func([]byte) (Command, error)) (*Proposal, Command, *LawError) {
 	if o := e.opened; o != nil {
 		return o.proposal, o.command, o.fatal
 	}
 	p, err := DecodeProposal(e.Data)
 	if err == nil {
 		var c Command
-		if c, err = DecodeCommand(p.Command); err == nil || errors.Is(err, errIgnorable) {
+		if c, err = decode(p.Command); err == nil || errors.Is(err, errIgnorable) {
 			return p, c, nil
 		}
 	}

@@ -126,7 +126,7 @@ func (s *State) RecordOf(row *Audit) []byte {
 	if !ok || row.After == "" || kind != string(ObjectFlag) && kind != string(ObjectSegment) {
 		return nil
 	}
-	for _, v := range env.versions(ObjectKind(kind), key) {
+	for _, v := range withBase(env.versions(ObjectKind(kind), key)) {
 		if v.Revision == row.Index && v.digest.Hex() == row.After {
 			return v.Record
 		}

@@ -116,7 +116,7 @@ func (e *Environment) unmoved(under int, c Command, change *Change) error {
 		newest = max(newest, last.Revision)
 		was := e.wasAt(under, t, versions, change.Base)
 		problems = append(problems, problem(fmt.Sprintf("/commands/%d", i), "change.moved",
-			fmt.Sprintf("%s %q was %s at revision %d and is %s since revision %d", t.Object, t.Key, was, change.Base, recordText(last.Record), last.Revision))...)
+			fmt.Sprintf("%s %q was %s at revision %d and is %s since revision %d", t.Object, t.Key, was, change.Base, recordText(last.whole().Record), last.Revision))...)
 	}
 	if len(problems) == 0 {
 		return nil
@@ -130,7 +130,7 @@ func (e *Environment) unmoved(under int, c Command, change *Change) error {
 func (e *Environment) wasAt(under int, t Target, versions []*version, revision uint64) string {
 	for _, v := range slices.Backward(versions) {
 		if v.Revision <= revision {
-			return recordText(v.Record)
+			return recordText(v.whole().Record)
 		}
 	}
 	if under < 3 { // a history of fewer than maxVersions counted as complete

@@ -66,7 +66,7 @@ func TestTheSampleLogHasEveryCommand(t *testing.T) {
 		var e Entry
 		_, err := fmt.Sscanf(string(line), "%d %d %x", &e.Index, &e.Term, &e.Data)
 		require.NoError(t, err)
-		_, c, refused := open(e)
+		_, c, refused := open(e, DecodeCommand)
 		require.Nil(t, refused)
 		note(c)
 	}

@@ -83,10 +83,10 @@ func (s *stepItem) found() (d digest) {
 func (s *stepItem) entry() ItemDiff {
 	e := ItemDiff{Key: s.key, Change: s.change}
 	if s.change != ChangeRemoved {
-		e.Source = s.source.Record
+		e.Source = s.source.whole().Record
 	}
 	if s.change != ChangeAdded {
-		e.Target = s.target.Record
+		e.Target = s.target.whole().Record
 	}
 	e.Kind = itemKind(s.kind, cmp.Or(s.source, s.target))
 	return e

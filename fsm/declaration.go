@@ -44,7 +44,17 @@ func (d *declarations) DeclaredRevision() uint64 { return d.declaredAt }
 
 // DeclaredHash covers the declared flags and segments and nothing else: two environments with the same content have
 // the same hash.
-func (d *declarations) DeclaredHash() string { return d.declared.hex() }
+func (d *declarations) DeclaredHash() string {
+	hash := d.declared
+	d.segments.All(func(_ string, it *item, _ uint64) bool {
+		if v := it.newest(); v.edit != nil { // its digest depends on how the list came about
+			hash.remove(declaredLeaf(ObjectSegment, it.Key, v))
+			hash.add(declaredLeaf(ObjectSegment, it.Key, it.whole()))
+		}
+		return true
+	})
+	return hash.hex()
+}
 
 // Len is how many flags, archived ones included, and segments there are.
 func (d *declarations) Len() (flags, segments int) { return d.flags.Len(), d.segments.Len() }
@@ -64,7 +74,7 @@ func (d *declarations) Segment(key string) (*SegmentRecord, bool) {
 	if !ok {
 		return nil, false
 	}
-	return (*SegmentRecord)(&it.FlagRecord), true
+	return it.segmentRecord(), true
 }
 
 // Flags returns every declared flag sorted by key, archived ones included. The slice is shared: do not change it.
@@ -89,7 +99,7 @@ func (d *declarations) Segments() []*SegmentRecord {
 	}
 	list := make([]*SegmentRecord, 0, d.segments.Len())
 	d.segments.All(func(_ string, it *item, _ uint64) bool {
-		list = append(list, (*SegmentRecord)(&it.FlagRecord))
+		list = append(list, it.segmentRecord())
 		return true
 	})
 	slices.SortFunc(list, func(a, b *SegmentRecord) int { return strings.Compare(a.Key, b.Key) })
@@ -102,7 +112,7 @@ func (d *declarations) History(kind ObjectKind, key string) []Version {
 	versions := d.versions(kind, key)
 	out := make([]Version, 0, len(versions))
 	for _, v := range slices.Backward(versions) {
-		out = append(out, v.Version)
+		out = append(out, v.whole().Version)
 	}
 	return out
 }
@@ -180,15 +190,17 @@ type Version struct {
 
 // item is what is kept per flag or segment. It is immutable; a change makes a new one that shares the older versions.
 type item struct {
-	FlagRecord
-	refs     *evaluator.References // nil when it refers to nothing
-	versions []*version            // oldest first; the last is the record itself
+	FlagRecord                       // of a segment, Record may be only an edit: see whole
+	refs       *evaluator.References // nil when it refers to nothing
+	versions   []*version            // oldest first; the last is the record itself
+	joined     func() *version       // set when the last is an edit
 }
 
 // version is a Version with what is known of its record. It is immutable and shared by all histories it stands in.
 type version struct {
 	Version
 	form
+	edit *storedEdit // set when the record is only an edit, see members.go
 }
 
 // form is what is asked of a record so often that it is never read again for it. It is zero for no record.
@@ -211,7 +223,9 @@ const (
 	maxVersionBytes = 4 << 20
 )
 
-func (it *item) form() *form { return &it.versions[len(it.versions)-1].form }
+func (it *item) newest() *version { return it.versions[len(it.versions)-1] }
+
+func (it *item) form() *form { return &it.whole().form }
 
 func (it *item) digest() digest { return it.form().digest }
 
@@ -219,7 +233,7 @@ func (it *item) digest() digest { return it.form().digest }
 func trimmed(versions []*version) int {
 	bytes, keep := 0, 0
 	for keep < len(versions) && keep < maxVersions {
-		bytes += len(versions[len(versions)-1-keep].Record)
+		bytes += versions[len(versions)-1-keep].size()
 		if keep > 0 && bytes > maxVersionBytes {
 			break
 		}

@@ -314,6 +314,7 @@ func (d *draft) at(kind ObjectKind, key string) *touch {
 func (d *draft) room(touches int) {
 	if len(d.touches) == 0 {
 		d.touches, d.byNode = make([]*touch, 0, touches), make(map[string]*touch, touches)
+		d.folded = make(map[string][]*touch, max(touches-d.before.flags.Len(), 0))
 	}
 }
 
@@ -363,8 +364,13 @@ func (t *touch) declared() *evaluator.Flag {
 }
 
 func (t *touch) defined() *evaluator.Segment {
-	if t.segment == nil {
-		t.segment = (*SegmentRecord)(&t.now.FlagRecord).Segment()
+	switch {
+	case t.segment != nil:
+	case t.now == t.before:
+		t.segment = t.before.segmentRecord().Segment()
+	default:
+		now := version{Version: Version{Record: t.now.Record}, edit: t.ready.edit}
+		t.segment = mustDecode(evaluator.SegmentOf(now.whole().Record))
 	}
 	return t.segment
 }

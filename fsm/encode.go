@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+	"github.com/klauspost/compress/zstd"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -20,6 +22,8 @@ const (
 	commandVersion = 1
 	// flagIgnorable on a command that a binary does not know means: skip it, nothing is lost.
 	flagIgnorable = 128
+	// flagCompressed on a Stage means that its body is compressed with Zstandard.
+	flagCompressed = 1
 )
 
 // errIgnorable is DecodeCommand's answer to an unknown command that may be skipped.
@@ -36,10 +40,14 @@ func EncodeCommand(c Command) ([]byte, error) {
 
 // headed puts before the body of a command what it is.
 func headed(c Command, body []byte) []byte {
+	flags := byte(0)
+	if s, ok := c.(Stage); ok && s.unpacked > 0 {
+		flags, body = flagCompressed, compressor().EncodeAll(body, make([]byte, 0, len(body)/8))
+	}
 	b := make([]byte, 0, len(body)+4)
 	b = append(b, commandVersion)
 	b = binary.AppendUvarint(b, c.row().number)
-	b = append(b, 0)
+	b = append(b, flags)
 	return append(b, body...)
 }
 
@@ -53,6 +61,9 @@ func DecodeCommand(data []byte) (Command, error) {
 	if n <= 0 || len(data) < 2+n {
 		return nil, malformed("", errors.New("the command is cut off"))
 	}
+	if number == stageRow.number && data[1+n]&flagCompressed != 0 {
+		return decodeCompressed(data[2+n:])
+	}
 	c, err := decodeBody(number, data[2+n:])
 	var unknown unknownType
 	if errors.As(err, &unknown) && data[1+n]&flagIgnorable != 0 {
@@ -62,6 +73,30 @@ func DecodeCommand(data []byte) (Command, error) {
 		return nil, malformed("", err)
 	}
 	return c, nil
+}
+
+// Both are made on first use, as their tables take a megabyte. They fail only for wrong options.
+var (
+	compressor = sync.OnceValue(func() *zstd.Encoder {
+		return mustDecode(zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
+			zstd.WithWindowSize(MaxEntry), zstd.WithEncoderCRC(false)))
+	})
+	decompressor = sync.OnceValue(func() *zstd.Decoder { return mustDecode(zstd.NewReader(nil, zstd.WithDecoderMaxMemory(MaxEntry))) })
+)
+
+// decodeCompressed reads a stage. It may hold no more than would fit into an entry as it is.
+func decodeCompressed(packed []byte) (Command, error) {
+	body, err := decompressor().DecodeAll(packed, nil)
+	if err != nil {
+		return nil, malformed(verbStage, err)
+	}
+	c, err := decodeStage(body)
+	if err != nil {
+		return nil, malformed(verbStage, err)
+	}
+	stage := c.(Stage)
+	stage.unpacked = len(body)
+	return stage, nil
 }
 
 func malformed(op string, err error) *Error {

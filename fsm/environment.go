@@ -125,11 +125,11 @@ func (c DeleteEnvironment) apply(d *draft) error {
 	if err := d.expectOwn(c, max(1, e.revision)); err != nil {
 		return err
 	}
-	if reasons := s.dependents(e); len(reasons) > 0 {
+	if reasons := dependents(s, e); len(reasons) > 0 {
 		return &Error{Kind: KindConflict, Op: c.Verb(), Target: c.target().String(), Revision: e.revision,
 			Detail: "it stays: " + strings.Join(reasons, "; ")}
 	}
-	if err := s.dropEnvironment(e); err != nil {
+	if err := dropEnvironment(s, e); err != nil {
 		return err
 	}
 	d.created(c, c.Tenant, c.Environment, "environment/"+c.Environment)
@@ -137,7 +137,7 @@ func (c DeleteEnvironment) apply(d *draft) error {
 }
 
 // dependents says what speaks against deleting an environment, each with the way out.
-func (s *State) dependents(e *Environment) (reasons []string) {
+func dependents(s *State, e *Environment) (reasons []string) {
 	add := func(what string, ids []string, out string) {
 		if len(ids) > 0 {
 			reasons = append(reasons, fmt.Sprintf("%s %s; %s", what, someOf(ids), out))
@@ -202,7 +202,7 @@ func someOf(ids []string) string {
 
 // dropContent takes an environment out of the hashes, and drops large writes to it that are on their way.
 func dropContent(s *State, e *Environment) error {
-	domain, rest, err := s.leavesOf(e)
+	domain, rest, err := leavesOf(s, e)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func dropContent(s *State, e *Environment) error {
 }
 
 // dropEnvironment takes an environment out of the state.
-func (s *State) dropEnvironment(e *Environment) error {
+func dropEnvironment(s *State, e *Environment) error {
 	if err := dropContent(s, e); err != nil {
 		return err
 	}
@@ -234,10 +234,10 @@ func (s *State) dropEnvironment(e *Environment) error {
 }
 
 // leavesOf is what an environment adds to the two sums of the state. Reading a saved state counts just that, for all kinds of things that an
-// environment holds, so it is saved and read once.
-func (s *State) leavesOf(e *Environment) (domain, rest sum, err error) {
+// environment holds, so it is saved and read once. Its flags and segments are not copied for that: a full server has to be able to delete.
+func leavesOf(s *State, e *Environment) (domain, rest sum, err error) {
 	var saved bytes.Buffer
-	w := &writer{w: bufio.NewWriter(&saved), crc: castagnoli(), version: s.version}
+	w := &writer{w: bufio.NewWriter(&saved), crc: castagnoli(), version: s.version, keysOnly: true}
 	e.save(w)
 	w.end(recordEnd)
 	if err := errors.Join(w.err, w.w.Flush()); err != nil {
@@ -245,7 +245,7 @@ func (s *State) leavesOf(e *Environment) (domain, rest sum, err error) {
 	}
 	owner := &tenant{key: e.tenant}
 	l := newLoader(&saved)
-	l.full = "-" // there is no header
+	l.lender, l.full = e, "-" // there is no header
 	l.state.epoch, l.state.version, l.state.now, l.state.tenants = s.epoch, s.version, s.now, tenants{owner}
 	l.state.domain.add(orderLeaf(owner))
 	if err := l.records(); err != nil {

@@ -3,11 +3,13 @@ package fsm
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 )
 
 // The commands that change one flag or segment. Each may be part of a Batch.
@@ -190,11 +192,31 @@ var killRow = row{number: 10, decode: decode[Kill], rights: rights{
 // Verb names the change for audit rows and rights.
 func (Kill) Verb() string { return verbKill }
 
-func (Kill) row() *row              { return &killRow }
-func (c Kill) target() Target       { return c.Target(ObjectFlag, c.Key) }
-func (c Kill) reason() string       { return c.Reason }
-func (c Kill) in(s Scope) Command   { c.Scope = s; return c }
-func (c Kill) apply(d *draft) error { return d.kill(c) }
+func (Kill) row() *row            { return &killRow }
+func (c Kill) target() Target     { return c.Target(ObjectFlag, c.Key) }
+func (c Kill) reason() string     { return c.Reason }
+func (c Kill) in(s Scope) Command { c.Scope = s; return c }
+
+// apply puts the kill switch beside a flag. Its rollouts end, its schedules are suspended and its experiments paused, so that
+// no variant comes back by itself once the switch is taken away.
+func (c Kill) apply(d *draft) error {
+	t := d.at(ObjectFlag, c.Key)
+	switch {
+	case t.now == nil:
+		return missingItem(c)
+	case model.Killed(t.overrides):
+		return nil
+	case t.declared().Kind == evaluator.KindConfig:
+		return &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(),
+			Detail: "a config has no off variant and cannot be killed; change its value instead"}
+	}
+	d.rollouts().endAllOf(c.Key, "the flag was killed")
+	d.experiments().pauseAllOf(c.Key, "the flag was killed")
+	d.schedules().suspend(t)
+	t.override(c, c.Reason, append(slices.Clip(t.overrides), Override{
+		Flag: c.Key, Owner: OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason}))
+	return nil
+}
 
 func (c Kill) check() evaluator.Problems {
 	return append(checkKey("/key", c.Key), checkText("/reason", c.Reason, maxReason)...)
@@ -215,7 +237,18 @@ func (Unkill) row() *row                   { return &unkillRow }
 func (c Unkill) target() Target            { return c.Target(ObjectFlag, c.Key) }
 func (c Unkill) check() evaluator.Problems { return checkKey("/key", c.Key) }
 func (c Unkill) in(s Scope) Command        { c.Scope = s; return c }
-func (c Unkill) apply(d *draft) error      { return d.unkill(c) }
+
+// apply of a flag that is not killed is no error, as a second kill is none.
+func (c Unkill) apply(d *draft) error {
+	t := d.at(ObjectFlag, c.Key)
+	if t.now == nil {
+		return missingItem(c)
+	}
+	if model.Killed(t.overrides) {
+		t.override(c, "", slices.DeleteFunc(slices.Clone(t.overrides), func(x Override) bool { return x.Owner == OwnerKill }))
+	}
+	return nil
+}
 
 // PutSegment creates or replaces a segment.
 type PutSegment struct {
@@ -338,7 +371,7 @@ func (c Restore) apply(d *draft) error {
 				Detail: fmt.Sprintf("revision %d deleted it; restore an older revision", c.Revision)}
 		}
 		if c.Object == ObjectSegment {
-			return d.putSegment(c, mustDecode(evaluator.SegmentOf(v.Record)))
+			return d.putSegment(c, mustDecode(evaluator.SegmentOf(v.whole().Record)))
 		}
 		return d.putFlag(c, mustDecode(evaluator.FlagOf(v.Record)))
 	}

@@ -24,10 +24,11 @@ type loader struct {
 	state    *State
 	full     string // what the header promises
 	env      *Environment
-	tables   tables    // indexes of env, until closeEnvironment
-	last     *item     // newest flag or segment
-	read     []loading // items that nobody works on yet
-	started  []loading // being worked out
+	lender   *Environment // has the flags and segments, of which only keys are read; nil for a saved state
+	tables   tables       // indexes of env, until closeEnvironment
+	last     *item        // newest flag or segment
+	read     []loading    // items that nobody works on yet
+	started  []loading    // being worked out
 	working  sync.WaitGroup
 	parts    evaluator.Parts // what env serves, until closeEnvironment
 	requests *evaluator.Edit[*requestRow]

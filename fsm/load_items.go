@@ -35,6 +35,10 @@ const (
 func (l *loader) item(kind ObjectKind, r *reader) error {
 	it := &item{FlagRecord: FlagRecord{Key: r.Text(), Created: r.Uvarint()}}
 	served := r.Uvarint()
+	if l.lender != nil {
+		l.borrow(kind, it.Key, served)
+		return nil
+	}
 	it.versions = l.versions(r)
 	if r.Failed || len(it.versions) == 0 {
 		return fmt.Errorf("%s %q has no version", kind, it.Key)
@@ -46,6 +50,16 @@ func (l *loader) item(kind ObjectKind, r *reader) error {
 		return l.advance()
 	}
 	return nil
+}
+
+// borrow takes a flag or segment as the lender has it.
+func (l *loader) borrow(kind ObjectKind, key string, served uint64) {
+	o := loading{kind: kind, served: served}
+	o.item, _ = l.lender.item(kind, key)
+	o.flag, _, _ = l.lender.snapshot.Flag(key)
+	o.segment, _, _ = l.lender.snapshot.Segment(key)
+	o.hash(l.env)
+	l.keep(&o)
 }
 
 // advance puts the items that were being worked out into their tables, and starts on those that were read since. The tables
@@ -90,14 +104,22 @@ func (l *loader) settle() error {
 // for what it refers to and for what it serves.
 func (o *loading) finish(e *Environment) {
 	it := o.item
-	digestAll(it.versions)
-	if o.err = o.define(); o.err != nil {
+	history, err := linked(it.versions)
+	if o.err = err; err != nil {
 		return
 	}
+	it.setVersions(history)
+	if o.err = o.define(); o.err == nil {
+		o.hash(e)
+	}
+}
+
+func (o *loading) hash(e *Environment) {
+	it := o.item
 	for _, v := range it.versions {
 		o.rest.add(versionLeaf(e, nodeName(o.kind, it.Key), v))
 	}
-	o.declared = declaredLeaf(o.kind, it)
+	o.declared = declaredLeaf(o.kind, it.Key, it.newest())
 	o.domain = objectLeaf(e, o.kind, it)
 	o.rest.add(stampLeaf(e, o.kind, it))
 }
@@ -160,7 +182,7 @@ func (t *tables) fill(e *Environment) {
 func (o *loading) define() error {
 	var refs evaluator.References
 	if o.kind == ObjectSegment {
-		s, err := evaluator.SegmentOf(o.item.Record)
+		s, err := evaluator.SegmentOf(o.item.whole().Record)
 		if err != nil {
 			return err
 		}
@@ -187,7 +209,7 @@ func (o *loading) define() error {
 // versions reads versions, without their digests. Each has bytes of its own, so that one which is dropped frees them.
 func (l *loader) versions(r *reader) []*version {
 	n := r.Uvarint()
-	if n > maxVersions {
+	if n > maxVersions+maxEdits {
 		r.Failed = true
 		return nil
 	}
@@ -203,12 +225,6 @@ func (l *loader) versions(r *reader) []*version {
 		out = append(out, v)
 	}
 	return out
-}
-
-func digestAll(versions []*version) {
-	for _, v := range versions {
-		v.form = formOf(v.Record)
-	}
 }
 
 // override follows the flag it stands beside: the flag compiles again, with it.
@@ -233,8 +249,10 @@ func (l *loader) override(r *reader, x Override) error {
 // deletedHistory reads the history of a deleted item.
 func (l *loader) deletedHistory(r *reader) error {
 	node := r.Text()
-	versions := l.versions(r)
-	digestAll(versions)
+	versions, err := linked(l.versions(r))
+	if err != nil {
+		return fmt.Errorf("the deleted %s: %w", node, err)
+	}
 	for _, v := range versions {
 		l.state.rest.add(versionLeaf(l.env, node, v))
 	}

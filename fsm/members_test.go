@@ -110,3 +110,93 @@ func TestALongListIsEditedLikeAShortOne(t *testing.T) {
 		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.save())), "the hashes follow from the records")
 	}
 }
+
+// longStaff is a node with a segment of so many keys.
+func longStaff(t *testing.T, keys int) (*node, *evaluator.Segment) {
+	t.Helper()
+	n, s := newNode(t), &evaluator.Segment{Key: "staff"}
+	for i := range keys {
+		s.Include = append(s.Include, fmt.Sprint("user-", i))
+	}
+	parts, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: s}, "long")
+	require.NoError(t, err)
+	for _, part := range parts {
+		n.do(part)
+	}
+	return n, s
+}
+
+func swapMember(i int) fsm.EditMembers {
+	return fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{fmt.Sprint("new-", i)}, Remove: []string{fmt.Sprint("user-", i)}}
+}
+
+func TestAuditRowsHoldEditsFromWhichEveryVersionFollows(t *testing.T) {
+	n, want := longStaff(t, 15_000)
+	rows, whole := slices.Clone(n.store.State().News()), 0 // newest first
+	restarted := fsm.NewStore()
+	for i := range 1100 {
+		if i%500 == 0 {
+			require.NoError(t, restarted.Load(bytes.NewReader(n.save())))
+		}
+		n.do(swapMember(i))
+		restarted.Apply(n.log[len(n.log)-1:])
+		require.Equal(t, n.store.State().FullHash(), restarted.State().FullHash())
+		want.Include = append(want.Include[1:], swapMember(i).Add...)
+		row := n.store.State().News()[0]
+		require.Equal(t, rows[0].After, row.Before)
+		require.Equal(t, fsm.RecordHash(row.Record), row.After)
+		if len(row.Record) > 200 {
+			whole++
+		}
+		if i%128 < 2 {
+			got, err := fsm.WholeRecord(row, func(count int) ([]fsm.Written, error) { return slices.Clone(rows[:count]), nil })
+			require.NoError(t, err)
+			require.True(t, bytes.Equal(want.Canonical(), got), "edit %d", i)
+		}
+		rows = slices.Insert(rows, 0, row)
+	}
+	require.Equal(t, 1, whole, "now and then the list is written whole")
+	got, err := fsm.WholeRecord(rows[0], func(int) ([]fsm.Written, error) { return slices.Clone(rows[2:]), nil })
+	require.NoError(t, err)
+	require.Nil(t, got, "a missing row gives no list, and not a wrong one")
+}
+
+func TestAnEditedListCountsByItsContent(t *testing.T) {
+	n, want := longStaff(t, 1100)
+	stored := func(scope fsm.Scope) []byte {
+		t.Helper()
+		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.save())))
+		return n.at(scope).Segments()[0].Record
+	}
+	versions := map[uint64][]byte{}
+	for i := range 30 {
+		want = swapMember(i).On(want)
+		versions[n.do(swapMember(i)).Revision] = want.Canonical()
+	}
+	history := n.env().History(fsm.ObjectSegment, "staff")
+	require.Len(t, history, 20)
+	for _, v := range history {
+		then, _, _ := n.env().At(fsm.ObjectSegment, "staff", v.Revision)
+		require.Equal(t, versions[v.Revision], v.Record)
+		require.Equal(t, versions[v.Revision], then.Record)
+	}
+	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{Segments: []*evaluator.Segment{want}}, true))
+	require.False(t, n.do(fsm.PutSegment{Scope: dev, Segment: want}).Changed)
+
+	n.carry(promote(dev, staging, fsm.PromotionFull))
+	require.Equal(t, want.Canonical(), stored(staging))
+	require.Equal(t, n.env().DeclaredHash(), n.at(staging).DeclaredHash())
+	require.Empty(t, fsm.Compare(n.env(), n.at(staging)).Entries)
+
+	tester := fsm.EditMembers{Scope: staging, Key: "staff", Add: []string{"tester"}}
+	n.do(tester)
+	differs := fsm.Compare(n.env(), n.at(staging)).Entries[0]
+	require.Equal(t, [][]byte{want.Canonical(), tester.On(want).Canonical()}, [][]byte{differs.Source, differs.Target})
+	n.do(moved(staging, n.carry(promote(dev, staging, fsm.PromotionFull)), fsm.ChangeMoveRollback))
+	require.Equal(t, tester.On(want).Canonical(), stored(staging))
+
+	n.do(fsm.DeleteSegment{Scope: dev, Key: "staff"})
+	require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
+	n.do(fsm.Restore{Scope: dev, Object: fsm.ObjectSegment, Key: "staff", Revision: history[9].Revision})
+	require.Equal(t, history[9].Record, stored(dev))
+}

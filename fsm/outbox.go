@@ -184,26 +184,6 @@ func (r *Receiver) newest() uint64 {
 	return r.waiting[len(r.waiting)-1].Seq
 }
 
-// settle notes which notices were delivered and which were given up. Doing it twice is doing it once.
-func (d *draft) settle(c SettleNotices) error {
-	if d.proposal.ControllerTerm == 0 {
-		return &Error{Kind: KindInvalid, Op: c.Verb(), Detail: "what became of notices names the term of the leader that sent them"}
-	}
-	s := d.state
-	for _, x := range c.Settled {
-		old, ok := s.Receiver(x.To)
-		if !ok {
-			continue
-		}
-		next := *old
-		if next.take(x, s.now) {
-			s.outbox.put(&next, &s.rest)
-			d.changed = true
-		}
-	}
-	return nil
-}
-
 // take notes what became of notices, and reports whether anything changed. What was settled before is not waiting any more, so
 // hearing it again changes nothing.
 func (r *Receiver) take(x Settled, now int64) bool {
@@ -311,7 +291,25 @@ func (SettleNotices) target() Target { return Target{} }
 
 func (SettleNotices) wide() bool { return true }
 
-func (c SettleNotices) apply(d *draft) error { return d.settle(c) }
+// apply notes which notices were delivered and which were given up. Doing it twice is doing it once.
+func (c SettleNotices) apply(d *draft) error {
+	if d.proposal.ControllerTerm == 0 {
+		return &Error{Kind: KindInvalid, Op: c.Verb(), Detail: "what became of notices names the term of the leader that sent them"}
+	}
+	s := d.state
+	for _, x := range c.Settled {
+		old, ok := s.Receiver(x.To)
+		if !ok {
+			continue
+		}
+		next := *old
+		if next.take(x, s.now) {
+			s.outbox.put(&next, &s.rest)
+			d.changed = true
+		}
+	}
+	return nil
+}
 
 func (c SettleNotices) check() (problems evaluator.Problems) {
 	for _, x := range c.Settled {

@@ -23,39 +23,6 @@ func (l *overrideList) Overrides(flag string) []Override {
 	return list
 }
 
-// kill puts the kill switch beside a flag. Its rollouts end, its schedules are suspended and its experiments paused, so that
-// no variant comes back by itself once the switch is taken away.
-func (d *draft) kill(c Kill) error {
-	t := d.at(ObjectFlag, c.Key)
-	switch {
-	case t.now == nil:
-		return missingItem(c)
-	case model.Killed(t.overrides):
-		return nil
-	case t.declared().Kind == evaluator.KindConfig:
-		return &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(),
-			Detail: "a config has no off variant and cannot be killed; change its value instead"}
-	}
-	d.rollouts().endAllOf(c.Key, "the flag was killed")
-	d.experiments().pauseAllOf(c.Key, "the flag was killed")
-	d.schedules().suspend(t)
-	t.override(c, c.Reason, append(slices.Clip(t.overrides), Override{
-		Flag: c.Key, Owner: OwnerKill, Revision: d.state.index, At: d.state.now, By: d.proposal.Actor, Reason: c.Reason}))
-	return nil
-}
-
-// unkill of a flag that is not killed is no error, as a second kill is none.
-func (d *draft) unkill(c Unkill) error {
-	t := d.at(ObjectFlag, c.Key)
-	if t.now == nil {
-		return missingItem(c)
-	}
-	if model.Killed(t.overrides) {
-		t.override(c, "", slices.DeleteFunc(slices.Clone(t.overrides), func(x Override) bool { return x.Owner == OwnerKill }))
-	}
-	return nil
-}
-
 // override changes what stands beside a flag; the declaration and its revision stay.
 func (t *touch) override(c Command, reason string, list []Override) {
 	t.overrides, t.switched, t.reason = list, c.Verb(), reason
@@ -189,7 +156,7 @@ func (e *Environment) At(kind ObjectKind, key string, revision uint64) (record *
 		return nil, nil, false
 	}
 	v := versions[at]
-	record = &FlagRecord{Key: key, Record: v.Record, Revision: v.Revision, Created: v.Revision, UpdatedAt: v.At}
+	record = &FlagRecord{Key: key, Record: v.whole().Record, Revision: v.Revision, Created: v.Revision, UpdatedAt: v.At}
 	// Back to its creation, or to the oldest version held. A version without a record is a deletion.
 	for at > 0 && versions[at-1].Record != nil {
 		at--
@@ -280,7 +247,7 @@ func (p *past) record(kind ObjectKind, key string) ([]byte, error) {
 		case v.Record == nil:
 			return nil, p.missing(kind, key, "it was deleted then")
 		default:
-			return v.Record, nil
+			return v.whole().Record, nil
 		}
 	}
 	if len(versions) == 0 {

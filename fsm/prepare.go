@@ -23,8 +23,9 @@ func (e *Entry) Prepare() {
 	if e.Data == nil {
 		return
 	}
-	p, c, fatal := open(*e)
-	if stage, ok := c.(Stage); ok {
+	p, c, fatal := open(*e, DecodeCommand)
+	if stage, ok := c.(Stage); ok && len(stage.check()) == 0 {
+		stage.checked = true
 		stage.ready = make([]*prepared, len(stage.Commands))
 		for i, inner := range stage.Commands {
 			if put, ok := inner.(PutFlag); ok {
@@ -39,8 +40,9 @@ func (e *Entry) Prepare() {
 // prepared is a staged flag as it will be stored, worked out against the flag that stood there when it was staged. A
 // commit takes it only if that one still stands, so it is a shortcut and never another result.
 type prepared struct {
-	base *item // nil: there was none
-	item *item
+	base     *item // nil: there was none
+	complete bool  // it left no salt or range open, and so took nothing from base
+	item     *item
 	worked
 }
 
@@ -51,10 +53,11 @@ type worked struct {
 	compiled *evaluator.Compiled
 	segment  *evaluator.CompiledSegment
 	members  *evaluator.MemberEdit // instead of segment: what leads to it from the one that is served
+	edit     *storedEdit           // set when the record is only an edit
 }
 
 // prepare works out how a staged command will be stored, if it is a flag. fresh is what Entry.Prepare found without a state: it
-// holds where no flag stands under the key yet.
+// holds where the flag takes nothing from one that stands under its key.
 func prepare(e *Environment, c Command, fresh *prepared) *prepared {
 	put, ok := c.(PutFlag)
 	if !ok {
@@ -63,6 +66,11 @@ func prepare(e *Environment, c Command, fresh *prepared) *prepared {
 	it, stands := e.item(ObjectFlag, put.Flag.Key)
 	if !stands && fresh != nil {
 		return fresh
+	}
+	if fresh != nil && fresh.complete && sameHead(it.Record, fresh.item.Record) {
+		same := *fresh
+		same.base = it
+		return &same
 	}
 	return prepareOn(it, put)
 }
@@ -77,8 +85,9 @@ func prepareOn(base *item, put PutFlag) *prepared {
 		}
 	}
 	f := put.Flag.Settle(old)
+	r.complete = f == put.Flag
 	r.item = newItem(f.Key, f.Canonical(), f.References())
-	r.form = formOf(r.item.Record)
+	r.form = form{digest: digestOf(r.item.Record), archived: f.Archived, ranges: hasRanges(r.item.Record)}
 	var err error
 	if r.compiled, err = evaluator.CompileOf(f, r.item.Record); err != nil {
 		return nil // likewise
@@ -116,7 +125,23 @@ func (d *draft) quick(c preparedPut) bool {
 // Both follow from the record alone, so it does not matter to any result whether a flag is still remembered, nor on which server.
 // States share it, and a trial may use it beside Apply.
 type recentFlags struct {
-	slots [recentSlots]atomic.Pointer[recentFlag]
+	slots    [recentSlots]atomic.Pointer[recentFlag]
+	admitted atomic.Pointer[admittedStage]
+}
+
+// admittedStage is the part of a large write that this server, as leader, has decoded and checked last. It is applied next.
+type admittedStage struct {
+	encoded []byte
+	stage   Stage
+}
+
+// decode is DecodeCommand, which need not read that part again.
+func (r *recentFlags) decode(data []byte) (Command, error) {
+	if known := r.admitted.Load(); known != nil && bytes.Equal(known.encoded, data) {
+		r.admitted.CompareAndSwap(known, nil)
+		return known.stage, nil
+	}
+	return DecodeCommand(data)
 }
 
 const (

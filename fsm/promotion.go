@@ -334,7 +334,7 @@ func (m *changeMove) carry(p *passage, s *stepItem) (image, error) {
 		t = m.d.touch(s.kind, s.key, node, s.target)
 	}
 	if t.before != nil {
-		out.before = t.before.versions[len(t.before.versions)-1]
+		out.before = t.before.whole()
 	}
 	if s.change == ChangeRemoved {
 		return out, m.takeAway(s, t, &out)
@@ -342,7 +342,7 @@ func (m *changeMove) carry(p *passage, s *stepItem) (image, error) {
 	if err := m.mayCarry(s, t); err != nil {
 		return out, err
 	}
-	t.now = &item{FlagRecord: FlagRecord{Key: s.key, Record: s.source.Record}, refs: s.source.refs}
+	t.now = &item{FlagRecord: FlagRecord{Key: s.key, Record: s.source.whole().Record}, refs: s.source.refs}
 	t.verb, t.flag, t.decoded, t.segment = byExecution, nil, false, nil
 	t.ready = p.compiled(s)
 	if f := s.settled(); f != nil {

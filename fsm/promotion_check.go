@@ -191,7 +191,7 @@ func (e *Environment) Drift(c *Change) (items []ChangeItem, kept bool) {
 		}
 		item := ChangeItem{Key: m.key, Kind: m.itemKind(e), Change: ChangeModified, Before: e.recordOf(m)}
 		if it, ok := e.item(m.kind, m.key); ok {
-			item.After = it.Record
+			item.After = it.whole().Record
 		} else {
 			item.Change = ChangeRemoved
 		}

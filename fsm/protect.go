@@ -107,7 +107,7 @@ func (d policies) onlyLowers(c Command) error {
 
 // same tells whether the command left the definition as it was; overrides are not compared.
 func (t *touch) same() bool {
-	return t.before == t.now || t.before != nil && t.now != nil && t.before.digest() == t.digest()
+	return t.before == t.now || t.before != nil && t.now != nil && t.ready.edit == nil && t.before.digest() == t.digest()
 }
 
 // lowered tells whether all that changed is that less is exposed: the flag is off, or a place serves its off variant, or what it

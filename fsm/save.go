@@ -71,7 +71,8 @@ type writer struct {
 	err  error
 	body []byte // fields of the record that is being made
 
-	version int // state version, which says what fields the records have
+	version  int  // state version, which says what fields the records have
+	keysOnly bool // of flags and segments, for a loader with a lender
 }
 
 func castagnoli() hash.Hash32 { return crc32.New(crc32.MakeTable(crc32.Castagnoli)) }
@@ -225,11 +226,14 @@ func (e *Environment) save(w *writer) {
 // saveItem writes the record only as its newest version.
 func (d *declarations) saveItem(w *writer, kind ObjectKind, key string, served uint64) {
 	it, _ := d.item(kind, key)
-	w.strings(it.Key).numbers(it.Created, served).versions(it.versions)
+	if w.strings(it.Key).numbers(it.Created, served); !w.keysOnly {
+		w.versions(it.versions)
+	}
 }
 
 // versions writes a history, the oldest first. Whether files held a version is known since state version 2.
 func (w *writer) versions(list []*version) *writer {
+	list = withBase(list)
 	w.numbers(uint64(len(list)))
 	for _, v := range list {
 		w.numbers(v.Revision).time(v.At).actor(v.Actor).strings(v.Verb).bytes(v.Record)

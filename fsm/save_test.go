@@ -154,6 +154,18 @@ func sampleLog(t *testing.T) *node {
 	n.sampleSessions()
 	n.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "members", Include: []string{"ann"}}})
 	n.do(fsm.EditMembers{Scope: dev, Key: "members", Add: []string{"bob"}, Remove: []string{"ann"}})
+	long := &evaluator.Segment{Key: "long"}
+	for i := range 1100 {
+		long.Include = append(long.Include, fmt.Sprintf("%0120d", i))
+	}
+	parts, err := fsm.PartsUnder(3, fsm.PutSegment{Scope: dev, Segment: long}, "compressed")
+	require.NoError(n.t, err)
+	for _, part := range parts {
+		c, err := fsm.DecodeCommand(part)
+		require.NoError(n.t, err)
+		n.do(c)
+	}
+	n.do(fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"bob"}, Remove: long.Include[:1]})
 	n.do(fsm.CreateEnvironment{Tenant: branch.Tenant, Environment: branch.Environment})
 	n.do(fsm.PutFlag{Scope: branch, Flag: decodeFlag(n.t, boolean("short", ""))})
 	n.do(dropBranch)

@@ -214,7 +214,7 @@ func (c SignIn) apply(d *draft) error {
 	case !roomForToken(s, c.Tenant):
 		return tooMany(c, fmt.Sprintf("the tenant has %d tokens; revoke some", maxTokens))
 	}
-	if other := s.namesake(c); other != nil {
+	if other := namesake(s, c); other != nil {
 		return denied(c.Verb(), c.target(), fmt.Sprintf("another account of the issuer signed in as %s before; if it is gone, an admin revokes token %s", c.Owner, other.ID))
 	}
 	t.Grant, t.Roles, t.Issuer, t.Subject, t.Revision = c.Grant, c.Roles, c.Issuer, c.Subject, s.index
@@ -234,7 +234,7 @@ func (c SignIn) apply(d *draft) error {
 
 // namesake finds another account that counts as the same person here. Names can be given away again, and some issuers let people choose
 // theirs, so the first one keeps the name.
-func (s *State) namesake(c SignIn) (other *Token) {
+func namesake(s *State, c SignIn) (other *Token) {
 	s.EachToken(func(t *Token) {
 		if t.Tenant == c.Tenant && t.ID != c.ID && t.Issuer == c.Issuer && t.RevokedAt == 0 &&
 			s.samePerson(Actor{Kind: ActorUser, ID: t.Owner}, Actor{Kind: ActorUser, ID: c.Owner}) && (other == nil || t.ID < other.ID) {

@@ -29,7 +29,7 @@ type stagedChange struct {
 	id        string
 	at        int64 // leader time of the newest part
 	parts     []*stagedPart
-	bytes     int
+	bytes     int      // of the parts, uncompressed
 	hash      digest   // chain over the encodings of parts; a Commit names it, so that it commits what was sent and nothing else
 	fragments [][]byte // of a command whose last fragment has not come
 }
@@ -98,7 +98,9 @@ func (s staging) room(i, bytes int) bool {
 // StagedBytes is the size of the large writes that are under way. A saved state holds their parts as the log does.
 func StagedBytes(s *State) (bytes int) {
 	for _, c := range s.staged {
-		bytes += c.bytes
+		for _, part := range c.parts {
+			bytes += len(part.encoded)
+		}
 	}
 	return bytes
 }
@@ -122,7 +124,9 @@ type Stage struct {
 	Fragment []byte    `json:"fragment,omitempty"` // instead of Commands
 	Last     bool      `json:"last,omitempty"`
 
-	ready []*prepared // by Entry.Prepare, as if nothing stood there yet
+	unpacked int         // bytes of its body if that is compressed in the log; 0: it is not
+	checked  bool        // check found nothing
+	ready    []*prepared // by Entry.Prepare, as if nothing stood there yet
 }
 
 var stageRow = row{number: 16, decode: decodeStage, rights: rights{verbStage: {Role: RoleEditor, Reach: ReachEnvironment}}}
@@ -134,6 +138,13 @@ func (Stage) row() *row                 { return &stageRow }
 func (c Stage) target() Target          { return c.Target(ObjectEnvironment, c.Environment) }
 func (c Stage) inside(*State) []Command { return c.Commands }
 
+func (c Stage) since() int {
+	if c.unpacked > 0 {
+		return 3
+	}
+	return OldestStateVersion
+}
+
 func (c Stage) encode() ([]byte, error) {
 	if len(c.Commands) == 0 {
 		return json.Marshal(c, json.Deterministic(true))
@@ -144,6 +155,9 @@ func (c Stage) encode() ([]byte, error) {
 var decodeStage = decodeHolder(func(c Stage, inside []Command) Command { c.Commands = inside; return c })
 
 func (c Stage) check() evaluator.Problems {
+	if c.checked {
+		return nil
+	}
 	problems := checkChangeID(c.Change)
 	if c.Part < 0 {
 		problems = append(problems, problem("/part", "command.range", "parts count from 0")...)
@@ -167,7 +181,7 @@ func (c Stage) apply(d *draft) error {
 		return &Error{Kind: KindConflict, Op: c.Verb(), Target: c.target().String(),
 			Detail: fmt.Sprintf("change %q expects part %d, not %d; send the change again under a new id", c.Change, len(old.parts), c.Part)}
 	}
-	if !s.staged.room(i, len(part)) {
+	if !s.staged.room(i, max(len(part), c.unpacked)) {
 		return &Error{Kind: KindConflict, Op: c.Verb(), Target: c.target().String(),
 			Detail: fmt.Sprintf("too many big writes are under way (at most %d with %d MiB together); try again later or write less at once",
 				maxStaged, maxStagedBytes>>20)}
@@ -191,7 +205,7 @@ func (c Stage) apply(d *draft) error {
 // do. With the last fragment of a large command the whole command is decoded and judged.
 func (s *stagedChange) with(c Stage, part []byte, now int64, e *Environment) (*stagedChange, error) {
 	next := *s
-	next.at, next.bytes, next.hash = now, s.bytes+len(part), stageChain(s.hash, part)
+	next.at, next.bytes, next.hash = now, s.bytes+max(len(part), c.unpacked), stageChain(s.hash, part)
 	added := &stagedPart{encoded: slices.Clone(part)}
 	next.parts = append(slices.Clip(s.parts), added)
 	added.add(e, c.Commands, c.ready)
@@ -314,7 +328,11 @@ func (c Commit) apply(d *draft) error {
 	}
 	s.staged.drop(i, &s.rest)
 	d.since, d.files = c.Since, c.Files
-	d.room(len(change.commands()))
+	commands := 0
+	for _, part := range change.parts {
+		commands += len(part.commands)
+	}
+	d.room(commands)
 	for _, part := range change.parts {
 		if err := part.apply(d); err != nil {
 			return err
@@ -334,19 +352,24 @@ func checkChangeID(id string) evaluator.Problems {
 // fits comes back alone. Each is a proposal of its own and needs its own request id. change names the write, and is unique:
 // take the request id.
 func Split(c Command, change string) ([]Command, error) {
-	parts, _, err := split(c, change)
+	parts, _, err := split(c, change, false)
 	return parts, err
 }
 
 // Parts is Split for whoever sends the encoded commands: each flag of a large write is encoded as seldom as can be.
 func Parts(c Command, change string) ([][]byte, error) {
-	_, encoded, err := split(c, change)
+	return PartsUnder(OldestStateVersion, c, change)
+}
+
+// PartsUnder is Parts for a cluster under a state version. Since version 3 they are larger, and compressed.
+func PartsUnder(version int, c Command, change string) ([][]byte, error) {
+	_, encoded, err := split(c, change, version >= 3)
 	return encoded, err
 }
 
 // split returns the parts as commands and encoded. The hash of the Commit needs the encodings, so whoever sends them need not
 // make them again.
-func split(c Command, change string) (parts []Command, encoded [][]byte, err error) {
+func split(c Command, change string, compress bool) (parts []Command, encoded [][]byte, err error) {
 	if whole, err := fits(c); err != nil || whole != nil {
 		return []Command{c}, [][]byte{whole}, err
 	}
@@ -354,7 +377,7 @@ func split(c Command, change string) (parts []Command, encoded [][]byte, err err
 	if b, ok := c.(Batch); ok {
 		inner, since, files = b.Commands, b.Since, b.Files
 	}
-	p := packer{scope: scope, change: change}
+	p := packer{scope: scope, change: change, compress: compress}
 	if err := p.pack(inner); err != nil {
 		return nil, nil, err
 	}
@@ -392,9 +415,8 @@ const (
 	// stageOverhead is more than a stage adds to its commands, each command counted with nestedOverhead.
 	stageOverhead  = 1024
 	nestedOverhead = 32
-	// A stage carries between minStage and maxStage bytes. Decoding and compiling it is a burst on every server at once,
-	// which evaluations feel, and small stages are short bursts; but each costs a commit, so that a large write, beyond
-	// fewStages of the smallest, has larger ones.
+	// A stage that is not compressed carries between minStage and maxStage bytes: a write beyond fewStages of the smallest has
+	// larger ones. Older releases cut there.
 	minStage, maxStage = 16 << 10, 64 << 10
 	fewStages          = 64
 	// fragmentBytes becomes 4/3 as long in JSON.
@@ -403,11 +425,12 @@ const (
 
 // packer makes the stages of one write.
 type packer struct {
-	scope   Scope
-	change  string
-	stages  []Command
-	encoded [][]byte
-	hash    digest
+	scope    Scope
+	change   string
+	compress bool
+	stages   []Command
+	encoded  [][]byte
+	hash     digest
 }
 
 // pack fills stages with whole commands in order, and cuts a command that alone is too large into fragments. A command larger
@@ -426,6 +449,9 @@ func (p *packer) pack(commands []Command) error {
 		total += sizes[i]
 	}
 	size := min(max(total/fewStages, minStage), maxStage)
+	if p.compress {
+		size = MaxCommand - stageOverhead
+	}
 	for from, to := 0, 1; from < len(commands) && err == nil; from, to = to, to+1 {
 		for used := sizes[from]; to < len(commands) && used+sizes[to] <= size; to++ {
 			used += sizes[to]
@@ -457,6 +483,9 @@ func (p *packer) add(s Stage, bodies [][]byte) (err error) {
 		body, err = joinInside(s, s.Commands, bodies)
 	} else {
 		body, err = s.encode()
+	}
+	if p.compress {
+		s.unpacked = len(body)
 	}
 	b := headed(s, body)
 	p.stages, p.encoded, p.hash = append(p.stages, s), append(p.encoded, b), stageChain(p.hash, b)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -266,4 +267,56 @@ func sameWhenPrepared(t testing.TB, n *node) {
 	require.Equal(t, plain.Apply(n.log), ahead.Apply(prepared))
 	sameState(t, plain.State(), ahead.State())
 	sameState(t, n.store.State(), ahead.State())
+}
+
+// The leader has decoded a part before it applies it, a server that starts prepares it ahead, and a follower does neither.
+func TestCompressedPartsComeToTheSameStateOnEveryServer(t *testing.T) {
+	plain, leader := newNode(t), newNode(t)
+	follower, starting := fsm.NewStore(), fsm.NewStore()
+	follower.Apply(leader.log)
+	starting.Apply(leader.log)
+	for round := range 2 { // new flags, then changed ones
+		batch := fsm.Batch{Scope: dev}
+		for i := range 1500 {
+			f := decodeFlag(t, boolean(fmt.Sprint("flag-", i), ""))
+			if f.Name = fmt.Sprint("round ", round); i%2 == 0 { // its ranges depend on those before
+				f.Default = &evaluator.Serve{Split: &evaluator.Split{Salt: []string{"own", ""}[round], Weights: []evaluator.Weight{
+					{Variant: f.Variants[0].Key, Weight: 50_000}, {Variant: f.Variants[1].Key, Weight: 50_000}}}}
+			}
+			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: dev, Flag: f})
+		}
+		commands, err := fsm.Split(batch, "change")
+		require.NoError(t, err)
+		for _, c := range commands {
+			plain.do(c)
+		}
+		parts, err := fsm.PartsUnder(3, batch, "change")
+		require.NoError(t, err)
+		require.Less(t, len(bytes.Join(parts, nil)), 20_000)
+		for i, part := range parts {
+			p := &fsm.Proposal{Actor: fsm.Actor{Kind: fsm.ActorSystem}, RequestID: fmt.Sprint(round, "-", i), Command: part}
+			if i == 0 {
+				require.ErrorContains(t, oldNode(t).store.State().Admit(p), "cluster version 3")
+			}
+			require.NoError(t, leader.store.State().Admit(p))
+			entry := []fsm.Entry{{Index: leader.store.State().Index() + 1, Term: 1, Data: p.Encode()}}
+			require.NoError(t, follower.Load(bytes.NewReader(leader.save())))
+			require.NoError(t, leader.store.Apply(entry)[0].Err)
+			follower.Apply(entry)
+			entry[0].Prepare()
+			starting.Apply(entry)
+			require.Equal(t, leader.store.State().FullHash(), follower.State().FullHash())
+			require.Equal(t, leader.store.State().FullHash(), starting.State().FullHash())
+		}
+		require.Equal(t, plain.env().DeclaredHash(), leader.env().DeclaredHash())
+	}
+}
+
+func TestACompressedPartIsNoLargerThanAnEntry(t *testing.T) {
+	compressor, err := zstd.NewWriter(nil)
+	require.NoError(t, err)
+	for size, fits := range map[int]bool{fsm.MaxCommand: true, fsm.MaxEntry + 1: false} {
+		_, err := fsm.DecodeCommand(compressor.EncodeAll(fmt.Appendf(nil, "%*s", size, `{"change":"c"}`), []byte{1, 16, 1}))
+		require.Equal(t, fits, err == nil, "%d bytes: %v", size, err)
+	}
 }

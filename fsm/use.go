@@ -30,20 +30,9 @@ func (NoteUse) Verb() string { return verbNoteUse }
 func (NoteUse) row() *row                 { return &noteUseRow }
 func (c NoteUse) target() Target          { return c.Target(ObjectEnvironment, c.Environment) }
 func (NoteUse) check() evaluator.Problems { return nil }
-func (c NoteUse) apply(d *draft) error    { return d.noteUse(c) }
 
-// useList says when the flags of an environment were last asked for.
-type useList struct {
-	used *evaluator.Index[int64] // by flag key: the unix day of its last evaluation by name
-}
-
-// wholeUse is the name under which it is noted that an environment was read as a whole; no key looks like it.
-const wholeUse = "*"
-
-const dayMillis = int64(24 * time.Hour / time.Millisecond)
-
-// noteUse notes the day. What is noted already, and flags that are not there, change nothing.
-func (d *draft) noteUse(c NoteUse) error {
+// apply notes the day. What is noted already, and flags that are not there, change nothing.
+func (c NoteUse) apply(d *draft) error {
 	day := d.state.now / dayMillis
 	note := func(key string) {
 		old, noted := d.env.used.Get(key)
@@ -67,6 +56,16 @@ func (d *draft) noteUse(c NoteUse) error {
 	}
 	return nil
 }
+
+// useList says when the flags of an environment were last asked for.
+type useList struct {
+	used *evaluator.Index[int64] // by flag key: the unix day of its last evaluation by name
+}
+
+// wholeUse is the name under which it is noted that an environment was read as a whole; no key looks like it.
+const wholeUse = "*"
+
+const dayMillis = int64(24 * time.Hour / time.Millisecond)
 
 // forgetUse drops what is noted of a deleted flag.
 func (d recorder) forgetUse(key string) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -135,14 +136,19 @@ func (d recorder) record() {
 	defined := 0
 	for _, t := range d.moved {
 		if t.before != t.now {
+			d.addVersion(t)
 			defined++
 		}
 	}
 	d.state.audit.expect(defined)
-	for _, t := range d.moved {
-		if t.before != t.now {
-			d.recordDefinition(t)
-		}
+	if defined < manyNews {
+		d.rehash()
+		d.auditDefinitions()
+	} else { // other writes wait meanwhile; the two change nothing that the other reads
+		var hashing sync.WaitGroup
+		hashing.Go(d.rehash)
+		d.auditDefinitions()
+		hashing.Wait()
 	}
 	for _, t := range d.moved {
 		if t.overridden() {
@@ -151,35 +157,56 @@ func (d recorder) record() {
 	}
 }
 
-// recordDefinition gives a changed definition its new version, hashes and audit row. Deleting a flag also forgets its uses and
-// past overrides; its versions are kept, so that it can be restored.
-func (d recorder) recordDefinition(t *touch) {
-	if t.before != nil {
-		d.dropLeaves(t.kind, t.before)
-	}
+// addVersion gives a changed definition its new version. Deleting a flag also forgets its uses and past overrides; its versions are
+// kept, so that it can be restored.
+func (d recorder) addVersion(t *touch) {
 	versions := d.grow(t)
 	if t.now != nil {
 		d.stamp(t, versions)
-		d.addLeaves(t.kind, t.now)
-	} else {
-		if t.kind == ObjectFlag {
-			d.forgetUse(t.key)
-			d.forgetPast(t.key)
-		}
-		d.keepDeleted(t.node, versions)
+		return
 	}
-	d.audit(t, t.verb, t.before, t.now, "")
+	d.state.rest.add(versionLeaf(d.env, t.node, versions[len(versions)-1]))
+	if t.kind == ObjectFlag {
+		d.forgetUse(t.key)
+		d.forgetPast(t.key)
+	}
+	d.keepDeleted(t.node, versions)
+}
+
+// rehash moves the hashes from the old definitions to the new ones.
+func (d recorder) rehash() {
+	for _, t := range d.moved {
+		if t.before == t.now {
+			continue
+		}
+		if t.before != nil {
+			d.dropLeaves(t.kind, t.before)
+		}
+		if t.now != nil {
+			d.addLeaves(t.kind, t.now)
+			d.state.rest.add(versionLeaf(d.env, t.node, t.now.newest()))
+		}
+	}
+}
+
+func (d recorder) auditDefinitions() {
+	for _, t := range d.moved {
+		if t.before != t.now {
+			d.audit(t, t.verb, t.before, t.now, "")
+		}
+	}
 }
 
 // stamp completes the new item.
 func (d recorder) stamp(t *touch, versions []*version) {
-	t.now.Revision, t.now.Created, t.now.UpdatedAt, t.now.versions = d.state.index, d.state.index, d.state.now, versions
+	t.now.Revision, t.now.Created, t.now.UpdatedAt = d.state.index, d.state.index, d.state.now
+	t.now.setVersions(versions)
 	if t.before != nil {
 		t.now.Created = t.before.Created
 	}
 }
 
-// grow returns the history with one version more.
+// grow returns the history with one version more, which is in no hash yet.
 func (d recorder) grow(t *touch) []*version {
 	var old []*version
 	if t.before != nil {
@@ -190,9 +217,8 @@ func (d recorder) grow(t *touch) []*version {
 	added := &version{Version: Version{Revision: d.state.index, At: d.state.now, Actor: d.proposal.Actor, Verb: t.verb, Files: d.files}}
 	if t.now != nil {
 		t.now.Record, added.form = t.stored(old), *t.form()
-		added.Record = t.now.Record
+		added.Record, added.edit = t.now.Record, t.ready.edit
 	}
-	d.state.rest.add(versionLeaf(d.env, t.node, added))
 	grown := append(append(make([]*version, 0, len(old)+1), old...), added)
 	drop := trimmed(grown)
 	for _, v := range grown[:drop] {
@@ -322,27 +348,26 @@ func (w *flusher) link(target string) *evaluator.Edit[struct{}] {
 	return w.links[target]
 }
 
-// dropLeaves takes an item out of the three sums that cover it: what is declared, the domain, and the stamps. A leaf can only be taken out
-// with the values that it was added with, so this comes before the item changes.
+// dropLeaves takes an item out of the three sums that cover it: what is declared, the domain, and the stamps.
 func (d recorder) dropLeaves(kind ObjectKind, it *item) {
-	d.env.declared.remove(declaredLeaf(kind, it))
+	d.env.declared.remove(declaredLeaf(kind, it.Key, it.newest()))
 	d.state.domain.remove(objectLeaf(d.env, kind, it))
 	d.state.rest.remove(stampLeaf(d.env, kind, it))
 }
 
 func (d recorder) addLeaves(kind ObjectKind, it *item) {
-	d.env.declared.add(declaredLeaf(kind, it))
+	d.env.declared.add(declaredLeaf(kind, it.Key, it.newest()))
 	d.state.domain.add(objectLeaf(d.env, kind, it))
 	d.state.rest.add(stampLeaf(d.env, kind, it))
 }
 
 // declaredLeaf names neither tenant nor environment: two environments with the same content have the same hash.
-func declaredLeaf(kind ObjectKind, it *item) sum {
-	return newLeaf(leafObject, string(kind), it.Key).digest(it.digest()).sum()
+func declaredLeaf(kind ObjectKind, key string, v *version) sum {
+	return newLeaf(leafObject, string(kind), key).digest(v.digest).sum()
 }
 
 func objectLeaf(e *Environment, kind ObjectKind, it *item) sum {
-	return newLeaf(leafObject, e.tenant, e.key, string(kind), it.Key).digest(it.digest()).sum()
+	return newLeaf(leafObject, e.tenant, e.key, string(kind), it.Key).digest(it.newest().digest).sum()
 }
 
 func stampLeaf(e *Environment, kind ObjectKind, it *item) sum {
@@ -365,10 +390,10 @@ func (d recorder) audit(t *touch, verb string, before, after *item, reason strin
 		Tenant: d.env.tenant, Environment: d.env.key, Verb: verb, Target: t.node,
 		Reason: cmp.Or(reason, d.proposal.Comment), Approvals: d.approvals}
 	if before != nil {
-		row.Before = before.digest().Hex()
+		row.Before = before.newest().digest.Hex()
 	}
 	if after != nil {
-		row.After = after.digest().Hex()
+		row.After = after.newest().digest.Hex()
 	}
 	if before != after && after != nil {
 		d.state.audit.write(&row, after.Record)

@@ -108,6 +108,9 @@ func (a *Archive) findIn(s *segment, want fsm.AuditFilter, before uint64, limit 
 		if err != nil {
 			return nil, damaged(s.path, s.first+uint64(row), err)
 		}
+		if want.Bare {
+			w.Record = nil
+		}
 		if want.Matches(&w.Audit) {
 			out = append(out, w)
 		}

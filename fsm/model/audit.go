@@ -27,7 +27,7 @@ type Audit struct {
 }
 
 // Written is an audit row with what its change wrote: the canonical JSON of the flag or segment as it is then, nil for a
-// deletion and for rows about other things.
+// deletion and for rows about other things. Of a long segment it may hold only the keys that came and went; see fsm.WholeRecord.
 type Written struct {
 	Audit
 	Record []byte

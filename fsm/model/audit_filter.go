@@ -20,6 +20,7 @@ type AuditFilter struct {
 	Verb        string
 	From, Until int64  // leader time, unix ms: From <= time < Until; 0: open
 	Below       uint64 // only rows of older revisions; 0: any
+	Bare        bool   // the rows are wanted without their records, which can be large
 }
 
 // Matches tells whether the row is wanted.

@@ -139,8 +139,11 @@ func (s *writer) submit(ctx context.Context, p fsm.Proposal, cmd fsm.Command, dr
 // stage proposes a write. One that is too large for one entry goes in several: all but the last are stored without effect, and the last
 // makes the whole write happen, at one revision.
 func (s *writer) stage(ctx context.Context, p fsm.Proposal, cmd fsm.Command) (fsm.Receipt, error) {
-	name := partsName(&p, cmd)
-	parts, err := fsm.Parts(cmd, name)
+	name, version := partsName(&p, cmd), s.store.State().ClusterVersion()
+	if version >= 3 { // a retry must not go on with parts that were cut for an older one
+		name += "-" + strconv.Itoa(version)
+	}
+	parts, err := fsm.PartsUnder(version, cmd, name)
 	if err != nil {
 		return fsm.Receipt{}, err
 	}

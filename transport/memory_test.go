@@ -1,7 +1,9 @@
 package transport_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -9,6 +11,8 @@ import (
 	"connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
@@ -57,4 +61,42 @@ func TestAFullServerRefusesLargeRequestsAndTakesSmallOnes(t *testing.T) {
 	promote.PromotionType, promote.KeyPatterns = "PATTERN", []string{"f*"}
 	_, err = promotions.Create(t.Context(), promote)
 	require.NoError(t, err)
+}
+
+func TestLargeAnswersComeInPagesOrAreRefused(t *testing.T) {
+	n, k := newNode(t), &kept{}
+	long := &evaluator.Segment{Key: "long"}
+	for i := range 6000 {
+		long.Include = append(long.Include, fmt.Sprintf("%0500d", i))
+	}
+	n.load(t, nil, []json.RawMessage{long.Canonical()})
+	for i := range 13 {
+		n.write(t, fsm.EditMembers{Scope: dev, Key: "long", Remove: long.Include[i : i+1]})
+	}
+	k.keep(n)
+	const config = "/api/v1/config/"
+
+	roomy, _ := serve(t, n, withLedger(k))
+	history, err := hoistv1connect.NewSegmentServiceClient(roomy.Client(), roomy.URL).History(t.Context(), &hoistv1.HistoryRequest{Key: "long"})
+	require.NoError(t, err)
+	require.Equal(t, 14, len(history.GetVersions()), "without a cursor a list is complete")
+	for i, v := range history.GetVersions() {
+		then := evaluator.Segment{Key: "long", Include: long.Include[13-i:]}
+		require.Equal(t, fsm.RecordHash(then.Canonical()), fsm.RecordHash(v.GetRecord()), "version %d", i)
+	}
+	cursor := fmt.Sprintf(`"nextCursor":"%d"`, history.GetVersions()[11].GetRevision())
+	require.Equal(t, 1, strings.Count(do(t, "GET", roomy.URL+config+"segments/long/versions", "").body, cursor))
+
+	before := debug.SetMemoryLimit(4 << 20)
+	full, _ := serve(t, n, withLedger(k))
+	debug.SetMemoryLimit(before)
+	for _, path := range []string{"segments", "segments/long", "segments/long/versions", "segments/long/versions/diff?from=1&to=2",
+		"promotions/diff?source=dev&target=staging"} {
+		require.Contains(t, fmt.Sprintf("%.500s", do(t, "GET", full.URL+config+path, "", "X-Tenant-ID", "default").body), "MiB of memory", path)
+	}
+	for procedure, body := range map[string]string{"SegmentService/List": `{}`, "SegmentService/Get": `{"key":"long"}`, "SegmentService/History": `{"key":"long"}`,
+		"ManifestService/Export": `{}`, "PromotionService/Compare": `{"sourceEnvironment":"dev","targetEnvironment":"staging"}`} {
+		require.Contains(t, fmt.Sprintf("%.300s", post(t, full.URL+"/hoist.v1."+procedure, body).body), "MiB of memory", procedure)
+	}
+	require.Equal(t, http.StatusOK, do(t, "GET", full.URL+config+"feature-flags", "").status)
 }

@@ -71,7 +71,7 @@ func (e *MemoryError) Error() string {
 	if e.Busy() {
 		return fmt.Sprintf("it needs %d MiB of memory, which other large requests are using; try again in a moment", e.Needs>>20)
 	}
-	return fmt.Sprintf("it needs %d MiB of memory or more, and this server has %d MiB to spare; send less at once, or give the servers more memory",
+	return fmt.Sprintf("it needs %d MiB of memory or more, and this server has %d MiB to spare; read or send less at once, or give the servers more memory",
 		e.Needs>>20+1, max(e.Free, 0)>>20)
 }
 

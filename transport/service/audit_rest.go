@@ -216,12 +216,12 @@ func (s auditService) auditVersions(ctx context.Context, r *rest.Call) (*rest.Re
 	return c.versionsOf(ctx, r)
 }
 
-func (s auditService) auditDiff(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (s auditService) auditDiff(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	c, env, err := s.auditItem(r)
 	if err != nil {
 		return nil, err
 	}
-	return c.compareVersions(r, env)
+	return c.compareVersions(ctx, r, env)
 }
 
 func (s auditService) auditVerify(ctx context.Context, r *rest.Call) (*rest.Reply, error) {

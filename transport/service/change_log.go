@@ -36,6 +36,7 @@ const (
 )
 
 // newestRows finds up to limit rows that are wanted, newest first: those that only the state has, then those of the ledger.
+// They come without records.
 func (s *changeLog) newestRows(state *fsm.State, want fsm.AuditFilter, before uint64, limit int) ([]fsm.Written, error) {
 	kept := s.keptRows(state)
 	var out []fsm.Written
@@ -47,13 +48,14 @@ func (s *changeLog) newestRows(state *fsm.State, want fsm.AuditFilter, before ui
 			return out, nil
 		}
 		if row.Seq < before && want.Matches(&row) {
-			out = append(out, fsm.Written{Audit: row, Record: state.RecordOf(&row)})
+			out = append(out, fsm.Written{Audit: row})
 		}
 	}
 	if kept == 0 || len(out) == limit {
 		return out, nil
 	}
 	// The ledger goes on where the rows of the state ended.
+	want.Bare = true
 	older, err := s.ledger.Find(want, min(before, kept+1), limit-len(out))
 	return append(out, older...), err
 }
@@ -175,9 +177,13 @@ func (s *changeLog) versions(env *fsm.Environment, object fsm.ObjectKind, key st
 		return out, nil
 	}
 	want := fsm.AuditFilter{Tenant: env.Tenant(), Environment: env.Key(), Target: string(object) + "/" + key, Below: oldest}
+	together := min(limit, 8)
+	if object == fsm.ObjectSegment { // one may have many megabytes
+		together = 1
+	}
 	// Some rows only switched something beside the item. They are no versions, so one page of rows may not be enough.
-	for page := uint64(0); len(out) < limit; {
-		rows, err := s.ledger.Find(want, page, limit)
+	for page := uint64(0); len(out) < limit && !tooLong(out); {
+		rows, err := s.ledger.Find(want, page, together)
 		if err != nil {
 			return nil, err
 		}
@@ -185,13 +191,28 @@ func (s *changeLog) versions(env *fsm.Environment, object fsm.ObjectKind, key st
 			if page = row.Seq; row.Before == row.After || len(out) == limit { // a switch beside the item
 				continue
 			}
-			out = append(out, fsm.Version{Revision: row.Index, At: row.At, Actor: row.Actor, Verb: row.Verb, Record: row.Record})
+			record, err := fsm.WholeRecord(row, func(rows int) ([]fsm.Written, error) { return s.ledger.Find(want, row.Seq, rows) })
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, fsm.Version{Revision: row.Index, At: row.At, Actor: row.Actor, Verb: row.Verb, Record: record})
 		}
-		if len(rows) < limit {
+		if len(rows) < together {
 			break
 		}
 	}
 	return out, nil
+}
+
+// versionBytes end a list of versions before its limit.
+const versionBytes = 32 << 20
+
+func tooLong(versions []fsm.Version) bool {
+	bytes := 0
+	for _, v := range versions {
+		bytes += len(v.Record)
+	}
+	return bytes >= versionBytes
 }
 
 // version finds one version of an item, wherever it is.

@@ -28,7 +28,7 @@ func (s FlagService) List(ctx context.Context, r *hoistv1.ListFlagsRequest) (*ho
 	if err != nil {
 		return nil, err
 	}
-	records := env.Flags()
+	records, room := env.Flags(), s.roomFor(ctx)
 	out, now := &hoistv1.ListFlagsResponse{Position: s.position(state)}, leaderTime(state)
 	for _, record := range records[after(len(records), r.GetPageToken(), func(i int) string { return records[i].Key }):] {
 		if len(out.Flags) == size {
@@ -36,6 +36,9 @@ func (s FlagService) List(ctx context.Context, r *hoistv1.ListFlagsRequest) (*ho
 			break
 		}
 		if flag, exposures := record.Flag(), env.Overrides(record.Key); wanted(r, flag, exposures) {
+			if err := room.take(shownSize, record.Record); err != nil {
+				return nil, err
+			}
 			out.Flags = append(out.Flags, wire.EncodeFlagState(record, flag, exposures, now))
 		}
 	}

@@ -113,14 +113,18 @@ type evaluationBody struct {
 }
 
 // export gives every config of the environment, ready for imports.
-func (c collection) export(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (c collection) export(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
 	}
 	out := rest.List[jsontext.Value]{Place: rest.At(r.State)}
+	room := c.roomFor(ctx)
 	for _, record := range env.Flags() {
 		if kindOf(record.Flag()) == evaluator.KindConfig {
+			if err := room.take(sentSize, record.Record); err != nil {
+				return nil, err
+			}
 			out.Items = append(out.Items, record.Record)
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
@@ -30,7 +32,7 @@ func (c collection) versions(ctx context.Context, r *rest.Call) (*rest.Reply, er
 
 // versionsOf lists versions for the paths of items and for those of the audit log. One more than is shown tells whether there is a
 // next page.
-func (c collection) versionsOf(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (c collection) versionsOf(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
@@ -43,7 +45,7 @@ func (c collection) versionsOf(_ context.Context, r *rest.Call) (*rest.Reply, er
 	if q.Get("limit") == "" {
 		limit = defaultVersions
 	}
-	found, err := c.changeLog.versions(env, c.object, r.Key, before, limit+1)
+	found, err := c.versionPage(ctx, env, c.object, r.Key, before, limit+1, true)
 	if err != nil {
 		return nil, err
 	}
@@ -51,48 +53,68 @@ func (c collection) versionsOf(_ context.Context, r *rest.Call) (*rest.Reply, er
 		return nil, missing("read history", r.Key, env)
 	}
 	out := rest.List[versionBody]{Place: rest.At(r.State)}
-	if len(found) > limit {
-		found = found[:limit]
-		out.NextCursor = strconv.FormatUint(found[limit-1].Revision, 10)
+	if len(found) > limit || tooLong(found) {
+		found = found[:min(limit, len(found))]
+		out.NextCursor = strconv.FormatUint(found[len(found)-1].Revision, 10)
 	}
 	for _, v := range found {
-		out.Items = append(out.Items, versionBody{v.Revision, timeOf(v.At), actorBodyOf(v.Actor), v.Verb, valueOf(v.Record)})
+		out.Items = append(out.Items, versionBody{v.Revision, timeOf(v.At), actorBodyOf(v.Actor), v.Verb, v.Record})
 	}
 	return &rest.Reply{Value: out}, nil
 }
 
+// versionPage reads versions for an answer. Reading those of a long segment takes memory too, which is claimed first. Only an
+// answer with a cursor may end early: in others, fewer than limit means that there are no more.
+func (s items) versionPage(ctx context.Context, env *fsm.Environment, object fsm.ObjectKind, key string, before uint64, limit int,
+	mayEndEarly bool) ([]fsm.Version, error) {
+	room := s.roomFor(ctx)
+	if now, ok := env.Segment(key); ok && object == fsm.ObjectSegment {
+		if err := room.take(shownSize, now.Record); err != nil {
+			return nil, err
+		}
+	}
+	var found []fsm.Version
+	for {
+		part, err := s.changeLog.versions(env, object, key, before, limit-len(found))
+		for _, v := range part {
+			if err := room.take(sentSize, v.Record); err != nil {
+				return nil, err
+			}
+			found, before = append(found, v), v.Revision
+		}
+		if err != nil || mayEndEarly || !tooLong(part) {
+			return found, err
+		}
+	}
+}
+
 // versionBody is one version of an item; its number is the revision of its change.
 type versionBody struct {
-	Version uint64          `json:"version"`
-	At      string          `json:"at"`
-	Actor   actorBody       `json:"actor"`
-	Verb    string          `json:"verb"`
-	Value   evaluator.Value `json:"value"` // null: it was deleted
+	Version uint64         `json:"version"`
+	At      string         `json:"at"`
+	Actor   actorBody      `json:"actor"`
+	Verb    string         `json:"verb"`
+	Value   jsontext.Value `json:"value"` // null: it was deleted
 }
 
 // defaultVersions is how many versions a list shows when nobody says.
 const defaultVersions = 20
 
-// valueOf is a record as a value; null for a deletion.
-func valueOf(record []byte) evaluator.Value {
-	var v evaluator.Value
-	if record != nil && v.UnmarshalJSON(record) != nil {
-		return evaluator.Value{}
-	}
-	return v
-}
-
 // compare says in words and whole how two versions differ.
-func (c collection) compare(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (c collection) compare(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
 	}
-	return c.compareVersions(r, env)
+	return c.compareVersions(ctx, r, env)
 }
 
 // compareVersions says how two versions of an item differ: both values, and the changes in words.
-func (c collection) compareVersions(r *rest.Call, env *fsm.Environment) (*rest.Reply, error) {
+func (c collection) compareVersions(ctx context.Context, r *rest.Call, env *fsm.Environment) (*rest.Reply, error) {
+	now := stored(r.State, r.Scope, c.object, r.Key) // stands for both, which are not read yet
+	if err := c.roomFor(ctx).take(shownSize, now, now); err != nil {
+		return nil, err
+	}
 	from, err := c.named(r, env, "from")
 	if err != nil {
 		return nil, err
@@ -102,13 +124,13 @@ func (c collection) compareVersions(r *rest.Call, env *fsm.Environment) (*rest.R
 		return nil, err
 	}
 	return &rest.Reply{Value: struct {
-		FromVersion uint64          `json:"fromVersion"`
-		ToVersion   uint64          `json:"toVersion"`
-		FromValue   evaluator.Value `json:"fromValue"`
-		ToValue     evaluator.Value `json:"toValue"`
-		Changes     []string        `json:"changes"` // in words
+		FromVersion uint64         `json:"fromVersion"`
+		ToVersion   uint64         `json:"toVersion"`
+		FromValue   jsontext.Value `json:"fromValue"`
+		ToValue     jsontext.Value `json:"toValue"`
+		Changes     []string       `json:"changes"` // in words
 		rest.Place
-	}{from.Revision, to.Revision, valueOf(from.Record), valueOf(to.Record), manifest.Describe(c.content(from), c.content(to), true), rest.At(r.State)}}, nil
+	}{from.Revision, to.Revision, from.Record, to.Record, manifest.Describe(c.content(from), c.content(to), true), rest.At(r.State)}}, nil
 }
 
 // named is the version that a parameter of the query names.

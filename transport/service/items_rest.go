@@ -199,7 +199,7 @@ func scoped(c fsm.Command, scope fsm.Scope) fsm.Command {
 }
 
 // list answers with a page of items, sorted by key.
-func (c collection) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (c collection) list(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, err := source.FindEnvironment(r.State, r.Scope)
 	if err != nil {
 		return nil, err
@@ -210,18 +210,26 @@ func (c collection) list(_ context.Context, r *rest.Call) (*rest.Reply, error) {
 		return nil, err
 	}
 	filter.Kind = string(c.kind)
-	records := env.Flags()
+	records, room := env.Flags(), c.roomFor(ctx)
 	if c.object == fsm.ObjectSegment {
 		records = segmentRecords(env)
 	}
 	out, last := rest.List[jsontext.Value]{Place: rest.At(r.State)}, ""
 	for _, record := range records[after(len(records), q.Get("cursor"), func(i int) string { return records[i].Key }):] {
+		if c.object == fsm.ObjectSegment { // it is decoded whether it matches or not
+			if err := room.take(sentSize, record.Record); err != nil {
+				return nil, err
+			}
+		}
 		if !c.matches(filter, env, record) {
 			continue
 		}
 		if len(out.Items) == size { // there is one more, so there is a next page
 			out.NextCursor = pageToken(last)
 			break
+		}
+		if err := room.take(sentSize, record.Record); err != nil {
+			return nil, err
 		}
 		out.Items = append(out.Items, c.item(env, record, env.Overrides(record.Key), nil))
 		last = record.Key
@@ -270,9 +278,12 @@ func listFilter(r *rest.Call) (*hoistv1.ListFlagsRequest, int, error) {
 
 // get answers with one item. Its ETag is the revision of the definition; where something overrides the definition, the body changes
 // without it, so the body counts too.
-func (c collection) get(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (c collection) get(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	env, record, err := c.record(r.State, r.Scope, r.Key)
 	if err != nil {
+		return nil, err
+	}
+	if err := c.roomFor(ctx).take(shownSize, record.Record); err != nil {
 		return nil, err
 	}
 	exposures := env.Overrides(r.Key)

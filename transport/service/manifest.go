@@ -101,6 +101,9 @@ func (s manifestService) Export(ctx context.Context, r *hoistv1.ExportRequest) (
 	for _, record := range env.Segments() {
 		m.Segments = append(m.Segments, record.Record)
 	}
+	if err := s.roomFor(ctx).take(sentSize, slices.Concat(m.GetFlags(), m.GetSegments())...); err != nil {
+		return nil, err
+	}
 	m.StatesSchedules = true
 	for _, schedule := range env.Schedules() {
 		m.Schedules = append(m.Schedules, schedule.Record())

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport/apierror"
@@ -20,6 +21,7 @@ const (
 	perPromoted = 2048      // flag or segment that a promotion changes
 	perByte     = 2         // of its text, beside the decoded one
 	perValue    = 48        // counted by commas
+	perMember   = 16        // of a list that is edited: now and then an edit writes all of it
 	perBracket  = 12        // object or list
 	perNested   = 128       // likewise, of a flag whose values are objects
 	perPattern  = 160 << 10 // clause with regular expressions, once it is compiled
@@ -67,7 +69,7 @@ func (e *estimate) commands(state *fsm.State, list ...fsm.Command) {
 		case fsm.SetEnabled:
 			e.add(writtenSize(stored(state, c.Scope, fsm.ObjectFlag, c.Key)))
 		case fsm.EditMembers:
-			e.add(len(stored(state, c.Scope, fsm.ObjectSegment, c.Key)) + 2*perValue*(len(c.Add)+len(c.Remove)))
+			e.add(perMember*included(state, c) + 2*perValue*(len(c.Add)+len(c.Remove)))
 		case fsm.Restore:
 			e.add(writtenSize(stored(state, c.Scope, c.Object, c.Key)))
 		case fsm.Kill:
@@ -113,6 +115,16 @@ func (s *writer) reserve(ctx context.Context, claim *limit.Claim, command fsm.Co
 	return need(ctx, func(e *estimate) { e.commands(state, command) })
 }
 
+// included is how many keys the list has before an edit.
+func included(state *fsm.State, c fsm.EditMembers) int {
+	if env, ok := state.Environment(c.Tenant, c.Environment); ok {
+		if served, _, ok := env.Snapshot().Segment(c.Key); ok {
+			return served.Included()
+		}
+	}
+	return 0
+}
+
 // stored is the record of a flag or segment; nil when there is none.
 func stored(state *fsm.State, scope fsm.Scope, kind fsm.ObjectKind, key string) []byte {
 	env, ok := state.Environment(scope.Tenant, scope.Environment)
@@ -138,6 +150,49 @@ func need(ctx context.Context, count func(*estimate)) error {
 	count(&e)
 	return noRoom(u.claim.Need(e.total()))
 }
+
+// answerRoom claims the memory of a read, as its parts are put together. It is given back when the request ends.
+type answerRoom struct {
+	mu    sync.Mutex
+	claim *limit.Claim // nil: the server has no limit
+	bytes int64
+	ended error
+}
+
+func (s *writer) roomFor(ctx context.Context) *answerRoom {
+	a := &answerRoom{}
+	if s.memory.Limited() {
+		a.claim = s.memory.Claim()
+		context.AfterFunc(ctx, func() {
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			a.claim.Release()
+			a.ended = ctx.Err()
+		})
+	}
+	return a
+}
+
+// take claims room for records. size says what is done with them: decodedSize, sentSize or shownSize.
+func (a *answerRoom) take(size func(record []byte) int, records ...[]byte) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.claim == nil || a.ended != nil {
+		return a.ended
+	}
+	for _, record := range records {
+		if record != nil {
+			a.bytes += int64(size(record))
+		}
+	}
+	return noRoom(a.claim.Need(a.bytes))
+}
+
+// sentSize is the memory for sending a definition as it is: the encoded answer, a buffer that it has outgrown, and a compressed copy.
+func sentSize(record []byte) int { return 3 * len(record) }
+
+// shownSize is the memory for taking a definition apart and sending the result.
+func shownSize(record []byte) int { return decodedSize(record) + sentSize(record) }
 
 // noRoom gives a lack of memory its kind. Clients try again after OVERLOADED.
 func noRoom(err error) error {

@@ -230,6 +230,23 @@ func compared(state *fsm.State, who auth.Caller, source, target string) (*fsm.Co
 	return fsm.Compare(from, to), nil
 }
 
+// takeComparison claims room for the entries that are shown. Only those that both environments have are compared part by part.
+func (a *answerRoom) takeComparison(c *fsm.Comparison, kind, pattern string) error {
+	for _, e := range c.Entries {
+		if !shows(e, kind, pattern) {
+			continue
+		}
+		size := sentSize
+		if e.Change == fsm.ChangeModified || e.Kind == fsm.ItemSegment {
+			size = shownSize
+		}
+		if err := a.take(size, e.Source, e.Target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Compare implements hoistv1connect.PromotionServiceHandler.
 func (s promotionService) Compare(ctx context.Context, r *hoistv1.ComparePromotionRequest) (*hoistv1.ComparePromotionResponse, error) {
 	who, err := s.callerFrom(ctx)
@@ -242,6 +259,9 @@ func (s promotionService) Compare(ctx context.Context, r *hoistv1.ComparePromoti
 	state := s.store.State()
 	c, err := compared(state, who, r.GetSourceEnvironment(), r.GetTargetEnvironment())
 	if err != nil {
+		return nil, err
+	}
+	if err := s.roomFor(ctx).takeComparison(c, r.GetKind(), r.GetKeyPattern()); err != nil {
 		return nil, err
 	}
 	out := &hoistv1.ComparePromotionResponse{Unchanged: int32(c.Unchanged), SourceRevision: c.SourceRevision,

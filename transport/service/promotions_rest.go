@@ -315,7 +315,7 @@ func scheduledAt(calendars Calendars, text, name string) (int64, error) {
 }
 
 // diff compares two environments, in the published shape: nothing but the revisions is added to it.
-func (p promotionREST) diff(_ context.Context, r *rest.Call) (*rest.Reply, error) {
+func (p promotionREST) diff(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
 	q := r.HTTP.URL.Query()
 	source, target := q.Get("source"), q.Get("target")
 	for _, name := range []string{"source", "target"} {
@@ -328,6 +328,9 @@ func (p promotionREST) diff(_ context.Context, r *rest.Call) (*rest.Reply, error
 	}
 	c, err := compared(r.State, r.Caller, source, target)
 	if err != nil {
+		return nil, err
+	}
+	if err := p.roomFor(ctx).takeComparison(c, q.Get("kind"), q.Get("keyPattern")); err != nil {
 		return nil, err
 	}
 	return &rest.Reply{Value: diffBodyOf(c, source, target, q.Get("kind"), q.Get("keyPattern"))}, nil

@@ -79,7 +79,7 @@ func (s items) history(ctx context.Context, object fsm.ObjectKind, r *hoistv1.Hi
 			return nil, err
 		}
 	}
-	versions, err := s.changeLog.versions(env, object, r.GetKey(), r.GetBefore(), limit)
+	versions, err := s.versionPage(ctx, env, object, r.GetKey(), r.GetBefore(), limit, false)
 	if err != nil {
 		return nil, err
 	}

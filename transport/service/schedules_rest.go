@@ -216,3 +216,12 @@ func scheduleBodyOf(m *hoistv1.Schedule, at *rest.Place) scheduleBody {
 	}
 	return out
 }
+
+// valueOf is JSON as a value; null if it is none.
+func valueOf(record []byte) evaluator.Value {
+	var v evaluator.Value
+	if record != nil && v.UnmarshalJSON(record) != nil {
+		return evaluator.Value{}
+	}
+	return v
+}

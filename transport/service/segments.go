@@ -23,21 +23,24 @@ func (s segmentService) List(ctx context.Context, r *hoistv1.ListSegmentsRequest
 	if err != nil {
 		return nil, err
 	}
-	records := env.Segments()
+	records, room := env.Segments(), s.roomFor(ctx)
 	out := &hoistv1.ListSegmentsResponse{Position: s.position(state)}
 	for _, record := range records[after(len(records), r.GetPageToken(), func(i int) string { return records[i].Key }):] {
 		if len(out.Segments) == size {
 			out.NextPageToken = pageToken(out.Segments[size-1].GetState().GetSegment().GetKey())
 			break
 		}
+		if err := room.take(sentSize, record.Record); err != nil { // decoded in place, which takes about as much
+			return nil, err
+		}
 		segment := record.Segment()
 		if !mentions(r.GetQuery(), segment.Key, segment.Name, segment.Description) {
 			continue
 		}
-		out.Segments = append(out.Segments, &hoistv1.SegmentSummary{
-			State:    wire.EncodeSegmentState(record, env.Referrers(fsm.ObjectSegment, record.Key), false),
-			Included: int32(len(segment.Include)), Excluded: int32(len(segment.Exclude)),
-		})
+		summary := &hoistv1.SegmentSummary{Included: int32(len(segment.Include)), Excluded: int32(len(segment.Exclude))}
+		segment.Include, segment.Exclude = nil, nil
+		summary.State = wire.EncodeSegmentState(record, segment, env.Referrers(fsm.ObjectSegment, record.Key))
+		out.Segments = append(out.Segments, summary)
 	}
 	return out, nil
 }
@@ -52,8 +55,11 @@ func (s segmentService) Get(ctx context.Context, r *hoistv1.GetSegmentRequest) (
 	if !ok {
 		return nil, missing("get segment", r.GetKey(), env)
 	}
+	if err := s.roomFor(ctx).take(shownSize, record.Record); err != nil {
+		return nil, err
+	}
 	return &hoistv1.GetSegmentResponse{
-		State:    wire.EncodeSegmentState(record, env.Referrers(fsm.ObjectSegment, record.Key), true),
+		State:    wire.EncodeSegmentState(record, record.Segment(), env.Referrers(fsm.ObjectSegment, record.Key)),
 		Position: s.position(state),
 	}, nil
 }

@@ -39,14 +39,10 @@ func EncodeFlagState(r *fsm.FlagRecord, flag *evaluator.Flag, exposures []fsm.Ov
 	return m
 }
 
-// EncodeSegmentState turns a stored segment into a message. Without members the include and exclude lists are left out.
-func EncodeSegmentState(r *fsm.SegmentRecord, referrers []string, members bool) *hoistv1.SegmentState {
-	segment := EncodeSegment(r.Segment())
-	if !members {
-		segment.Include, segment.Exclude = nil, nil
-	}
+// EncodeSegmentState turns a stored segment into a message. segment is what is shown of its record.
+func EncodeSegmentState(r *fsm.SegmentRecord, segment *evaluator.Segment, referrers []string) *hoistv1.SegmentState {
 	return &hoistv1.SegmentState{
-		Segment: segment, Revision: r.Revision, CreatedRevision: r.Created, UpdatedAt: millis(r.UpdatedAt),
+		Segment: EncodeSegment(segment), Revision: r.Revision, CreatedRevision: r.Created, UpdatedAt: millis(r.UpdatedAt),
 		Referrers: referrers,
 	}
 }

@@ -252,9 +252,13 @@ FROM and TO, or the last two.`,
 		},
 	}
 	c.Flags().BoolVar(&diff, "diff", false, "say how two versions differ")
+	historyFlags(c, request)
+	return a.Printing(a.Scoped(c), "table", "json", "yaml")
+}
+
+func historyFlags(c *cobra.Command, request *hoistv1.HistoryRequest) {
 	c.Flags().Int32Var(&request.Limit, "limit", 20, "at most this many versions, 1 to 1000")
 	c.Flags().Uint64Var(&request.Before, "before", 0, "only versions before this revision")
-	return a.Printing(a.Scoped(c), "table", "json", "yaml")
 }
 
 // showHistory says what each version changed, the newest first; for programs it gives the definitions.

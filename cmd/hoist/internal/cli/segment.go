@@ -202,15 +202,18 @@ func segmentDeleteCommand(a *command.App) *cobra.Command {
 }
 
 func segmentHistoryCommand(a *command.App) *cobra.Command {
+	request := &hoistv1.HistoryRequest{}
 	c := &cobra.Command{
 		Use:     "history KEY",
 		Short:   "Show the last versions of a segment, also of a deleted one",
 		Example: "  hoist segment history beta-users",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			return showHistory(ctx, a, n.Segments.History, &hoistv1.HistoryRequest{Environment: n.Environment, Key: args[0], Limit: 20}, "segment")
+			request.Environment, request.Key = n.Environment, args[0]
+			return showHistory(ctx, a, n.Segments.History, request, "segment")
 		}),
 	}
+	historyFlags(c, request)
 	return a.Printing(a.Scoped(c), "table", "json", "yaml")
 }
 

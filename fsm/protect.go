@@ -224,17 +224,51 @@ func rises(was, is *evaluator.Flag, step int) (field, text string) {
 		return "", ""
 	}
 	for i := range is.Rules {
-		old, draws := model.ServeAt(was, PlaceRule+is.Rules[i].ID), evaluator.Drawn(is.Rules[i].If)
-		drew := draws
+		old, now := cmp.Or(model.ServeAt(was, PlaceRule+is.Rules[i].ID), was.Default), is.Rules[i].If
+		before := now
 		if at := slices.IndexFunc(was.Rules, func(r evaluator.Rule) bool { return r.ID == is.Rules[i].ID }); at >= 0 {
-			drew = evaluator.Drawn(was.Rules[at].If)
+			before = was.Rules[at].If
 		}
-		if old == nil {
-			old = was.Default
-		}
-		if field, text = compare(fmt.Sprintf("/rules/%d/then", i), old, &is.Rules[i].Then, drew, draws); text != "" {
-			return field, text
+		// "Staff, or 10 %" may be everybody, whatever the share is. So it is also judged for those who are not staff. Before state
+		// version 3 no clause is a share, and both are the same.
+		for _, unmet := range [][]string{nil, besideShares(slices.Concat(before, now), false, false)} {
+			drew, draws := evaluator.Drawn(failing(before, unmet, false)), evaluator.Drawn(failing(now, unmet, false))
+			if field, text = compare(fmt.Sprintf("/rules/%d/then", i), old, &is.Rules[i].Then, drew, draws); text != "" {
+				return field, text
+			}
 		}
 	}
 	return compare("/default", was.Default, is.Default, int(All), int(All))
+}
+
+// besideShares encodes, at any depth, the alternatives without a share that stand beside one with a share. alternatives says that one of
+// the clauses is enough, negated that the groups around them ask for their opposite.
+func besideShares(clauses []evaluator.Clause, alternatives, negated bool) (found []string) {
+	for _, c := range clauses {
+		c.Negate = c.Negate != negated
+		if hasShare(c) {
+			found = append(found, besideShares(c.Clauses, (c.Operator == evaluator.OpAny) != c.Negate, c.Negate)...)
+		} else if alternatives {
+			found = append(found, string(mustEncode(c)))
+		}
+	}
+	return found
+}
+
+func hasShare(c evaluator.Clause) bool {
+	return c.Operator == evaluator.OpShare || slices.ContainsFunc(c.Clauses, hasShare)
+}
+
+// failing is a copy of clauses in which nobody meets those of unmet.
+func failing(clauses []evaluator.Clause, unmet []string, negated bool) []evaluator.Clause {
+	out := slices.Clone(clauses)
+	for i, c := range clauses {
+		c.Negate = c.Negate != negated
+		if len(unmet) > 0 && slices.Contains(unmet, string(mustEncode(c))) {
+			out[i] = evaluator.Clause{Operator: evaluator.OpAny, Negate: negated} // one of none
+		} else {
+			out[i].Clauses = failing(c.Clauses, unmet, c.Negate)
+		}
+	}
+	return out
 }

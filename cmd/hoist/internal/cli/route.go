@@ -237,6 +237,10 @@ where only the shares are right.`,
 				default:
 					a.Print("wanted since revision %d: %s\n\n", r.GetWantedSince(), sharesText(r.GetWanted()))
 				}
+				if len(v.Rows) == 0 {
+					a.Print("no proxy has reported on this route; an edge sets one up: hoist edge --upstream URL --proxies-file FILE\n")
+					return nil
+				}
 			}
 			return a.Show(v)
 		}),

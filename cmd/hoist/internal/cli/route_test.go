@@ -43,3 +43,13 @@ func says(t *testing.T, text string, args ...string) {
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stdout+got.Stderr, text)
 }
+
+func TestARouteWithoutProxiesSaysHowToAddOne(t *testing.T) {
+	dev(t)
+	does(t, "flag", "create", "checkout", "--enabled")
+	does(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "off=v1,on=v2")
+	status := does(t, "route", "status", "shop")
+	require.Contains(t, status, "--proxies-file")
+	require.NotContains(t, status, "PROXY")
+	require.NotContains(t, does(t, "route", "status", "shop", "-o", "json"), "--proxies-file")
+}

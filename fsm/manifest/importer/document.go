@@ -2,9 +2,12 @@ package importer
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"regexp"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -27,9 +30,27 @@ func asJSON(file []byte) ([]byte, error) {
 	}
 	value, err := manifest.Value(file)
 	if err != nil {
-		return nil, err
+		return nil, cmp.Or(brokenJSON(file), err)
 	}
 	return json.Marshal(withTextNames(value))
+}
+
+// beginsAsJSON matches brackets and then a quote. YAML may begin with brackets too, but seldom quotes its names.
+var beginsAsJSON = regexp.MustCompile(`^\s*[{\[][{\[\s]*("|$)`)
+
+// brokenJSON says where a file that is meant as JSON stops being that. It is nil for other files, and for names given twice and other
+// encodings, which the reader of YAML explains better.
+func brokenJSON(file []byte) error {
+	var wrong *jsontext.SyntacticError
+	if !beginsAsJSON.Match(file) ||
+		!errors.As(json.Unmarshal(file, new(Raw), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)), &wrong) {
+		return nil
+	}
+	read, why := file[:min(int(wrong.ByteOffset), len(file))], wrong.Err.Error()
+	if errors.Is(wrong, io.ErrUnexpectedEOF) {
+		read, why = bytes.TrimRight(file, "\r\n"), "it ends too early; export it again"
+	}
+	return &manifest.SyntaxError{Line: 1 + bytes.Count(read, []byte("\n")), Message: "this is not JSON: " + why}
 }
 
 // withTextNames makes text of the names that YAML reads as something else, such as the variants true and false.

@@ -121,3 +121,16 @@ func TestTheOldSystemIsAskedOverHTTP(t *testing.T) {
 	got := Run(t, fromFlagd(edited(t, "2.1.0", "1.0.0"), "--compare", contexts, "--ofrep", address)...)
 	require.Contains(t, got.Stdout, "2 answer(s) compared, 1 disagree", got.Stderr)
 }
+
+func TestABrokenFileIsJudgedInItsOwnFormat(t *testing.T) {
+	Alone(t)
+	for text, says := range map[string]string{
+		"{\n\"flags\": {\n\"a\": {} \"b\": {}}}": "line 3: this is not JSON: invalid character",
+		"{\n\t\"flags\": {":                      "line 2: this is not JSON: it ends too early",
+		"[{\"key\": 1]":                          "line 1: this is not JSON",
+		"flags: [a":                              "this is not YAML",
+		"{flags: [a":                             "this is not YAML",
+	} {
+		Refuses(t, failure.ExitFailed, says, fromFlagd(File(t, "export", text), "--dry-run")...)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cluster"
@@ -83,7 +84,8 @@ func develop(ctx context.Context, a *command.App, d *development, path string) e
 	}
 	var loaded atomic.Bool
 	running, err := Start(ctx, Config{HTTP: d.http, Integrations: known, NoAuth: d.insecure, Loaded: &loaded, TraceEvery: 1,
-		Cluster: cluster.Config{NodeName: "dev", DataDir: d.dataDir, BootstrapExpect: 1, Logger: logger}})
+		Registry: prometheus.NewRegistry(),
+		Cluster:  cluster.Config{NodeName: "dev", DataDir: d.dataDir, BootstrapExpect: 1, Logger: logger}})
 	if err != nil {
 		return err
 	}

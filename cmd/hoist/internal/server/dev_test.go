@@ -112,3 +112,9 @@ func TestDevHasTheSameTokensAtEveryStart(t *testing.T) {
 		})
 	}
 }
+
+func TestDevCountsEvents(t *testing.T) {
+	url := dev(t, "--insecure-no-auth")
+	call(t, http.MethodPost, url+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"at":"`+now()+`"}]}`)
+	require.Regexp(t, `hoist_events_total\{result="\w+"\} 1\n`, call(t, http.MethodGet, url+"/metrics", ""))
+}

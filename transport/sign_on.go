@@ -44,11 +44,13 @@ func (s *Server) signOn(d *routeTable, all *service.Services, sessions *web.Sess
 	d.open("GET /ui/session", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		web.SignOnName(w, s.cfg.SignOn.Name, s.cfg.SignOn.URL+"/ui/login")
 	}))
-	d.open("GET /ui/login", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	login := signon.WithConsent(func(w http.ResponseWriter, r *http.Request) {
 		if err := flow.Begin(w, r, r.URL.RawQuery); err != nil {
 			refuse(w, r.URL.RawQuery, err)
 		}
-	}))
+	})
+	d.open("GET /ui/login", login)
+	d.open("POST /ui/login", login)
 	d.open("GET /ui/callback", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who, query, err := flow.Finish(w, r)
 		if err != nil {

@@ -57,7 +57,9 @@ func login(ctx context.Context, a *command.App, n *remote.Node, open bool, in io
 		return err
 	}
 	defer t.close()
-	address := begin + "?" + url.Values{"terminal": {t.port}, "state": {t.state}, "code_challenge": {signon.ChallengeOf(t.verifier)}}.Encode()
+	challenge := signon.ChallengeOf(t.verifier)
+	address := begin + "?" + url.Values{"terminal": {t.port}, "state": {t.state}, "code_challenge": {challenge}}.Encode()
+	a.Talk("the browser must show the code %s", signon.UserCode(challenge))
 	if open {
 		if err := browse(ctx, address); err != nil {
 			a.Talk("no browser could be opened (%v)", err)

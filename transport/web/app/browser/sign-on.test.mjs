@@ -98,10 +98,29 @@ function hoist(home, ...args) {
 const newHome = () => mkdtempSync(join(tmpdir(), "hoist-home-"));
 const toOpen = /^ {2}(http\S+)$/m;
 
+/** consent opens the link of a terminal, compares the codes and agrees. */
+async function consent(t, login, address) {
+  const page = await open(t, address ?? (await login.says(toOpen))[1]);
+  await page.getByText((await login.says(/the code (\w{4}-\w{4})/))[1]).waitFor();
+  await page.getByRole("button", { name: "My terminal shows this code" }).click();
+  return page;
+}
+
+test("somebody whom the issuer knows is asked before a link signs in a terminal", async (t) => {
+  const page = await signIn(t, "ann");
+  await page.locator("nav.nav").waitFor();
+  const login = hoist(newHome(), "login", "--no-browser");
+  t.after(() => login.child.kill());
+  await page.goto((await login.says(toOpen))[1]);
+  await page.getByRole("link", { name: "Cancel" }).click();
+  await page.locator("nav.nav").waitFor();
+  assert.equal(login.child.exitCode, null, login.said);
+});
+
 test("a command line signs in, acts as that person, and signs out", async (t) => {
   const home = newHome();
   const login = hoist(home, "login", "--no-browser");
-  const page = await identify(await open(t, (await login.says(toOpen))[1]), "ann");
+  const page = await identify(await consent(t, login), "ann");
   await page.getByText("You are signed in").waitFor();
   assert.equal(await login.code, 0, login.said);
   assert.match(login.said, /signed in to \S+ as ann@example\.com/);
@@ -135,7 +154,7 @@ test("a browser on another machine ends at an address to paste", async (t) => {
   const elsewhere = new URL((await login.says(toOpen))[1]);
   const [closed] = await freePorts(1);
   elsewhere.searchParams.set("terminal", closed); // nobody listens there, as on the machine of the browser
-  const page = await open(t, elsewhere.href);
+  const page = await consent(t, login, elsewhere.href);
   const failed = page.waitForEvent("requestfailed", (r) => r.url().includes("code="));
   await identify(page, "vic");
   const ended = (await failed).url();
@@ -151,7 +170,7 @@ test("a browser on another machine ends at an address to paste", async (t) => {
 
 test("the terminal says why somebody may not sign in", async (t) => {
   const login = hoist(newHome(), "login", "--no-browser");
-  const page = await identify(await open(t, (await login.says(toOpen))[1]), "zed");
+  const page = await identify(await consent(t, login), "zed");
   await page.getByText("You are not signed in").waitFor();
   assert.equal(await login.code, 4);
   assert.match(login.said, /no group of theirs has a role here/);

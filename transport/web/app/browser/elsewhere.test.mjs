@@ -7,7 +7,7 @@ import { createServer, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { binary, freePorts, launch, serve, visit } from "./hoist.mjs";
+import { binary, freePorts, launch, newContext, serve, visit } from "./hoist.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const checkout = { key: "checkout", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } };
@@ -61,17 +61,17 @@ test("without most servers the page says so, and shows what people get", async (
   while (!(await put())) {
     await new Promise((again) => setTimeout(again, 200));
   }
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
   await page.goto(`${url}/ui/?env=dev`);
-  await page.getByText("All 3 servers are fine").waitFor({ timeout: 30_000 }); // 0 steps to know whether it is healthy
+  await page.getByText("All 3 servers are fine").waitFor(); // 0 steps to know whether it is healthy
   await Promise.all(servers.slice(1).map((s) => (s.stdin.end(), once(s, "exit"))));
-  await page.getByText("Nothing can be changed right now.").waitFor({ timeout: 60_000 });
+  await page.getByText("Nothing can be changed right now.").waitFor();
   await page.getByRole("link", { name: "checkout" }).click();
   await page.getByText("Everybody gets on.").waitFor();
   await page.reload();
-  await page.getByText("Nothing can be changed right now.").waitFor({ timeout: 30_000 });
+  await page.getByText("Nothing can be changed right now.").waitFor();
   await page.getByText("Everybody gets on.").waitFor();
 });
 

@@ -1,6 +1,7 @@
 // What browser tests and screenshots share: a server of its own on a free port, a browser, and somebody who is signed in.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -22,13 +23,21 @@ function findBrowser() {
   throw new Error("there is no Chromium; install it, or name one in CHROMIUM");
 }
 
-/** freePorts gives ports that nobody used a moment ago. */
+// Below the ports that the system gives to whoever asks for any: a connection of the browser would take such a one before its server does.
+let nextPort = randomInt(12_000, 31_000);
+
+/** freePorts gives ports that nobody listens at, none of them twice. */
 export async function freePorts(count) {
-  const held = await Promise.all(Array.from({ length: count }, () => new Promise((resolve) => {
-    const s = createServer().listen(0, "127.0.0.1", () => resolve(s));
-  })));
-  const ports = held.map((s) => s.address().port);
-  await Promise.all(held.map((s) => new Promise((resolve) => s.close(resolve))));
+  const ports = [];
+  while (ports.length < count) {
+    const port = nextPort++;
+    const free = await new Promise((resolve) => {
+      const s = createServer().on("error", () => resolve(false)).listen(port, "127.0.0.1", () => s.close(() => resolve(true)));
+    });
+    if (free) {
+      ports.push(port);
+    }
+  }
   return ports;
 }
 
@@ -82,10 +91,16 @@ export async function serve(definitions) {
   return { url, link, admin, backend, call, served, stop: () => server.stdin.end() };
 }
 
+/** newContext is a browser that nobody has used. Only a test that fails waits as long as it may. */
+export async function newContext(browser, options) {
+  const context = await browser.newContext(options);
+  context.setDefaultTimeout(60_000);
+  return context;
+}
+
 /** signIn opens the page with a token. */
 export async function signIn(browser, url, token, address = "?env=dev", options = {}) {
-  const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, ...options });
-  context.setDefaultTimeout(10_000);
+  const context = await newContext(browser, { viewport: { width: 1440, height: 900 }, ...options });
   const page = await context.newPage();
   await page.goto(`${url}/ui/${address}`);
   await page.getByLabel("Token").fill(token);

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
-import { binary, launch, serve, signIn, visit } from "./hoist.mjs";
+import { binary, launch, newContext, serve, signIn, visit } from "./hoist.mjs";
 
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
@@ -30,9 +30,9 @@ const flags = {
 let hoist, url, admin, backend, call, served, browser;
 
 before(async () => {
+  browser = await launch(); // first: the link that the server prints is valid for a minute
   hoist = await serve(flags);
   ({ url, admin, backend, call, served } = hoist);
-  browser = await launch();
 });
 
 after(async () => {
@@ -43,7 +43,7 @@ after(async () => {
 const open = (t, address, options) => visit(t, browser, url, options?.token ?? admin, address, options);
 
 test("hoist dev prints an address that signs in", async (t) => {
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
   await page.goto(await hoist.link);
@@ -51,7 +51,7 @@ test("hoist dev prints an address that signs in", async (t) => {
 });
 
 test("a wrong token is refused where it was typed", async (t) => {
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
   await page.goto(`${url}/`, { waitUntil: "load" });
@@ -67,13 +67,13 @@ test("a wrong token is refused where it was typed", async (t) => {
 
 test("hoist ui signs in, once", async (t) => {
   const address = execFileSync(binary, ["ui", "--print", "--addr", url], { encoding: "utf8", env: { ...process.env, HOIST_TOKEN: admin } }).trim();
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
   await page.goto(address);
   await page.locator("nav.nav").waitFor();
   assert.equal(new URL(page.url()).hash, "");
-  const other = await browser.newContext();
+  const other = await newContext(browser);
   t.after(() => other.close());
   const again = await other.newPage();
   await again.goto(address);
@@ -353,7 +353,7 @@ test("at night with one thumb: what changed, kill it, freeze the rest", async (t
   await page.getByText("dev is frozen.").first().waitFor();
   await page.getByRole("button", { name: "Unfreeze dev" }).tap();
   await page.getByRole("button", { name: "Unfreeze", exact: true }).tap();
-  await page.getByRole("button", { name: "Freeze dev" }).waitFor();
+  await page.getByRole("button", { name: "Freeze dev", exact: true }).waitFor();
 });
 
 test("a token is shown once", async (t) => {

@@ -53,7 +53,7 @@ test("typing on ends the question before", async (t) => {
   await page.locator("body[data-preview]").waitFor();
   await page.getByLabel("Add to Values of plan").fill("team");
   await page.keyboard.press("Tab");
-  await page.locator("body[data-preview=ended]").waitFor({ timeout: 5000 });
+  await page.locator("body[data-preview=ended]").waitFor();
 });
 
 test("a review says whom it touches, also through a segment, and a switch is no deletion", async (t) => {

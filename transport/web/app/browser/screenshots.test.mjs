@@ -88,10 +88,10 @@ test("a rollout", async (t) => {
   const { rollouts } = await hoist.call("RolloutService/List", { environment: "production" });
   const wanted = process.env.PICTURES ? 25 : 2; // measurements, so that there is something to see
   await picture(t, "rollout", `?env=production&rollout=${rollouts[0].id}`, async (page) => {
-    await page.getByRole("heading", { name: "5 % get it" }).waitFor({ timeout: 30_000 });
+    await page.getByRole("heading", { name: "5 % get it" }).waitFor();
     // The rollout has been measuring since the first test, so the count may be anywhere by now.
     const enough = new RegExp(`^(?!(${[...Array(wanted).keys()].join("|")}) )\\d+ measurements were fine`);
-    await page.getByText(enough).first().waitFor({ timeout: 60_000 });
+    await page.getByText(enough).first().waitFor();
   });
 });
 

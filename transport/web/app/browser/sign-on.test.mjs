@@ -6,7 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { binary, freePorts, launch } from "./hoist.mjs";
+import { binary, freePorts, launch, newContext } from "./hoist.mjs";
 import { startIssuer } from "./issuers.mjs";
 
 let issuer, server, browser, url;
@@ -49,7 +49,7 @@ async function signIn(t, who, address = "") {
 
 /** open gives a page of a browser that nobody has used. */
 async function open(t, address) {
-  const context = await browser.newContext();
+  const context = await newContext(browser);
   t.after(() => context.close());
   const page = await context.newPage();
   await page.goto(address);

@@ -144,7 +144,7 @@ func (s sources) build(t *testing.T, list []defect) (folder string) {
 		packages[of] = true
 	}
 	for of := range packages {
-		build := exec.Command("go", "test", "-c", "-overlay", filepath.Join(folder, "overlay.json"), "-o", filepath.Join(folder, filepath.Base(of)), "../"+of)
+		build := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", filepath.Join(folder, "overlay.json"), "-o", filepath.Join(folder, filepath.Base(of)), "../"+of)
 		out, err := build.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}

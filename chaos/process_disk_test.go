@@ -204,7 +204,7 @@ func TestAllServersMoveToNewAddresses(t *testing.T) {
 	t.Logf("the next write was acknowledged after %v", took)
 	require.Eventually(t, func() bool {
 		return do(t, w, "n3", chaos.Input{Kind: chaos.Read, Key: "w"}, "").Result.Value == "after"
-	}, 20*time.Second, 50*time.Millisecond)
+	}, time.Minute, 50*time.Millisecond)
 }
 
 // What was served stays served, although all processes are killed the moment after it was seen and only one comes back.
@@ -217,7 +217,7 @@ func TestAKillSurvivesARestartWithoutQuorum(t *testing.T) {
 		writeUntil(t, w, survivor, fmt.Sprint("on-", round), 10*time.Second)
 		require.Eventually(t, func() bool {
 			return do(t, w, survivor, chaos.Input{Kind: chaos.Kill, Key: "w"}, fmt.Sprint("kill-", round)).Outcome == chaos.OK
-		}, 10*time.Second, 10*time.Millisecond)
+		}, time.Minute, 10*time.Millisecond)
 		seen := do(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
 		require.True(t, seen.Result.Killed)
 		for _, n := range w.Nodes() {
@@ -228,13 +228,13 @@ func TestAKillSurvivesARestartWithoutQuorum(t *testing.T) {
 		require.Eventually(t, func() bool {
 			again = do(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
 			return again.Outcome == chaos.OK
-		}, 20*time.Second, 10*time.Millisecond)
+		}, time.Minute, 10*time.Millisecond)
 		require.True(t, again.Result.Killed, "round %d: the kill at revision %d is undone at revision %d", round, seen.Revision, again.Revision)
 		require.GreaterOrEqual(t, again.Revision, seen.Revision)
 		w.Heal()
 		require.Eventually(t, func() bool {
 			return do(t, w, survivor, chaos.Input{Kind: chaos.Unkill, Key: "w"}, fmt.Sprint("unkill-", round)).Outcome == chaos.OK
-		}, 20*time.Second, 50*time.Millisecond)
+		}, time.Minute, 50*time.Millisecond)
 	}
 }
 

@@ -43,7 +43,7 @@ func released(t *testing.T, commit string) string {
 		require.NoError(t, unpack.Start())
 		require.NoError(t, archive.Run())
 		require.NoError(t, unpack.Wait())
-		build := exec.Command("go", "build", "-o", path, "./cmd/hoist")
+		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "./cmd/hoist")
 		build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
 		out, err := build.CombinedOutput()
 		require.NoError(t, err, "%s", out)
@@ -126,7 +126,7 @@ func TestEdgesAndServersOfDifferentReleases(t *testing.T) {
 		t.Helper()
 		for i, edge := range edges {
 			got := ""
-			require.Eventually(t, func() bool { got = answers(t, edge, "newer", "other"); return got == want[i] }, 20*time.Second, 50*time.Millisecond,
+			require.Eventually(t, func() bool { got = answers(t, edge, "newer", "other"); return got == want[i] }, time.Minute, 50*time.Millisecond,
 				"%s: the edge of the %s release", why, releases[i])
 		}
 	}
@@ -137,9 +137,9 @@ func TestEdgesAndServersOfDifferentReleases(t *testing.T) {
 	require.NoError(t, w.Stop("n1"))
 	runs = next
 	require.NoError(t, w.Restart("n1"))
-	require.Eventually(t, func() bool { return w.Leader() != "" }, 30*time.Second, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return w.Leader() != "" }, time.Minute, 100*time.Millisecond)
 	finalize(t, w, "n1")
-	require.Eventually(t, func() bool { return w.Leader() != "" && inForce(t, w, "n1") == fsm.StateVersion+1 }, 30*time.Second, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return w.Leader() != "" && inForce(t, w, "n1") == fsm.StateVersion+1 }, time.Minute, 100*time.Millisecond)
 	put("newer", `,"rules":[{"id":"a","if":[{"attribute":"plan","operator":"present"}],"then":{"variant":"off"}}]`)
 	write("Kill", `"key":"other"`)
 	serve("a flag that only the next release can read", "FLAG_NOT_FOUND false", "true false", "false false")
@@ -193,7 +193,7 @@ func upgrade(t *testing.T, older, this string) {
 		require.Equal(t, known, inForce(t, w, step.node), "nobody ended the upgrade")
 	}
 	finalize(t, w, "n1")
-	require.Eventually(t, func() bool { return inForce(t, w, "n1") == fsm.StateVersion }, 30*time.Second, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return inForce(t, w, "n1") == fsm.StateVersion }, time.Minute, 100*time.Millisecond)
 	stop()
 	require.Empty(t, chaos.Settle(w, h))
 	for _, m := range h.Marks() {

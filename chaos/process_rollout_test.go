@@ -39,10 +39,10 @@ func TestAResumedLeaderMovesNoRollout(t *testing.T) {
 		return kinds
 	}
 	next := other(w, leader)
-	require.Eventually(t, func() bool { return len(events(next)) >= 2 }, 30*time.Second, 20*time.Millisecond, "the first hold")
+	require.Eventually(t, func() bool { return len(events(next)) >= 2 }, time.Minute, 20*time.Millisecond, "the first hold")
 	require.NoError(t, w.Pause(leader))
 	seen := len(events(next))
-	require.Eventually(t, func() bool { return len(events(next)) > seen }, 30*time.Second, 20*time.Millisecond, "another leader goes on")
+	require.Eventually(t, func() bool { return len(events(next)) > seen }, time.Minute, 20*time.Millisecond, "another leader goes on")
 	require.NoError(t, w.Resume(leader))
 	want := []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}
 	for _, node := range w.Nodes() {

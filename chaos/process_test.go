@@ -24,7 +24,11 @@ func binary(t *testing.T, tags ...string) string {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
+	if len(tags) > 0 && os.Getenv("HOIST_RELEASES") == "" {
+		t.Skip("compiles the program once more, as another release; run it with: make promises")
+	}
 	if path := os.Getenv("HOIST_BINARY"); path != "" && len(tags) == 0 {
+		require.FileExists(t, path) // also keeps go test from repeating the result of an older build
 		return path
 	}
 	tag := strings.Join(tags, ",")
@@ -33,7 +37,7 @@ func binary(t *testing.T, tags ...string) string {
 	path := builds.made[tag]
 	if path == "" {
 		path = filepath.Join(builds.dir, "hoist-"+tag)
-		build := exec.Command("go", "build", "-tags", tag, "-o", path, "../cmd/hoist")
+		build := exec.Command("go", "build", "-ldflags=-s -w", "-tags", tag, "-o", path, "../cmd/hoist")
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
 		out, err := build.CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -41,14 +41,14 @@ func finalize(t *testing.T, w *chaos.Processes, node string) {
 	require.Eventually(t, func() bool {
 		_, err = hoistv1connect.NewClusterServiceClient(w.HTTP(0), w.Address(node)).Finalize(t.Context(), &hoistv1.FinalizeRequest{})
 		return err == nil
-	}, 30*time.Second, 100*time.Millisecond, "%v", &err)
+	}, time.Minute, 100*time.Millisecond, "%v", &err)
 }
 
 // A cluster of this release and the next one, under load, upgraded one node after the other: nobody ends, states stay
 // equal, what only the next release knows is refused until all run it, and nobody goes back afterwards.
 func TestARollingUpgradeRaisesTheStateVersion(t *testing.T) {
 	t.Parallel()
-	this, next := binary(t), binary(t, "nextversion")
+	next, this := binary(t, "nextversion"), binary(t)
 	var mu sync.Mutex
 	runs := map[string]string{}
 	h := chaos.NewHistory(time.Now())
@@ -90,15 +90,15 @@ func TestARollingUpgradeRaisesTheStateVersion(t *testing.T) {
 	finalize(t, w, "n1")
 	require.Eventually(t, func() bool {
 		return inForce(t, w, "n1") == fsm.StateVersion+1 && inForce(t, w, "n3") == fsm.StateVersion+1
-	}, 30*time.Second, 100*time.Millisecond)
-	require.Eventually(t, func() bool { return archive() == nil }, 10*time.Second, 100*time.Millisecond)
+	}, time.Minute, 100*time.Millisecond)
+	require.Eventually(t, func() bool { return archive() == nil }, time.Minute, 100*time.Millisecond)
 	stop()
 	for _, m := range h.Marks() {
 		require.NotEqual(t, chaos.MarkExit, m.What, "%s ended: %s", m.Node, m.Text)
 	}
 
 	change("n3", this)
-	require.Eventually(t, func() bool { return exits(h, "n3", 73) > 0 }, 20*time.Second, 50*time.Millisecond, "a downgrade is refused")
+	require.Eventually(t, func() bool { return exits(h, "n3", 73) > 0 }, time.Minute, 50*time.Millisecond, "a downgrade is refused")
 	require.Regexp(t, "start a (newer )?release", w.Logs())
 	change("n3", next)
 	require.Empty(t, chaos.Settle(w, h))

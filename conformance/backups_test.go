@@ -24,9 +24,7 @@ import (
 // startMinIO runs a real store until the test ends. Servers that the test starts get its keys.
 func startMinIO(t *testing.T) *minio.Client {
 	t.Helper()
-	if _, err := exec.LookPath("minio"); err != nil {
-		t.Skip("minio is not on the PATH; CONTRIBUTING.md says how to get it")
-	}
+	needs(t, "minio")
 	const user, secret = "hoist", "only for tests"
 	t.Setenv("AWS_ACCESS_KEY_ID", user)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", secret)
@@ -79,7 +77,7 @@ func TestBackupsGoToMinIO(t *testing.T) {
 			seen[key] = true
 		}
 		return len(seen) > 4 && len(keys) <= 3
-	}, 30*time.Second, 10*time.Millisecond)
+	}, time.Minute, 10*time.Millisecond)
 	require.NoError(t, stdin.Close())
 	require.NoError(t, server.Wait(), said.String())
 
@@ -128,7 +126,7 @@ func TestABackupThatCannotBeReadBackLeavesNoOthers(t *testing.T) {
 		stdin, err := server.StdinPipe()
 		require.NoError(t, err)
 		require.NoError(t, server.Start())
-		require.Eventually(t, func() bool { return reads.Load() > 4 }, 20*time.Second, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return reads.Load() > 4 }, time.Minute, 10*time.Millisecond)
 		list, err := store.ListBucket("backups", nil, gofakes3.ListBucketPage{})
 		require.NoError(t, err)
 		require.NoError(t, stdin.Close())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 	"github.com/open-feature/go-sdk/openfeature"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/transport/client"
 )
 
@@ -65,16 +65,11 @@ func (p *process) kill() {
 	}
 }
 
-// ports asks the system for free ones.
+// ports are free, and stay so while their server is not yet there or restarts.
 func ports(t *testing.T, count int) []string {
 	t.Helper()
-	var all []string
-	for range count {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close()
-		all = append(all, l.Addr().String())
-	}
+	all, err := freeport.Addresses(count)
+	require.NoError(t, err)
 	return all
 }
 
@@ -140,9 +135,8 @@ func (s server) tokenID(t *testing.T, name string) string {
 // ends what it opened.
 // S0-13 (a change on one node is seen through the others), S4-15 (no client of ours)
 func TestStockClientsAgainstACluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts three servers, an edge and npm's providers")
-	}
+	t.Parallel()
+	prepare(t, "node")
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
 	nodes, processes := cluster(t, manifest)

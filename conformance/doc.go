@@ -8,4 +8,6 @@
 // Go. What they need is installed in exact versions from npm, PyPI and Maven Central; where a language is not there, its tests are skipped.
 //
 //	make conformance   # or: cd conformance && go test ./...
+//
+// `make test` runs it with -short: the suite, and whatever else needs only Go.
 package conformance

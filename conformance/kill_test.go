@@ -23,6 +23,7 @@ const checkout = `flags:
 // S3-09: a running program changes its answer without being deployed or restarted.
 // A killed flag serves its off variant to every client; for a disabled one Go programs use the default in their code.
 func TestAKilledFlagReachesARunningClient(t *testing.T) {
+	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
 	running := start(t, manifest)
@@ -52,6 +53,7 @@ func TestAKilledFlagReachesARunningClient(t *testing.T) {
 
 // S1-02: a program whose token is revoked gets its own defaults and is told why; one with another token goes on.
 func TestAProgramWithARevokedTokenIsRefused(t *testing.T) {
+	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
 	running := start(t, manifest)

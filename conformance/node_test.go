@@ -65,7 +65,7 @@ func startNode(t *testing.T, s server) *nodeClients {
 		select {
 		case err := <-done:
 			require.NoError(t, err, stderr.String())
-		case <-time.After(10 * time.Second):
+		case <-time.After(time.Minute):
 			require.NoError(t, process.Process.Kill())
 			require.Fail(t, "the providers did not stop", stderr.String())
 		}
@@ -99,6 +99,8 @@ func (n *nodeClients) until(what string, is func(nodeEvent) bool) nodeEvent {
 // The server and the web provider of npm see a change live, confirm with a 304 what has not changed, find back to a server
 // that was restarted, and are refused when their tokens are revoked.
 func TestProvidersOfNPMFollowALiveServer(t *testing.T) {
+	t.Parallel()
+	prepare(t, "node")
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
 	data := t.TempDir()

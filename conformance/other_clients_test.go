@@ -60,6 +60,7 @@ func manifestFile(t *testing.T, text string) string {
 const onOff = `type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off"`
 
 func TestOtherClientsFollowChangesAndKills(t *testing.T) {
+	t.Parallel()
 	const nobody = `default: {split: {weights: [{variant: "on", weight: 1}, {variant: "off", weight: 99999}]}}` // by hoist's own hash
 	manifest := manifestFile(t, everyType+`  - {key: split, `+onOff+`, `+nobody+`}
   - {key: child, `+onOff+`, `+nobody+`, prerequisites: [{flag: express, variants: ["on"]}]}
@@ -67,6 +68,8 @@ func TestOtherClientsFollowChangesAndKills(t *testing.T) {
 	for _, language := range []string{"node", "python"} {
 		for _, mode := range []string{"rpc", "in-process", "unleash"} {
 			t.Run(language+"/"+mode, func(t *testing.T) {
+				t.Parallel()
+				prepare(t, language)
 				data := t.TempDir()
 				running, stop := startUntil(t, manifest, "--data-dir", data)
 				ask, leftOut := startOther(t, language, mode, running), mode != "rpc"
@@ -151,6 +154,7 @@ func translatable(mode, hash string) (flags []string) {
 
 // Clients that evaluate by themselves answer as the server does, also for attributes that are missing or of another type.
 func TestOtherClientsAnswerAsHoistDoes(t *testing.T) {
+	t.Parallel()
 	texts := []any{nil, "pro", "Pro", "über", "5", "1", "-7.5", "true", "v2.0.0"}
 	typed := append([]any{"", 0, 1, 5, -1, 2.5, true, false, object{"n": 2}, []any{}, []any{"pro"}, []any{1, "x"}, []any{nil, object{"n": 2}}}, texts...)
 	texts = append(texts, "1.2.0", "1.10.0", "127.0.0.1", "::1")
@@ -162,6 +166,8 @@ func TestOtherClientsAnswerAsHoistDoes(t *testing.T) {
 		{"node", "unleash", "unleash", texts}, {"python", "unleash", "unleash", texts},
 	} {
 		t.Run(c.language+"/"+c.mode, func(t *testing.T) {
+			t.Parallel()
+			prepare(t, c.language)
 			flags := translatable(c.mode, c.hash)
 			text := "segments: [{key: beta, include: [user-3], exclude: [user-1], rules: [{if: [{attribute: a, operator: contains, values: [r]}]}]}]\nflags:\n"
 			for i, f := range flags {

@@ -43,33 +43,29 @@ func programs() map[string]program {
 	}
 }
 
-var (
-	installing sync.Mutex
-	installed  = map[string]bool{}
-)
+// installations hold, by language, a function that installs once and keeps its error.
+var installations sync.Map
+
+func (p program) installIn(folder string) error {
+	for _, step := range p.install {
+		command := exec.Command(step[0], step[1:]...)
+		command.Dir = folder
+		if out, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("%s: %w\n%s", strings.Join(step, " "), err, out)
+		}
+	}
+	return nil
+}
 
 // prepare installs what a program needs, once, and skips the test where that is not possible.
 func prepare(t *testing.T, language string) program {
 	t.Helper()
 	p := programs()[language]
-	for _, tool := range p.needs {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("%s is not here; the OpenFeature provider for %s is not tested", tool, language)
-		}
+	needs(t, p.needs...)
+	install, _ := installations.LoadOrStore(language, sync.OnceValue(func() error { return p.installIn(language) }))
+	if err := install.(func() error)(); err != nil {
+		t.Skipf("the OpenFeature provider for %s could not be installed: %v", language, err)
 	}
-	installing.Lock()
-	defer installing.Unlock()
-	if installed[language] {
-		return p
-	}
-	for _, step := range p.install {
-		command := exec.Command(step[0], step[1:]...)
-		command.Dir = language
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Skipf("the OpenFeature provider for %s could not be installed: %s: %v\n%s", language, strings.Join(step, " "), err, out)
-		}
-	}
-	installed[language] = true
 	return p
 }
 
@@ -145,6 +141,7 @@ const everyType = `flags:
 // Programs in every language, with the SDK and the provider that their authors would choose, read every type, follow changes and kills,
 // and get the default in their code, with the reason why, when there is no value for them.
 func TestProgramsInEveryLanguage(t *testing.T) {
+	t.Parallel()
 	languages := map[string]func(*testing.T, server) asker{"go": speakGo}
 	for language := range programs() {
 		languages[language] = func(t *testing.T, s server) asker { return speak(t, language, s) }
@@ -153,6 +150,7 @@ func TestProgramsInEveryLanguage(t *testing.T) {
 	require.NoError(t, os.WriteFile(manifest, []byte(everyType), 0o600))
 	for language, begin := range languages {
 		t.Run(language, func(t *testing.T) {
+			t.Parallel()
 			if language != "go" {
 				prepare(t, language)
 			}

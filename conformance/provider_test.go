@@ -53,6 +53,7 @@ func within(t *testing.T, events <-chan openfeature.EventDetails, what string) o
 // A program on our provider hears of a change with the key that it touches, of a server that is gone and of stale data,
 // and goes on evaluating; with a cache file it starts without a server.
 func TestProviderTellsWhatHappens(t *testing.T) {
+	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
 	running, stop := startUntil(t, manifest)
@@ -78,6 +79,6 @@ func TestProviderTellsWhatHappens(t *testing.T) {
 	require.Equal(t, "classic", ask(c), "what was known is still served")
 
 	require.NoError(t, openfeature.SetNamedProviderWithContextAndWait(t.Context(), t.Name(), openfeature.NoopProvider{}))
-	require.Eventually(t, func() bool { _, err := os.Stat(cfg.CacheFile); return err == nil }, 10*time.Second, 50*time.Millisecond)
+	require.Eventually(t, func() bool { _, err := os.Stat(cfg.CacheFile); return err == nil }, time.Minute, 50*time.Millisecond)
 	require.Equal(t, "classic", ask(follow(t, cfg, t.Name()+"-again")), "a restart without a server")
 }

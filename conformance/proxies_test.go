@@ -27,6 +27,7 @@ const shopFlags = `flags:
 
 // Real proxies with the files of examples/proxies send people where every SDK puts them, and to the stable version while hoist is away.
 func TestProxiesSendPeopleToTheirVersion(t *testing.T) {
+	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(shopFlags), 0o600))
 	for _, proxy := range []struct {
@@ -40,10 +41,8 @@ func TestProxiesSendPeopleToTheirVersion(t *testing.T) {
 		{"caddy", "Caddyfile", func(file, _ string) []string { return []string{"run", "--adapter", "caddyfile", "--config", file} }},
 	} {
 		t.Run(proxy.name, func(t *testing.T) {
-			path, err := exec.LookPath(proxy.name)
-			if err != nil {
-				t.Skipf("%s is not installed", proxy.name)
-			}
+			t.Parallel()
+			needs(t, proxy.name)
 			hoist, stop := startUntil(t, manifest)
 			version := func(name string) string {
 				backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, name) }))
@@ -58,7 +57,7 @@ func TestProxiesSendPeopleToTheirVersion(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte(strings.NewReplacer("HOIST_TOKEN\"", hoist.backend+"\"",
 				"127.0.0.1:7700", strings.TrimPrefix(hoist.url, "http://"), "127.0.0.1:8000", free, ":8000 {", ":"+port+" {",
 				"127.0.0.1:8001", version("stable"), "127.0.0.1:8002", version("canary")).Replace(string(text))), 0o600))
-			running := exec.Command(path, proxy.command(file, folder)...)
+			running := exec.Command(proxy.name, proxy.command(file, folder)...)
 			running.Env = append(os.Environ(), "HOME="+folder, "XDG_DATA_HOME="+folder, "XDG_CONFIG_HOME="+folder)
 			var out strings.Builder
 			running.Stdout, running.Stderr = &out, &out

@@ -52,16 +52,16 @@ type routed struct {
 // behind runs a test with each of the proxies. It may edit the files before it calls up.
 func behind(t *testing.T, proxies []realProxy, test func(*testing.T, *routed)) {
 	for _, proxy := range proxies {
-		t.Run(proxy.name, func(t *testing.T) { test(t, prepareRouted(t, proxy)) })
+		t.Run(proxy.name, func(t *testing.T) {
+			t.Parallel()
+			test(t, prepareRouted(t, proxy))
+		})
 	}
 }
 
 func prepareRouted(t *testing.T, proxy realProxy) *routed {
-	_, err := exec.LookPath(proxy.command[0])
-	if err == nil {
-		_, err = os.Stat(proxy.needs)
-	}
-	if err != nil {
+	needs(t, proxy.command[0])
+	if _, err := os.Stat(proxy.needs); err != nil {
 		t.Skipf("%s is not installed: %v", proxy.name, err)
 	}
 	folder, err := os.MkdirTemp("", "routed-") // that of t is too long for the path of a socket

@@ -81,6 +81,7 @@ func (r *routed) load() (stop func() (sent, failed int64)) {
 
 // Shares are right, people are where the SDK puts them, a share that grows loses nobody, and all that stays while hoist is gone.
 func TestRoutesKeepPeople(t *testing.T) {
+	t.Parallel()
 	behind(t, []realProxy{haproxy, envoy, nginx, splitClients}, func(t *testing.T, r *routed) {
 		r.up()
 		before := make([]string, people)
@@ -115,6 +116,7 @@ func TestRoutesKeepPeople(t *testing.T) {
 }
 
 func TestRoutesHaveTheSidesOfOFREPAndTheDecisionEndpoint(t *testing.T) {
+	t.Parallel()
 	s := start(t, "../examples/proxies/flags.yaml")
 	s.hoist(t, "flag", "set", "checkout", "--split", "stable=50%,canary=50%")
 	for i, want := range s.sidesInSDK(t) {
@@ -130,6 +132,7 @@ func TestRoutesHaveTheSidesOfOFREPAndTheDecisionEndpoint(t *testing.T) {
 }
 
 func TestRoutesFollowMatchesUntilAKill(t *testing.T) {
+	t.Parallel()
 	behind(t, []realProxy{haproxy, envoy, nginx, splitClients}, func(t *testing.T, r *routed) {
 		r.route("stable=shop-v1,canary=shop-v2", "--user", "X-User", "--match", "cookie:beta=no:stable", "--match", "X-Canary=always:canary")
 		r.up()
@@ -184,6 +187,7 @@ func TestRoutesFlipWithoutAFailedRequest(t *testing.T) {
 }
 
 func TestRoutesTakeABadVersionBackByTheirOwnCounts(t *testing.T) {
+	t.Parallel()
 	behind(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *routed) {
 		r.up()
 		r.says("in effect")
@@ -198,6 +202,7 @@ func TestRoutesTakeABadVersionBackByTheirOwnCounts(t *testing.T) {
 }
 
 func TestRoutesNameATargetThatDoesNotExist(t *testing.T) {
+	t.Parallel()
 	behind(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *routed) {
 		r.up()
 		r.split(100)
@@ -210,6 +215,7 @@ func TestRoutesNameATargetThatDoesNotExist(t *testing.T) {
 }
 
 func TestRoutesCorrectAProxyThatRestartsWithAnOldSplit(t *testing.T) {
+	t.Parallel()
 	behind(t, []realProxy{haproxy, nginx, splitClients}, func(t *testing.T, r *routed) {
 		file := map[string]string{"haproxy": "haproxy/routes.map", "nginx": "nginx/shop.route", "split_clients": "nginx/hoist.conf"}[r.name]
 		r.up()
@@ -225,6 +231,7 @@ func TestRoutesCorrectAProxyThatRestartsWithAnOldSplit(t *testing.T) {
 }
 
 func TestRoutesNameAReloadThatFails(t *testing.T) {
+	t.Parallel()
 	r := prepareRouted(t, splitClients)
 	r.up()
 	r.split(100)
@@ -236,6 +243,7 @@ func TestRoutesNameAReloadThatFails(t *testing.T) {
 }
 
 func TestRoutesNameWhatEnvoyRefuses(t *testing.T) {
+	t.Parallel()
 	r := prepareRouted(t, envoy)
 	r.edit(r.proxies, "targets:", "targets:\n    own: []")
 	taken, err := net.Listen("tcp", r.listen)
@@ -255,6 +263,7 @@ func TestRoutesNameWhatEnvoyRefuses(t *testing.T) {
 }
 
 func TestRoutesReachAnEnvoyWithItsOwnListenerOverMutualTLS(t *testing.T) {
+	t.Parallel()
 	r := prepareRouted(t, envoy)
 	_, err := certificate.Make(r.folder, certificate.Holder{Names: []string{"edge"}}, certificate.Holder{Names: []string{"envoy"}, Client: true})
 	require.NoError(t, err)

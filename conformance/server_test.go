@@ -23,14 +23,30 @@ func suite(t *testing.T, name string) string {
 	return path
 }
 
-// binary builds hoist once for all tests of the process.
+// needs skips a test without these programs of others. With -short only Go is used, and nothing is installed.
+func needs(t *testing.T, programs ...string) {
+	t.Helper()
+	if testing.Short() {
+		t.Skipf("needs %s; run it with: make conformance", programs[0])
+	}
+	for _, name := range programs {
+		if _, err := exec.LookPath(name); err != nil {
+			t.Skipf("%s is not on the PATH; CONTRIBUTING.md says how to get it", name)
+		}
+	}
+}
+
+// binary is the hoist under test: HOIST_BINARY, or one built once for all tests of the process.
 var binary = sync.OnceValues(func() (string, error) {
+	if path := os.Getenv("HOIST_BINARY"); path != "" {
+		return path, nil
+	}
 	dir, err := os.MkdirTemp("", "hoist-conformance-")
 	if err != nil {
 		return "", err
 	}
 	path := filepath.Join(dir, "hoist")
-	build := exec.Command("go", "build", "-o", path, "./cmd/hoist")
+	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", path, "./cmd/hoist")
 	build.Dir = ".."
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := build.CombinedOutput()
@@ -46,7 +62,7 @@ func (e *buildError) Error() string { return "hoist does not build:\n" + e.outpu
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if path, err := binary(); err == nil {
+	if path, err := binary(); err == nil && os.Getenv("HOIST_BINARY") == "" {
 		_ = os.RemoveAll(filepath.Dir(path)) // a temporary folder that stays harms nobody
 	}
 	os.Exit(code)
@@ -71,7 +87,7 @@ func startUntil(t *testing.T, manifest string, options ...string) (running serve
 	t.Helper()
 	path, err := binary()
 	require.NoError(t, err)
-	process := exec.Command(path, append(append([]string{"dev", "--http", "127.0.0.1:0", "--stop-with-stdin"}, options...), manifest)...)
+	process := exec.Command(path, append(append([]string{"dev", "--http", ports(t, 1)[0], "--stop-with-stdin"}, options...), manifest)...)
 	stdin, err := process.StdinPipe()
 	require.NoError(t, err)
 	stdout, err := process.StdoutPipe()

@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -19,13 +18,7 @@ import (
 // collector is the receiver of the OpenTelemetry collector, which takes traces over HTTP and gRPC.
 func collector(t *testing.T) (sink *consumertest.TracesSink, http, grpc string) {
 	t.Helper()
-	var at [2]string
-	for i := range at {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		at[i] = l.Addr().String()
-		require.NoError(t, l.Close())
-	}
+	at := ports(t, 2)
 	factory := otlpreceiver.NewFactory()
 	config := factory.CreateDefaultConfig().(*otlpreceiver.Config)
 	overHTTP, overGRPC := config.Protocols.HTTP.GetOrInsertDefault(), config.Protocols.GRPC.GetOrInsertDefault()
@@ -72,7 +65,7 @@ func TestACollectorTakesTraces(t *testing.T) {
 			require.Equal(t, http.StatusOK, answer.StatusCode)
 			stop() // sends what is left
 
-			require.Eventually(t, func() bool { return len(spans(sink)) >= 2 }, 10*time.Second, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return len(spans(sink)) >= 2 }, time.Minute, 10*time.Millisecond)
 			evaluated, killed := spans(sink)["feature_flag.evaluation"], spans(sink)["flag.kill"]
 			require.Equal(t, "0af7651916cd43dd8448eb211c80319c", evaluated.TraceID().String(), "it joins the trace of its client")
 			about := evaluated.Attributes().AsRaw()

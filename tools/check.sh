@@ -2,6 +2,7 @@
 # Checks the Go packages that differ from a commit, for daily use: make check [BASE=main]. `make test` and `make lint` check everything.
 set -eu
 cd "$(dirname "$0")/.."
+export GOGC=400 # faster, with more memory
 base=$(git merge-base "${1:-HEAD}" HEAD)
 
 mapfile -t files < <({ git diff --name-only --diff-filter=d "$base"; git ls-files -o --exclude-standard; } | grep '\.go$' | sort -u)
@@ -22,8 +23,11 @@ for folder in $(printf '%s\n' "${files[@]}" | grep -v '/testdata/' | xargs -r -n
 	packages[$root]+=" ./$(realpath --relative-to="$root" "$folder")"
 done
 [ -x bin/golangci-lint ] || go build -C tools -o "$PWD/bin/golangci-lint" github.com/golangci/golangci-lint/v2/cmd/golangci-lint
-linter=$PWD/bin/golangci-lint
+linter=$PWD/bin/golangci-lint failed=0
 for root in "${!packages[@]}"; do
 	read -ra changed <<<"${packages[$root]}"
-	(cd "$root" && go vet "${changed[@]}" && "$linter" run "${changed[@]}" && go test -short -parallel 6 "${changed[@]}")
+	(cd "$root" && "$linter" run "${changed[@]}") & # go vet is among its linters; it works while the tests wait
+	go -C "$root" test -vet=off -short -parallel 6 "${changed[@]}" || failed=1
+	wait $! || failed=1
 done
+exit $failed

@@ -17,7 +17,7 @@ for image in conformance/released/*/api.binpb; do
 	check "messages of the API of $commit" npx --yes @bufbuild/buf@1.75.0 breaking transport/proto --against "$image"
 done
 check "names of Go packages" go -C conformance vet ./released/...
-check "commands, settings, routes, metrics, go get" env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -count=1 ./released
-check "data of releases" go test -count=1 -run EveryRelease ./cmd/hoist
-check "clusters of two releases" env HOIST_RELEASES=1 go test -count=1 -run 'Releases?(Are|$)' ./chaos
+check "commands, settings, routes, metrics, go get" env HOIST_BINARY="$PWD/bin/hoist" go -C conformance test -vet=off -count=1 ./released
+check "data of releases" go test -vet=off -count=1 -run EveryRelease ./cmd/hoist
+check "clusters of two releases" env HOIST_BINARY="$PWD/bin/hoist" HOIST_RELEASES=1 go test -vet=off -count=1 -run 'Releases?(Are|$)|RollingUpgrade' ./chaos
 exit $failed

@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -22,6 +21,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster/freeport"
 )
 
 var update = flag.Bool("update", false, "add to interface.txt what this hoist offers; only for a release")
@@ -226,10 +227,9 @@ func process(t *testing.T, args ...string) io.Reader {
 // address is one of this machine that nobody listens at.
 func address(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	return l.Addr().String()
+	return free[0]
 }
 
 const plan = `{name: measured, flag: new-checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1h}], notify: [webhook:releases],

@@ -18,6 +18,9 @@ var program func(ctx context.Context, args []string, stdout, stderr io.Writer) i
 // Main runs the tests of a package. It also lets the test binary be hoist: demo and bench start themselves as children.
 func Main(m *testing.M, run func(ctx context.Context, args []string, stdout, stderr io.Writer) int) {
 	program = run
+	if err := os.Unsetenv("GOGC"); err != nil { // make sets it for speed; servers must choose their own, as they do for users
+		panic(err)
+	}
 	if os.Getenv("BE_HOIST") == "1" {
 		os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr))
 	}

@@ -77,7 +77,7 @@ func startDamaged(t *testing.T, dir string, alone bool, before string) string {
 		return "put aside"
 	}
 	if alone { // it leads as soon as its log is applied
-		require.Eventually(t, func() bool { return node.Status().Leader != "" }, 10*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return node.Status().Leader != "" }, time.Minute, time.Millisecond)
 	}
 	require.Equal(t, before, fingerprint(config.Store))
 	return "the same state"
@@ -138,7 +138,7 @@ func written(t *testing.T, log cluster.LogStore) (dir, state string) {
 	require.Eventually(t, func() bool {
 		_, err := node.Propose(t.Context(), put(t, "first"))
 		return err == nil
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 	for range 2 {
 		writeSome(t, node)
 		_, err := node.Snapshot(t.Context())

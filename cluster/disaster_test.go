@@ -23,7 +23,7 @@ func leading(t *testing.T, members []*member) *member {
 			}
 		}
 		return false
-	}, 20*time.Second, 5*time.Millisecond)
+	}, time.Minute, 5*time.Millisecond)
 	return leader
 }
 

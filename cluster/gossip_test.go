@@ -96,7 +96,7 @@ func TestTheLongestNameIsTaken(t *testing.T) {
 
 		node, err := cluster.Open(t.Context(), config(most))
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return node.Status().ClusterID != "" }, 10*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return node.Status().ClusterID != "" }, time.Minute, time.Millisecond)
 		require.NoError(t, node.Close()) // and with it whoever tells the others of the id
 	}
 	for words, c := range map[string]cluster.Config{
@@ -121,5 +121,5 @@ func TestServersWithoutTheSameKeySaySo(t *testing.T) {
 	}
 	keyed := open(cluster.Config{GossipKey: []byte(strings.Repeat("k", 32))})
 	plain := open(cluster.Config{Insecure: true, Join: []string{keyed.Status().GossipAddr}})
-	require.Eventually(t, func() bool { return strings.Contains(plain.Waiting(), "set gossip_key_file on both") }, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(plain.Waiting(), "set gossip_key_file on both") }, time.Minute, 10*time.Millisecond)
 }

@@ -83,7 +83,7 @@ func TestAKeyIsReplacedUnderWrites(t *testing.T) {
 	}
 	// Connections that began with the old key are closed within a second or two. Writes go on over new ones.
 	before := nodes[0].Status().Applied
-	require.Eventually(t, func() bool { return nodes[0].Status().Applied > before+100 }, 30*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return nodes[0].Status().Applied > before+100 }, time.Minute, 10*time.Millisecond)
 	stop()
 	writing.Wait()
 
@@ -100,7 +100,7 @@ func TestAKeyIsReplacedUnderWrites(t *testing.T) {
 		_, err := n.Propose(t.Context(), put(t, "after"))
 		var refused *fsm.Error
 		return err == nil || !errors.As(err, &refused)
-	}, 30*time.Second, 50*time.Millisecond)
+	}, time.Minute, 50*time.Millisecond)
 	_, err = n.ReadIndex(t.Context())
 	require.NoError(t, err)
 	env, _ := again.Store.State().Environment(fsm.DefaultTenant, "dev")

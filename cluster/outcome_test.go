@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -106,16 +107,20 @@ func TestTheMedianClockNeedsAMajority(t *testing.T) {
 }
 
 func TestAClockNeverStartsBeforeTheState(t *testing.T) {
-	wall := time.UnixMilli(5000)
-	require.GreaterOrEqual(t, newClock(wall, 0, 9000).now(), int64(9000))
-	require.InDelta(t, 5000, newClock(wall, time.Second, 0).now(), 50, "a small offset is not worth a correction")
-	require.InDelta(t, 15000, newClock(wall, 10*time.Second, 0).now(), 50)
+	synctest.Test(t, func(t *testing.T) {
+		wall := time.UnixMilli(5000)
+		require.GreaterOrEqual(t, newClock(wall, 0, 9000).now(), int64(9000))
+		require.InDelta(t, 5000, newClock(wall, time.Second, 0).now(), 50, "a small offset is not worth a correction")
+		require.InDelta(t, 15000, newClock(wall, 10*time.Second, 0).now(), 50)
+	})
 }
 
 func TestAClockCountsTheTimeInWhichTheMachineWasSuspended(t *testing.T) {
-	c := newClock(time.UnixMilli(5000), 0, 0)
-	c.suspendedTime -= time.Hour // an hour more since then
-	require.InDelta(t, 5000+time.Hour.Milliseconds(), c.now(), 50)
+	synctest.Test(t, func(t *testing.T) {
+		c := newClock(time.UnixMilli(5000), 0, 0)
+		c.suspendedTime -= time.Hour // an hour more since then
+		require.InDelta(t, 5000+time.Hour.Milliseconds(), c.now(), 50)
+	})
 }
 
 func TestFoundersKeepTheirFirstWord(t *testing.T) {

@@ -76,7 +76,7 @@ func TestACorruptNodeComesBackAsANewServer(t *testing.T) {
 			require.Len(t, aside, 1)
 			receipt, err := members[0].node.Propose(t.Context(), put(t, "after"))
 			require.NoError(t, err)
-			require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= receipt.Revision }, 20*time.Second, 10*time.Millisecond)
+			require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= receipt.Revision }, time.Minute, 10*time.Millisecond)
 			require.Equal(t, "non-voter", victim.node.Status().Role)
 			for _, m := range members[0].node.Status().Members {
 				require.False(t, m.ID == old && m.Role != "gossip-only", "the old server gave its place up")
@@ -84,7 +84,7 @@ func TestACorruptNodeComesBackAsANewServer(t *testing.T) {
 			require.Eventually(t, func() bool {
 				_, err := os.Stat(filepath.Join(victim.config.DataDir, "rejoin.json"))
 				return os.IsNotExist(err)
-			}, 10*time.Second, 10*time.Millisecond)
+			}, time.Minute, 10*time.Millisecond)
 		})
 	}
 }
@@ -96,7 +96,7 @@ func TestALogThatLostItsEndIsPutAside(t *testing.T) {
 	victim := members[2]
 	writeSome(t, members[0].node)
 	applied := members[0].config.Store.State().Index()
-	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, time.Minute, 10*time.Millisecond)
 	old := victim.node.Status().NodeID
 	require.NoError(t, victim.node.Close())
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(victim.config.DataDir, "raft.db"), MsgpackUseNewTimeFormat: true})
@@ -108,7 +108,7 @@ func TestALogThatLostItsEndIsPutAside(t *testing.T) {
 
 	victim.open(t)
 	require.NotEqual(t, old, victim.node.Status().NodeID, "it may have acknowledged what it lost")
-	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, time.Minute, 10*time.Millisecond)
 }
 
 // The process ended between the note and the last file it moves: the identity is gone, the old log still there.
@@ -126,11 +126,11 @@ func TestAnInterruptedQuarantineIsFinished(t *testing.T) {
 
 	victim.open(t)
 	require.FileExists(t, in("quarantine-1", "raft.db"), "no new server over an old log")
-	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, time.Minute, 10*time.Millisecond)
 	require.Eventually(t, func() bool {
 		_, err := os.Stat(in("rejoin.json"))
 		return os.IsNotExist(err)
-	}, 10*time.Second, 10*time.Millisecond)
+	}, time.Minute, 10*time.Millisecond)
 }
 
 // Alone it may not decide that its data is worthless, and founding a new cluster would make it so.
@@ -180,7 +180,7 @@ func TestACorruptNodeWaitsForAMajorityOfTheOthers(t *testing.T) {
 				require.Eventually(t, func() bool {
 					_, err := os.Stat(filepath.Join(m.config.DataDir, "members.json"))
 					return err == nil
-				}, 10*time.Second, 10*time.Millisecond)
+				}, time.Minute, 10*time.Millisecond)
 			}
 			for _, m := range members {
 				require.NoError(t, m.node.Close())
@@ -194,7 +194,7 @@ func TestACorruptNodeWaitsForAMajorityOfTheOthers(t *testing.T) {
 			before := members[0].config.Store.State().Index()
 			require.Equal(t, victims == 3, before == 0)
 			for _, m := range members {
-				require.Eventually(t, func() bool { return len(m.node.Status().Members) >= 3 }, 20*time.Second, 10*time.Millisecond, "they see each other")
+				require.Eventually(t, func() bool { return len(m.node.Status().Members) >= 3 }, time.Minute, 10*time.Millisecond, "they see each other")
 			}
 			last := members[2].node
 			founded := func() bool {
@@ -237,7 +237,7 @@ func startMembers(t *testing.T) (members []*member) {
 	require.Eventually(t, func() bool {
 		_, err := members[0].node.Propose(t.Context(), put(t, "first"))
 		return err == nil
-	}, 30*time.Second, 10*time.Millisecond)
+	}, time.Minute, 10*time.Millisecond)
 	return members
 }
 

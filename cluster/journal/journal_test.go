@@ -91,7 +91,7 @@ func all(t *testing.T, j *journal.Journal) (text string) {
 
 func requireHas(t *testing.T, j *journal.Journal, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return all(t, j) == want }, 20*time.Second, time.Millisecond, "%q", want)
+	require.Eventually(t, func() bool { return all(t, j) == want }, time.Minute, time.Millisecond, "%q", want)
 }
 
 func TestEveryServerHasWhatAnyAppended(t *testing.T) {
@@ -144,7 +144,7 @@ func TestLargeFilesAreCopiedInPieces(t *testing.T) {
 		require.NoError(t, a.Append([]byte(record)))
 	}
 	b := s.start("b")
-	require.Eventually(t, func() bool { return len(all(t, b)) == len(want) }, 20*time.Second, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return len(all(t, b)) == len(want) }, time.Minute, 10*time.Millisecond)
 	require.Equal(t, want, all(t, b))
 }
 

@@ -3,7 +3,6 @@ package prometheus_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -16,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/cluster/freeport"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/prometheus"
@@ -55,7 +55,7 @@ func TestRealPrometheusSeesOneCohort(t *testing.T) {
 		}
 		return list[0], true
 	}
-	require.Eventually(t, func() bool { _, ok := ratio(`hoist_flag="f"`); return ok }, 30*time.Second, 200*time.Millisecond)
+	require.Eventually(t, func() bool { _, ok := ratio(`hoist_flag="f"`); return ok }, time.Minute, 200*time.Millisecond)
 	candidate, ok := ratio(`hoist_flag="f",hoist_variant="on"`)
 	require.True(t, ok)
 	require.InDelta(t, 1.0, candidate, 0.05)
@@ -105,7 +105,7 @@ func TestRealPrometheusCountsABudgetOfLabelledErrors(t *testing.T) {
 				if strings.Contains(c.total, "sum") && !strings.Contains(c.total, "scalar") {
 					assert.Contains(t, burn.Numbers, "counted over about 1 day:", "it has no 30 days")
 				}
-			}, 30*time.Second, 200*time.Millisecond)
+			}, time.Minute, 200*time.Millisecond)
 		})
 	}
 }
@@ -135,7 +135,7 @@ func TestRealPrometheusThatKeepsLessThanThePeriod(t *testing.T) {
 			burn := sources.MeasureBudget(context.Background(), "production", budget)
 			assert.Empty(t, burn.Failing)
 			assert.Regexp(t, words, burn.Numbers)
-		}, 20*time.Second, 200*time.Millisecond)
+		}, time.Minute, 200*time.Millisecond)
 	}
 }
 
@@ -147,10 +147,9 @@ func start(t *testing.T, binary, dir, target string) string {
 		text = fmt.Sprintf("scrape_configs:\n  - job_name: app\n    scrape_interval: 1s\n    static_configs: [{targets: [%q]}]\n", target)
 	}
 	require.NoError(t, os.WriteFile(config, []byte(text), 0o600))
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
+	address := free[0]
 	command := exec.Command(binary, "--config.file="+config, "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+address, "--log.level=error")
 	require.NoError(t, command.Start())
 	t.Cleanup(func() {

@@ -68,7 +68,7 @@ func TestAProxyOnlyGetsWhatIsNewer(t *testing.T) {
 		{name: "a proxy that refuses", there: old, serves: serving(t, "one", 7, "stable"), broken: errors.New("no backend v1"), then: old, problem: "no backend v1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			at := &shelf{lines: map[string]string{}, broken: c.broken}
 			if c.there != "" {

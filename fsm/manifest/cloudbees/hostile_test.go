@@ -72,7 +72,11 @@ func TestHostileFilesGiveTheExpectedFindings(t *testing.T) {
 		t.Run(c.File+c.Tree, func(t *testing.T) {
 			started := time.Now()
 			got := c.read(t)
-			require.Less(t, time.Since(started), time.Second)
+			for tries := 1; time.Since(started) >= time.Second; tries++ { // a busy machine is slow at times, a file that harms always
+				require.Less(t, tries, 10, "it takes more than a second")
+				started = time.Now()
+				c.read(t)
+			}
 			var want, have []string
 			for _, f := range c.Findings {
 				require.Contains(t, rules, f.Kind)

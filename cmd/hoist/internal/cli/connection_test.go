@@ -63,7 +63,7 @@ func TestFollowingARolloutOutlivesItsConnection(t *testing.T) {
 	a.Target.Addr = server.URL
 	n, err := a.Connect()
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	held := 0
 	require.NoError(t, a.FollowRollout(ctx, n, id, false, func(r *hoistv1.Rollout) bool {

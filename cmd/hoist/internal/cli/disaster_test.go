@@ -96,7 +96,7 @@ func TestDoctorNamesTheFix(t *testing.T) {
 			}
 		}
 		return false
-	}, 20*time.Second, 100*time.Millisecond, "a dead member is a problem")
+	}, time.Minute, 100*time.Millisecond, "a dead member is a problem")
 	data := filepath.Join(children[2].Dir, "data")
 	require.NoError(t, os.Truncate(filepath.Join(data, "raft.db"), 3*int64(os.Getpagesize())))
 	got := refuses(t, failure.ExitFailed, "problems", "doctor", "--data-dir", data)

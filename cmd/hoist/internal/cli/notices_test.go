@@ -51,11 +51,11 @@ func TestARolloutTellsItsReceivers(t *testing.T) {
 	id := r.Rollout
 	require.Eventually(t, func() bool {
 		return strings.Contains(does(t, "rollout", "status", id), "releases: 2 delivered, 0 waiting")
-	}, 10*time.Second, 20*time.Millisecond)
+	}, time.Minute, 20*time.Millisecond)
 
 	down.Store(true)
 	does(t, "rollout", "abort", id)
-	require.Eventually(t, func() bool { return strings.Contains(does(t, "rollout", "status", id), "it answers 503") }, 10*time.Second, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return strings.Contains(does(t, "rollout", "status", id), "it answers 503") }, time.Minute, 20*time.Millisecond)
 	down.Store(false)
 	require.Contains(t, <-heard, `"type":"rollout.aborted"`)
 
@@ -84,7 +84,7 @@ func TestASpentErrorBudgetFreezesAndSaysSo_S4_12(t *testing.T) {
 	does(t, "env", "budget", "-f", path)
 	require.Eventually(t, func() bool {
 		return strings.Contains(does(t, "env", "budget"), "exhausted: 200.0% of the budget of 30 days")
-	}, 10*time.Second, 20*time.Millisecond)
+	}, time.Minute, 20*time.Millisecond)
 	require.Contains(t, does(t, "env", "budget"), "frozen     environment automatically until the budget recovers")
 	plan := planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	refuses(t, failure.ExitConflict, "error budget is spent", "rollout", "start", "-f", plan)

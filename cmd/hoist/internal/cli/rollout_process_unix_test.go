@@ -53,7 +53,8 @@ analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 1s, 
   web: {url: "%s/%[1]s/{{args.cohort}}"}}]}}
 `, flag, hold, provider.URL)
 		x.ask(func(ctx context.Context, n *remote.Node) error {
-			started, err := n.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: remote.DefaultEnvironment, Plan: plan})
+			started, err := n.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: remote.DefaultEnvironment, Plan: plan,
+				Write: &hoistv1.WriteOptions{RequestId: "start-" + flag}}) // a start whose answer came too late is not refused as a second one
 			x.ids[flag] = started.GetRollout().GetId()
 			return err
 		})

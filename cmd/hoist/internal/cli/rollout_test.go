@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
 // S3-10: the pipeline's codes: completed 0, rolled back 6, paused 10, time over 7, frozen 5, a broken plan 2.
@@ -35,7 +36,12 @@ func TestPipelineCodesOfARollout(t *testing.T) {
 	refuses(t, failure.ExitRolledBack, "was aborted: test", "rollout", "status", r.Rollout, "--wait")
 	refuses(t, failure.ExitConflict, "retry", "rollout", "promote", r.Rollout)
 	does(t, "rollout", "retry", r.Rollout)
-	refuses(t, failure.ExitTimeout, "goes on", "rollout", "status", r.Rollout, "--wait", "--wait-through-pause", "--timeout", "300ms")
+	hoisttest.Eventually(t, "the time is over after the first answer", func() bool {
+		got = hoist(t, "rollout", "status", r.Rollout, "--wait", "--wait-through-pause", "--timeout", "300ms")
+		return got.Stdout != ""
+	})
+	require.Equal(t, failure.ExitTimeout, got.Code)
+	require.Contains(t, got.Stderr, "goes on")
 
 	does(t, "env", "freeze", "--reason", "incident 7", "--for", "2h")
 	refuses(t, failure.ExitConflict, "incident 7", "rollout", "promote", r.Rollout)

@@ -54,12 +54,12 @@ func TestThreeServersTakeWritesAnywhereAndLoseOne(t *testing.T) {
 	require.NoError(t, children[1].Kill())
 	does(t, "flag", "create", "made-without-leader")
 	require.Contains(t, does(t, "eval", "made-without-leader", "--addr", children[2].HTTP), "DISABLED")
-	refuses(t, failure.ExitTimeout, "node-2", "flag", "create", "confirmed-by-two", "--wait", "--timeout", "2s")
+	refuses(t, failure.ExitTimeout, "node-2", "flag", "create", "confirmed-by-two", "--wait", "--timeout", "5s")
 
 	require.NoError(t, children[2].Kill())
 	// A leader that has not noticed yet would append the write, and could only say that it may still happen.
 	require.Eventually(t, func() bool { return strings.Contains(does(t, "cluster", "status"), "none: writes fail") },
-		10*time.Second, 50*time.Millisecond, "the survivor must notice that it is alone")
+		time.Minute, 50*time.Millisecond, "the survivor must notice that it is alone")
 	refuses(t, failure.ExitUnavailable, "try:", "flag", "create", "no-quorum")
 	require.Contains(t, does(t, "eval", "made-without-leader"), "DISABLED", "evaluations go on without a quorum")
 

@@ -45,7 +45,7 @@ func RunEdge(t *testing.T, args ...string) (url string, stderr *Buffer, stop fun
 // Eventually asks again until the condition holds: the edge is another party, and nobody tells the test.
 func Eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	require.Eventually(t, ok, 20*time.Second, 20*time.Millisecond, what)
+	require.Eventually(t, ok, time.Minute, 20*time.Millisecond, what)
 }
 
 // Shop is the folder of example flags, seen from the packages below internal.

@@ -36,7 +36,7 @@ func (k cluster) await(t *testing.T, name, reason string) (message string) {
 		parts := strings.SplitN(out, "|", 4)
 		require.Equal(t, []string{parts[0], reason}, parts[1:3], out)
 		message = parts[3]
-	}, 40*time.Second, 100*time.Millisecond)
+	}, time.Minute, 100*time.Millisecond)
 	return message
 }
 

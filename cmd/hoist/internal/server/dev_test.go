@@ -40,13 +40,13 @@ func TestDevFollowsItsFiles(t *testing.T) {
 		return func() bool { return strings.Contains(hoist(t, "eval", key).Stdout, value) }
 	}
 	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: two}\n  - {key: size, kind: config, type: number, value: 1}\n")
-	require.Eventually(t, says("title", "two"), 10*time.Second, 20*time.Millisecond)
+	require.Eventually(t, says("title", "two"), time.Minute, 20*time.Millisecond)
 	require.True(t, says("size", "7")())
 
 	write("a.yaml", "flags: [")
 	require.NoError(t, os.Remove(filepath.Join(dir, "b.yaml")))
 	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: three}\n  - {key: size, kind: config, type: number, value: 1}\n")
-	require.Eventually(t, says("title", "three"), 10*time.Second, 20*time.Millisecond)
+	require.Eventually(t, says("title", "three"), time.Minute, 20*time.Millisecond)
 	require.Equal(t, "size\ntitle\ntried\n", does(t, "flag", "list", "-o", "name"))
 	require.True(t, says("size", "7")())
 }

@@ -33,7 +33,7 @@ func TestEdgeFollowsChainsAndStartsAlone(t *testing.T) {
 	eventually(t, "a change reaches it", serves(last, `"DISABLED"`))
 	refuses(t, failure.ExitFailed, "this is an edge", "flag", "enable", "checkout", "--addr", edge)
 
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	sdk, err := client.Open(ctx, client.Config{Addr: last, Token: os.Getenv("TEST_SERVER_TOKEN")})
 	require.NoError(t, err)

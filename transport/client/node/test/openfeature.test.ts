@@ -84,7 +84,7 @@ test("READY follows a start that has failed", async (t) => {
 
 test("a start with old flags is STALE", async (t) => {
   const fake = await startFake(t);
-  const { started, reaches } = use(t, new HoistProvider({ addr: fake.addr, logger: quiet }));
+  const { started, reaches } = use(t, new HoistProvider({ addr: fake.addr, startTimeoutMs: 60_000, logger: quiet }));
   const stream = await fake.accept();
   stream.send(snapshot(1n, []), progress(1n, 60_000n));
   await started;

@@ -96,8 +96,8 @@ func TestWeightsOfAnHTTPRoute(t *testing.T) {
 	edit("add", "/spec/rules/1/backendRefs/1", `{"name": "legacy", "port": 80, "weight": 10000}`)
 	_, err = k.Try("", "patch", "httproute", "shop", "--type=json", "-p", string(late))
 	require.Error(t, err)
-	require.ErrorContains(t, state().Problem, "edited by kubectl-patch: HTTPRoute shop, rules[1]: backend legacy is no target")
-	require.ErrorContains(t, o.Write(t.Context(), split(6, tenth)), "backend legacy is no target")
+	require.ErrorContains(t, state().Problem, "edited by kubectl-patch: HTTPRoute shop, rules[1]: backend legacy is not a target")
+	require.ErrorContains(t, o.Write(t.Context(), split(6, tenth)), "backend legacy is not a target")
 	require.NoError(t, o.Write(t.Context(), split(7, none)), "a rollback goes through")
 	require.Equal(t, "1 100000 10000 0", weights())
 

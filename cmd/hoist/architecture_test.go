@@ -46,7 +46,7 @@ var shared = []string{"cmd/hoist/internal/build", "cmd/hoist/internal/command", 
 // each other, then fsm, then evaluator.
 var architecture = []rule{
 	{folder: "evaluator", modules: []string{semver, murmur, strictJSON}, pure: true},
-	{folder: "fsm", imports: []string{"evaluator", "fsm/model"}, modules: []string{semver, strictJSON, "github.com/klauspost/compress/zstd"}, pure: true},
+	{folder: "fsm", imports: []string{"evaluator", "fsm/model"}, modules: []string{semver, strictJSON, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/model", imports: []string{"evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "fsm/zone"}, // the program's time zones: schedules and requests mean the same ones on every machine
 	{folder: "fsm/manifest", imports: []string{"fsm", "evaluator"}, modules: []string{yaml, strictJSON}},

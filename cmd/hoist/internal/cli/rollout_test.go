@@ -68,6 +68,7 @@ func TestStatusShowsAllThatARolloutWaitsFor(t *testing.T) {
 	does(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	does(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	id := strings.Fields(does(t, "rollout", "list", "--live", "-o", "name"))[0]
+	hoisttest.Eventually(t, "the hold has begun", func() bool { return strings.Contains(does(t, "rollout", "status", id), "holding at 10%") })
 	does(t, "rollout", "pause", id, "--reason", "the database is being moved")
 	does(t, "flag", "disable", "beta")
 	told := does(t, "rollout", "status", id)

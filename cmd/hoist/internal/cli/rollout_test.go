@@ -50,7 +50,7 @@ func TestPipelineCodesOfARollout(t *testing.T) {
 	refuses(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 200}]\n"))
 
 	out := does(t, "rollout", "start", "-f", slow, "-o", "json")
-	require.Contains(t, out, `"phase": "progressing"`)
+	require.Regexp(t, `"phase": "(progressing|holding)"`, out, "it is shown as it is by now")
 	id := strings.Fields(does(t, "rollout", "list", "--live", "-o", "name"))[0]
 	require.Contains(t, does(t, "rollout", "status", id), "hold 1h0m0s")
 	require.Contains(t, does(t, "flag", "list"), "off + rollout/"+id, "it is not off for everybody")

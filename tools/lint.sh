@@ -11,6 +11,9 @@ lint() { # lint COMMAND...: goes on with the next linter when this one finds som
 
 skip() { echo "skip the linters of $1: $2"; }
 
+# The other modules use the root's packages, so a new dependency there changes their go.sum too.
+for module in $(git ls-files go.mod '*/go.mod'); do lint go -C "$(dirname "$module")" mod tidy -diff; done
+
 golangci=$PWD/bin/golangci-lint
 if ! go build -C tools -o "$golangci" github.com/golangci/golangci-lint/v2/cmd/golangci-lint; then
 	skip Go "they could not be built"

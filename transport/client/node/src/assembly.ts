@@ -44,13 +44,20 @@ export class Assembly {
     if (part.more) return undefined;
     const records = this.#records();
     if (part.to <= copy.revision) return [];
-    const changed = [];
+    // All are checked first, so that half a difference is never served.
+    const edits = part.memberEdits.map((edit) => {
+      const segment = copy.unreadable.has(SEGMENT + edit.segment) ? undefined : copy.segments.get(edit.segment);
+      if (segment?.includedAfter(edit) !== edit.included) throw new Gap(`an edit does not fit the segment ${JSON.stringify(edit.segment)}`);
+      return { segment, edit };
+    });
+    for (const { segment, edit } of edits) segment.edit(edit);
+    const changed = edits.map(({ segment }) => SEGMENT + segment.key);
     for (const [name, record] of records) if (copy.update(name, record)) changed.push(name);
     for (const name of part.removals.map(nameOf)) {
       copy.unreadable.delete(name);
       if (copy.remove(name)) changed.push(name);
     }
-    copy.revision = Number(part.to);
+    copy.revision = copy.changed = Number(part.to);
     return changed;
   }
 

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { mkdir, open, rename, rm } from "node:fs/promises";
+import { mkdir, open, readFile, rename, rm } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { Copy } from "./copy.js";
 import { FORM } from "./evaluator/definition.js";
@@ -21,6 +21,7 @@ interface Content {
   form: number;
   epoch: string;
   revision: number;
+  changed: number;
   /** Milliseconds since 1970. */
   knownAt: number;
   records: [name: string, record: string][];
@@ -35,7 +36,8 @@ export class Cache {
   /** Which environment the file has to be of. Serving the flags of another would be worse than serving none. */
   readonly #owner: string;
   #saved = { version: 0, knownAt: -Infinity };
-  #failing = false;
+  /** The first two lines of what this process wrote last. */
+  #head = `${FIRST_LINE}\nnothing yet`;
 
   constructor(
     path: string,
@@ -55,7 +57,7 @@ export class Cache {
     } catch (cause) {
       if ((cause as NodeJS.ErrnoException).code === "ENOENT") return undefined;
       const message = `the cache file ${this.#path} is not used: ${messageOf(cause)}; it is written anew once a server answers`;
-      this.events.report("WARNING", new Error(message, { cause }));
+      this.events.warn("cache read", message, { cause });
       return undefined;
     }
   }
@@ -67,14 +69,24 @@ export class Cache {
     const due = now.version !== this.#saved.version || now.knownAt - this.#saved.knownAt > (closing ? 1000 : REFRESH_MS);
     if (!due) return;
     try {
-      await replaceFile(this.#path, this.#encode(replica));
+      if (!(await this.#holdsNewerThan(replica))) await replaceFile(this.#path, this.#encode(replica));
       this.#saved = now;
-      this.#failing = false;
-    } catch (error) {
-      if (!this.#failing) this.events.warn(`the cache file ${this.#path} could not be written: ${messageOf(error)}`);
-      this.#failing = true;
+    } catch (cause) {
+      this.events.warn("cache write", `the cache file ${this.#path} could not be written: ${messageOf(cause)}`, { cause });
     }
     this.pauseMs = Math.max(1000, 10 * (performance.now() - began));
+  }
+
+  /** Processes may share the file. One that follows a server which lags must not take a kill out of it. */
+  async #holdsNewerThan(replica: Kept): Promise<boolean> {
+    try {
+      const file = await readFile(this.#path);
+      if (file.toString("utf8", 0, this.#head.length) === this.#head) return false; // parsing it would hold up the process
+      const content = this.#parse(file.toString());
+      return content.epoch === replica.copy.epoch ? content.revision > replica.copy.revision : ageOf(content) < replica.ageMs;
+    } catch {
+      return false; // a file that cannot be used is replaced
+    }
   }
 
   #encode({ copy, ageMs }: Kept): string {
@@ -83,29 +95,36 @@ export class Cache {
       form: FORM,
       epoch: copy.epoch,
       revision: copy.revision,
+      changed: copy.changed,
       knownAt: Math.max(0, Math.floor(Date.now() - ageMs)),
       records: copy.names().map((name) => [name, copy.get(name)!.record]),
       unreadable: [...copy.unreadable],
     } satisfies Content);
-    return `${FIRST_LINE}\n${sha256(json)}\n${json}\n`;
+    this.#head = `${FIRST_LINE}\n${sha256(json)}`;
+    return `${this.#head}\n${json}\n`;
   }
 
-  #decode(text: string): Kept {
+  #parse(text: string): Content {
     const [first, sum, json = ""] = text.split("\n", 3).map((line) => line.trim());
     if (first !== FIRST_LINE) throw new Error("it is not a cache file as this package writes it");
     if (sum !== sha256(json)) throw new Error("it is cut off or was changed");
     const content = JSON.parse(json) as Content;
     if (content.owner !== this.#owner) throw new Error("it belongs to another environment or token");
-    const copy = new Copy(content.epoch, content.revision);
+    return content;
+  }
+
+  #decode(text: string): Kept {
+    const content = this.#parse(text);
+    const copy = new Copy(content.epoch, content.revision, content.changed);
     for (const [name, record] of content.records) copy.update(name, record);
     for (const [name, why] of content.unreadable) copy.unreadable.set(name, why);
-    const age = Date.now() - content.knownAt;
-    return {
-      copy,
-      ageMs: age < -CLOCK_SLACK_MS ? Infinity : Math.max(0, age),
-      complete: content.form === FORM && copy.unreadable.size === 0,
-    };
+    return { copy, ageMs: ageOf(content), complete: content.form === FORM && copy.unreadable.size === 0 };
   }
+}
+
+function ageOf({ knownAt }: Content): number {
+  const age = Date.now() - knownAt;
+  return age < -CLOCK_SLACK_MS ? Infinity : Math.max(0, age);
 }
 
 function sha256(text: string): string {

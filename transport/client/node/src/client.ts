@@ -115,11 +115,11 @@ export class Client {
       this.#source.track(event, context, value);
     } catch (error) {
       const message = `the event ${quoted(event)} is not reported: ${messageOf(error)}`;
-      if (this.#source.events.isNew(message)) this.#source.events.warn(message);
+      this.#source.events.warn(message, message, { limited: true });
     }
   }
 
-  /** Calls the listener for each such event from now on. It returns the function that ends this. */
+  /** Calls the listener for each such event, and first for those that still hold. It returns the function that ends this. */
   on(kind: EventKind, listener: (event: ClientEvent) => unknown): () => void {
     return this.#source.events.on(kind, listener);
   }
@@ -135,8 +135,8 @@ export class Client {
     return [...this.#source.copy.unreadable.keys()].sort();
   }
 
-  /** Sends events and usage now, for a process that is frozen between requests. What no server takes is tried again later. */
-  flush(): Promise<void> {
+  /** Sends events and usage now, for a process that is frozen between requests. It tells whether a server took the events. */
+  flush(): Promise<boolean> {
     return this.#source.flush();
   }
 
@@ -146,26 +146,26 @@ export class Client {
   }
 
   #evaluate(key: string, type: Type, context: Context | undefined): Result {
-    let result = this.#answer(key, context);
-    if (result.value !== undefined && typeof result.value !== type) {
-      result = failure("TYPE_MISMATCH", `its type is ${typeof result.value}, not ${type}`);
-    }
+    const result = this.#answer(key, type, context);
     if (result.errorCode !== undefined) this.#report(key, result);
     if (this.#hooks) {
-      const exposure = { ...result, key, context, revision: this.#source.copy.revision };
+      const exposure = { ...result, key, context, revision: this.#source.copy.changed };
       for (const hook of this.#hooks) this.#source.events.call("a hook", hook, exposure);
     }
     return result;
   }
 
-  #answer(key: string, context: Context | undefined): Result {
+  #answer(key: string, type: Type, context: Context | undefined): Result {
     const source = this.#source;
     const { copy } = source;
     if (copy.epoch === "") return NOT_READY;
     if (this.#whenStale && source.stale) return this.#whenStale; // only those who asked for it pay for reading the clock
     const flag = copy.flags.get(key);
     if (!flag) return copy.unreadable.has(key) ? UNREADABLE : NOT_FOUND;
-    const result = copy.evaluateFlag(flag, context);
+    let result = copy.evaluateFlag(flag, context);
+    if (result.value !== undefined && typeof result.value !== type) {
+      result = failure("TYPE_MISMATCH", `its type is ${typeof result.value}, not ${type}`);
+    }
     try {
       source.evaluated(flag, result, context); // reads the context once more
     } catch (error) {
@@ -176,16 +176,15 @@ export class Client {
 
   #report(key: string, result: Result): void {
     if (result === NOT_READY || result === UNREADABLE || result === this.#whenStale) return; // their causes have events of their own
-    const { events } = this.#source;
-    const topic = `flag ${quoted(key)}: ${result.errorCode}`;
-    if (!events.isNew(topic)) return;
-    events.report("WARNING", new Error(`${topic}: ${result.errorMessage}; your default is served`), [key], result.errorCode);
+    const { errorCode, errorMessage } = result;
+    const topic = `flag ${quoted(key)}: ${errorCode}`;
+    this.#source.events.warn(topic, `${topic}: ${errorMessage}; your default is served`, { flags: [key], errorCode, limited: true });
   }
 
   #details<T>(key: string, type: Type, otherwise: T, context: Context | undefined): Details<T> {
     const { value = otherwise, variant, reason, ruleId, label, errorCode, errorMessage } = this.#evaluate(key, type, context);
     const { copy, ageMs, stale } = this.#source;
-    const { revision } = copy;
+    const revision = copy.changed;
     const metadata = copy.flags.get(key)?.metadata ?? NO_METADATA;
     return { key, value: value as T, variant, reason, ruleId, label, errorCode, errorMessage, revision, ageMs, stale, metadata };
   }

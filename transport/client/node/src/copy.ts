@@ -11,6 +11,8 @@ export class Copy extends Environment {
     readonly epoch = "",
     /** Everything up to it is here. */
     public revision = 0,
+    /** The revision of its last change, which answers carry. */
+    public changed = revision,
   ) {
     super();
   }

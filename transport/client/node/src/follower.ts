@@ -55,7 +55,7 @@ export class Follower {
     let alarm = giveUpAfter(this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
     closed.addEventListener("abort", stop);
     const began = performance.now();
-    const request = { ...this.replica.begin(), reportsUse: this.reportsUse, form: FORM };
+    const request = { ...this.replica.begin(), reportsUse: this.reportsUse, form: FORM, memberEdits: true };
     try {
       for await (const { frame } of this.server.stream(SyncService.method.follow, request, stream.signal)) {
         if (frame.case === "goAway") return Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs)));
@@ -80,14 +80,19 @@ export class Follower {
 
   /** Reports an outage once, and again only for a refusal that somebody has to act on. It returns the pause. */
   #lost(cause: unknown): number {
-    const why = messageOf(cause)
-      .replace(/^aborted$/, "the connection was lost")
-      .replace(/^write EPROTO.*wrong version number.*/s, "it does not speak TLS; check the port, or write http://");
-    const error = new Error(`following ${this.server.address} failed: ${why}`, { cause });
+    const error = new Error(`following ${this.server.address} failed: ${describe(cause)}`, { cause });
     const topic = cause instanceof Refusal && cause.lasting ? cause.code : "outage";
     this.replica.lose(error);
-    if (!this.#reported.has(topic)) this.events.report("ERROR", error);
+    if (!this.#reported.has(topic)) this.events.disconnected(error);
     this.#reported.add(topic);
     return backoff(this.#failures++);
   }
+}
+
+/** Why a stream failed, with the way out where Node's own words lack it. */
+function describe(cause: unknown): string {
+  return messageOf(cause)
+    .replace(/^aborted$/, "the connection was lost")
+    .replace(/^write EPROTO.*wrong version number.*/s, "it does not speak TLS; check the port, or write http://")
+    .replace(/^(unable to (verify|get)|self.signed)[^;]*/, "$&; give its authority in the option agent: new https.Agent({ ca })");
 }

@@ -4,6 +4,7 @@ import { Copy } from "./copy.js";
 import { SEGMENT } from "./evaluator/clause.js";
 import { isObject, isScalar, type Context } from "./evaluator/context.js";
 import type { FlagDefinition, SegmentDefinition, Value } from "./evaluator/definition.js";
+import { checkFlag } from "./evaluator/flag.js";
 import { Events } from "./events.js";
 import type { Exposure, Options } from "./options.js";
 import type { Source } from "./source.js";
@@ -35,7 +36,7 @@ export class Flags extends Client {
       started: Promise.resolve(),
       evaluated: () => {},
       track: (event, context, value) => void tracked.push({ event, context, value }),
-      flush: () => Promise.resolve(),
+      flush: () => Promise.resolve(true),
       close: () => Promise.resolve(),
     };
     super({ addr: [], hooks: [(exposure) => exposures.push(exposure), ...hooks] }, source);
@@ -53,6 +54,7 @@ export class Flags extends Client {
 
   /** Sets a flag of any shape. */
   define(flag: FlagDefinition): this {
+    checkFlag(flag); // with a misspelt `enabled` it would pass for a disabled flag, which is never refused
     this.#source.copy.put(flag.key, JSON.stringify(flag));
     return this.#changed(flag.key);
   }
@@ -71,7 +73,7 @@ export class Flags extends Client {
   #changed(name: string): this {
     const { copy, events } = this.#source;
     const flags = copy.touchedBy([name]);
-    copy.revision++;
+    copy.changed = ++copy.revision;
     if (flags.length > 0) events.emit({ kind: "CHANGED", flags });
     return this;
   }

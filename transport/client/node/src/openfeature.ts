@@ -9,7 +9,14 @@ import type {
   TrackingEventDetails,
 } from "@openfeature/server-sdk";
 import { Client } from "./client.js";
+import type { ClientEvent, EventKind } from "./events.js";
 import { checkOptions, type Details, type Options } from "./options.js";
+
+const STATES = [
+  ["READY", ProviderEvents.Ready],
+  ["STALE", ProviderEvents.Stale],
+  ["ERROR", ProviderEvents.Error],
+] as const;
 
 /** Evaluates the flags of one environment in your process. OpenFeature starts and stops it, and may start it again. */
 export class HoistProvider implements Provider {
@@ -30,14 +37,17 @@ export class HoistProvider implements Provider {
   async initialize(): Promise<void> {
     if (this.#client) return this.#client.ready();
     const client = (this.#client = this.#from instanceof Client ? this.#from : new Client(this.#from));
+    this.#subscriptions.push(
+      client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
+    );
+    let announced: EventKind = "ERROR";
     try {
       await client.ready();
+      announced = "READY";
     } finally {
-      if (this.#client === client) this.#forwardEvents(client); // OpenFeature itself announces how the start went
+      // OpenFeature itself announces how the start went: READY also for an old cache file. What holds has to come after that.
+      setImmediate(() => this.#client === client && this.#forwardStates(client, announced));
     }
-    // That is READY also for an old cache file, so the correction has to come after it.
-    if (!client.status().stale) return;
-    setImmediate(() => this.#client === client && client.status().stale && this.events.emit(ProviderEvents.Stale));
   }
 
   /** Stops following, sends what is left and saves the cache file. */
@@ -69,13 +79,14 @@ export class HoistProvider implements Provider {
     this.#client?.track(event, context, details?.value);
   }
 
-  #forwardEvents(client: Client): void {
-    this.#subscriptions = [
-      client.on("READY", () => this.events.emit(ProviderEvents.Ready)),
-      client.on("STALE", () => this.events.emit(ProviderEvents.Stale)),
-      client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
-      client.on("ERROR", ({ error }) => this.events.emit(ProviderEvents.Error, { message: error?.message })),
-    ];
+  #forwardStates(client: Client, announced: EventKind | undefined): void {
+    for (const [kind, event] of STATES) {
+      const forward = ({ error }: ClientEvent) => {
+        if (kind !== announced) this.events.emit(event, { message: error?.message });
+        announced = undefined;
+      };
+      this.#subscriptions.push(client.on(kind, forward));
+    }
   }
 }
 

@@ -40,7 +40,7 @@ export interface Details<T> extends Omit<Result, "value"> {
   readonly key: string;
   /** The caller's default after an error, and where the flag serves no value. */
   readonly value: T;
-  /** Everything up to this revision was known. */
+  /** Of the last change in the environment. */
   readonly revision: number;
   /** How long ago the data was known to be current; Infinity if it never was. */
   readonly ageMs: number;
@@ -56,7 +56,7 @@ export interface Exposure extends Result {
   readonly key: string;
   /** The caller's own object, not a copy. */
   readonly context: Context | undefined;
-  /** Everything up to this revision was known. */
+  /** Of the last change in the environment. */
   readonly revision: number;
 }
 

@@ -105,6 +105,7 @@ export class Replica implements Kept {
     this.copy = next;
     this.complete = true;
     this.error = undefined;
+    this.events.connected();
     this.#knownAt = Math.max(this.#knownAt, knownAt ?? -Infinity);
     if (next !== before || changed.length > 0) this.version++;
     // Changes first: whoever hears READY has heard of everything that was missed until then.
@@ -125,7 +126,9 @@ export class Replica implements Kept {
       .map((name) => unreadable.get(name))
       .join("; ");
     const advice = "their last known state is served, or your default; upgrade this package";
-    this.events.report("WARNING", new Error(`cannot read ${names.length} of the definitions (${reasons}): ${advice}`), names);
+    this.events.warn(`unreadable ${names.join()}`, `cannot read ${names.length} of the definitions (${reasons}): ${advice}`, {
+      flags: names,
+    });
   }
 
   #tellAge(): void {

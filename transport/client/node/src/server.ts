@@ -11,6 +11,9 @@ const END_OF_STREAM = 2;
 /** Servers cut frames at about 1 MiB. */
 const MAX_MESSAGE_BYTES = 16 << 20;
 
+/** What Connect makes of an answer without an error of its own, such as that of a proxy. */
+const CODES_OF_STATUS: Record<number, string> = { 400: "internal", 401: "unauthenticated", 403: "permission_denied", 404: "unimplemented" };
+
 type Method<I, O> = DescMethod & { input: I; output: O };
 
 /** A server has refused a call. */
@@ -100,7 +103,9 @@ export class Server {
     const answered = response.headers["content-type"] ?? "no content type";
     if (response.statusCode === 200 && answered.startsWith(type)) return response;
     const refusal = answered.includes("json") ? refusalIn(await readAll(response)) : void response.destroy();
-    throw refusal ?? new Error(`the answer (HTTP ${response.statusCode}, ${answered}) is not one of hoist; check addr and any proxy`);
+    if (refusal) throw refusal;
+    const message = `the answer (HTTP ${response.statusCode}, ${answered}) is not one of hoist; check addr and any proxy`;
+    throw new Refusal(CODES_OF_STATUS[response.statusCode!] ?? "unavailable", message);
   }
 }
 

@@ -20,7 +20,7 @@ export interface Source {
   evaluated(flag: Flag, result: Result, context: Context | undefined): void;
   /** Notes what somebody did. */
   track(event: string, context: Context, value: number): void;
-  /** Sends what was noted. */
-  flush(): Promise<void>;
+  /** Sends what was noted, and tells whether a server took the events. */
+  flush(): Promise<boolean>;
   close(): Promise<void>;
 }

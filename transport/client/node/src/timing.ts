@@ -9,7 +9,7 @@ export function pause(ms: number, signal: AbortSignal): Promise<boolean> {
 }
 
 /** Does a job after every pause, and once more at the signal. */
-export async function repeat(pauseMs: () => number, signal: AbortSignal, job: () => Promise<void>): Promise<void> {
+export async function repeat(pauseMs: () => number, signal: AbortSignal, job: () => Promise<unknown>): Promise<void> {
   while (await pause(pauseMs(), signal)) await job();
   await job();
 }

@@ -30,7 +30,7 @@ export class Tracker {
   /** In their order, because an outcome counts only after an exposure. */
   readonly #queue: Event[] = [];
   #dropped = 0;
-  #sending = Promise.resolve();
+  #sending = Promise.resolve(true);
   readonly #shown = new Set<string>();
   #shownSince = performance.now();
   /** A split for each attribute by which experiments tell people apart, at one version of the replica. */
@@ -69,15 +69,15 @@ export class Tracker {
     this.#put({ event, units, value, at: timestampNow(), id: randomUUID() });
   }
 
-  /** Sends all that is there, after any sending that is under way. It never rejects. */
-  send(): Promise<void> {
+  /** Sends all that is there, after any sending that is under way, and tells whether a server took it. It never rejects. */
+  send(): Promise<boolean> {
     return (this.#sending = this.#sending.then(() => this.#drain()));
   }
 
   /** Says what is lost for good. */
   close(): void {
     const lost = this.#queue.splice(0).length + this.#dropped;
-    if (lost > 0) this.events.warn(`${lost} events of experiments were not sent before the client was closed`);
+    if (lost > 0) this.events.log(`${lost} events of experiments were not sent before the client was closed`);
   }
 
   #put(event: Event): boolean {
@@ -87,37 +87,39 @@ export class Tracker {
     return fits;
   }
 
-  async #drain(): Promise<void> {
+  async #drain(): Promise<boolean> {
     if (performance.now() - this.#shownSince > SHOWN_AGAIN_MS) {
       this.#shown.clear();
       this.#shownSince = performance.now();
     }
+    let taken = true;
     // Only what is there now: under steady traffic the queue is never empty.
     for (let left = this.#queue.length; left > 0;) {
       let bytes = 0;
       const batch = this.#queue.slice(0, BATCH_EVENTS).filter((event) => (bytes += sizeOf(event)) <= BATCH_BYTES);
-      if (!(await this.#deliver(batch))) return;
+      try {
+        await this.#deliver(batch);
+      } catch (error) {
+        // The batch stays for the next time. One that is sent twice counts once, by its ids and times.
+        if (!(error instanceof Refusal && error.lasting)) return false;
+        this.events.warn("events refused", `events of experiments were refused: ${error.message}`);
+        taken = false;
+      }
       this.#queue.splice(0, batch.length);
       left -= batch.length || left;
     }
-    if (this.#dropped === 0) return;
-    this.events.warn(`${this.#dropped} events of experiments were dropped: no server took them in time, or an id was too long`);
-    this.#dropped = 0;
+    if (this.#dropped > 0) {
+      this.events.log(`${this.#dropped} events of experiments were dropped: no server took them in time, or an id was too long`);
+      this.#dropped = 0;
+    }
+    return taken;
   }
 
-  /** Tells whether the batch is done with. One that is sent twice counts once, by its ids and times. */
-  async #deliver(batch: Event[]): Promise<boolean> {
-    try {
-      const [exposures, outcomes] = [batch.filter((event) => "flag" in event), batch.filter((event) => "id" in event)];
-      for (const { result, events, detail } of (await this.record({ exposures, outcomes, sentAt: timestampNow() })).results) {
-        if (detail && this.events.isNew(`events ${result}`))
-          this.events.warn(`${events} events of experiments were not counted: ${detail}`);
-      }
-    } catch (error) {
-      if (!(error instanceof Refusal && error.lasting)) return false;
-      if (this.events.isNew("events refused")) this.events.warn(`events of experiments were refused: ${error.message}`);
+  async #deliver(batch: Event[]): Promise<void> {
+    const [exposures, outcomes] = [batch.filter((event) => "flag" in event), batch.filter((event) => "id" in event)];
+    for (const { result, events, detail } of (await this.record({ exposures, outcomes, sentAt: timestampNow() })).results) {
+      if (detail) this.events.warn(`events ${result}`, `${events} events of experiments were not counted: ${detail}`);
     }
-    return true;
   }
 }
 

@@ -114,8 +114,9 @@ export class Upstream implements Source {
     this.#tracker.track(event, context, value);
   }
 
-  async flush(): Promise<void> {
-    await Promise.all([this.#tracker.send(), this.#usage?.send()]);
+  async flush(): Promise<boolean> {
+    const [taken] = await Promise.all([this.#tracker.send(), this.#usage?.send()]);
+    return taken;
   }
 
   async close(): Promise<void> {

@@ -33,7 +33,7 @@ export class Usage {
     } catch (error) {
       // Outages and tokens that have ended break the stream too, and are reported there.
       const own = error instanceof Refusal && error.lasting && error.code !== "unauthenticated";
-      if (own && this.events.isNew("usage")) this.events.warn(`the use of flags was not reported: ${error.message}`);
+      if (own) this.events.warn("usage", `the use of flags was not reported: ${error.message}`);
     }
   }
 }

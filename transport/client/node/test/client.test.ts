@@ -77,12 +77,15 @@ test("hooks and listeners that fail are logged once and stop nothing", async () 
   assert.deepEqual(log, ["hoist: a hook failed: broken", "hoist: a listener of CHANGED failed: broken"]);
 });
 
-test("a wrong call of track is logged", () => {
+test("a wrong call of track gives an event and a log line", async () => {
   const { flags, log } = logged();
+  const warnings: unknown[] = [];
+  flags.on("WARNING", (event) => warnings.push(event));
   flags.track("", {});
   flags.track("purchase", "ann" as never);
   flags.track("purchase", { targetingKey: "ann" }, NaN);
-  assert.deepEqual([flags.tracked, log.length], [[], 3]);
+  await nextTurn();
+  assert.deepEqual([flags.tracked, log.length, warnings.length], [[], 3, 3]);
 });
 
 test("no caller can change the value of another", () => {
@@ -111,6 +114,7 @@ test("hoisttest follows segments and prerequisites, and keeps exposures", async 
   );
   assert.throws(() => flags.set("c", [] as never), /"c": a flag serves/);
   assert.throws(() => flags.define(flag("c", { attribute: "a", operator: "equals" })), /"c": the operator "equals" is unknown/);
+  assert.throws(() => flags.define({ ...flag("c"), enabled: undefined, enable: true } as never), /unknown member "enable"/);
 });
 
 test("wrong options are named before anything starts", () => {

@@ -9,7 +9,7 @@ import * as sync from "../src/api/hoist/v1/sync_pb.js";
 import { envelope } from "../src/server.js";
 import { until, type Scope } from "./helpers.js";
 
-type Frame = MessageInitShape<typeof sync.FollowResponseSchema>["frame"];
+export type Frame = MessageInitShape<typeof sync.FollowResponseSchema>["frame"];
 type Record = MessageInitShape<typeof sync.RecordSchema>;
 
 export const record = <T extends { key: string }>(flag: T) => ({

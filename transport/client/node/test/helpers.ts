@@ -11,6 +11,9 @@ export interface Scope {
   after(cleanUp: () => unknown): void;
 }
 
+/** Of events. */
+export const KINDS = ["READY", "STALE", "CHANGED", "ERROR", "WARNING"] as const;
+
 /** A logger for tests that do not look at the log. */
 export const quiet = { warn: () => {} };
 
@@ -42,7 +45,7 @@ export function watch(t: Scope, options: Options) {
   const events: ClientEvent[] = [];
   const client = new Client({ startTimeoutMs: 60_000, logger: { warn: (line) => void log.push(line) }, ...options });
   t.after(() => client.close());
-  for (const kind of ["READY", "STALE", "CHANGED", "ERROR", "WARNING"] as const) client.on(kind, (event) => events.push(event));
+  for (const kind of KINDS) client.on(kind, (event) => events.push(event));
   let seen = 0;
   /** Waits for an event that is later than the last one that was waited for. */
   async function next(kind: EventKind): Promise<ClientEvent> {

@@ -36,15 +36,21 @@ test("answers like the server, and hears of kills and deletions", async (t) => {
   assert.equal(client.booleanDetails("gift-cards", true).errorCode, "FLAG_NOT_FOUND");
 });
 
-test("a segment of several frames arrives whole", async (t) => {
+test("a segment of several frames arrives whole, and follows its edits", async (t) => {
   const include = Array.from({ length: 60_000 }, (_, i) => `größere-kundin-${i}`);
   const hoist = await startHoist(t, {
     flags: [flag("a", { operator: "segment", values: ["many"] })],
     segments: [{ key: "many", include }],
   });
-  const { client } = watch(t, hoist.options);
+  const { client, next, log } = watch(t, hoist.options);
   await client.ready();
-  assert.ok(include.every((targetingKey) => client.boolean("a", false, { targetingKey })));
+  const member = (targetingKey?: string) => client.boolean("a", false, { targetingKey });
+  assert.ok(include.every(member));
+  for (const command of ["add many zoe", `remove many ${include[0]}`]) {
+    await hoist.run(`segment ${command}`);
+    assert.deepEqual((await next("CHANGED")).flags, ["a"]);
+  }
+  assert.deepEqual([member("zoe"), member(include[0]), member(include[1]), log], [true, false, true, []]);
 });
 
 test("goes on at the next address when an edge dies", async (t) => {
@@ -67,7 +73,13 @@ test("TLS trusts the authority of the agent, and no stranger", async (t) => {
   const file = (name: string) => join(hoist.home, "certificates", name);
   const { addr } = await hoist.edge("--tls-cert-file", file("127.0.0.1.pem"), "--tls-key-file", file("127.0.0.1.key"));
   await watch(t, { ...hoist.options, addr, agent: new Agent({ ca: readFileSync(file("ca.pem")) }) }).client.ready();
-  assert.match(String((await watch(t, { ...hoist.options, addr }).next("ERROR")).error), /certificate/);
+  for (const [wrong, advice] of [
+    [addr, /failed: .*certificate.*the option agent/],
+    [addr.replace("https:", "http:"), /failed: .*https:\/\//],
+    [hoist.addr.replace("http:", "https:"), /failed: .*write http:\/\//],
+  ] as const) {
+    assert.match(String((await watch(t, { ...hoist.options, addr: wrong }).next("ERROR")).error), advice);
+  }
 });
 
 test("a token that ends is reported once, and what was known is served", async (t) => {
@@ -128,9 +140,10 @@ test("the cache file", async (t) => {
   }
 
   await t.test("stops nothing when it cannot be written", async (t) => {
-    const { client, log } = watch(t, { ...hoist.options, cacheFile: scratch() });
+    const { client, log, kinds } = watch(t, { ...hoist.options, cacheFile: scratch() });
     await client.ready();
     await client.close();
     assert.match(log.join(), /could not be written/);
+    assert.deepEqual(kinds(), ["WARNING", "READY", "WARNING"]);
   });
 });

@@ -1,12 +1,15 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
 import type { ServerResponse } from "node:http";
+import { join } from "node:path";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { RecordKind } from "../src/api/hoist/v1/sync_pb.js";
 import { backoff } from "../src/follower.js";
 import { Client, type Options } from "../src/index.js";
 import { envelope } from "../src/server.js";
-import { config, difference, encode, goAway, progress, record, snapshot, startFake } from "./fake.js";
-import { flag, quiet, until, watch, type Scope } from "./helpers.js";
+import { config, difference, encode, goAway, progress, record, snapshot, startFake, type Frame } from "./fake.js";
+import { flag, KINDS, quiet, scratch, until, watch, type Scope } from "./helpers.js";
 
 /** A client that serves the config `a` as "five" at revision 5. */
 async function following(t: Scope, options: Partial<Options> = {}, ageMs = 0n) {
@@ -27,6 +30,15 @@ test("a server that lags is not served until it has caught up", async (t) => {
   assert.deepEqual((await next("CHANGED")).flags, ["b"]);
   assert.equal(client.string("a", ""), "five");
   assert.deepEqual(kinds(), ["READY", "CHANGED"]);
+});
+
+test("an answer has the revision of the last change, as on servers", async (t) => {
+  const cacheFile = join(scratch(), "flags");
+  const { client, fake, stream } = await following(t, { cacheFile });
+  stream.send(difference(5n, 6n, [config("a", "six")]), progress(9n));
+  await until(() => client.status().revision === 9);
+  await client.close();
+  for (const each of [client, watch(t, { addr: fake.addr, cacheFile }).client]) assert.equal(each.stringDetails("a", "").revision, 6);
 });
 
 test("an old difference changes nothing, and a gap asks for a snapshot", async (t) => {
@@ -58,6 +70,28 @@ test("half a difference is never served; pieces may end anywhere", async (t) => 
   for (const byte of encode(difference(5n, 6n, [head], true), difference(5n, 6n, [tail]))) await nextTurn(response.write(Buffer.of(byte)));
   await next("CHANGED");
   assert.deepEqual([client.string("a", ""), client.string("b", "")], ["five", "😀"]);
+});
+
+test("a long segment is edited", async (t) => {
+  function edit(from: bigint, to: bigint, remove: string[], append: string[], included: number, upserts = [config("a", "five")]): Frame {
+    return { case: "difference", value: { epoch: "e", from, to, upserts, memberEdits: [{ segment: "s", remove, append, included }] } };
+  }
+  const members = (client: Client) => [..."abcde"].filter((targetingKey) => client.boolean("f", false, { targetingKey })).join("");
+  const cacheFile = join(scratch(), "flags");
+  const { client, fake, stream, next } = await following(t, { cacheFile });
+  assert.ok(stream.asked.memberEdits);
+  const segment = { ...record({ key: "s", include: ["a", "b", "b"] }), kind: RecordKind.SEGMENT };
+  stream.send(difference(5n, 6n, [segment, record(flag("f", { operator: "segment", values: ["s"] }))]));
+  await next("CHANGED");
+  stream.send(edit(6n, 7n, ["a"], ["c"], 2));
+  assert.deepEqual([(await next("CHANGED")).flags, members(client)], [["f"], "bc"]);
+  stream.send(edit(6n, 8n, ["b"], ["c", "a", "d"], 3)); // it overlaps
+  assert.deepEqual([(await next("CHANGED")).flags, members(client)], [["f"], "acd"]);
+  stream.send(edit(8n, 9n, [], ["e"], 9, [config("a", "half")]));
+  assert.equal((await fake.accept()).asked.epoch, "");
+  assert.deepEqual([members(client), client.string("a", "")], ["acd", "five"]);
+  await client.close();
+  assert.equal(members(watch(t, { addr: fake.addr, cacheFile }).client), "acd");
 });
 
 test("a kill arrives beside definitions of an unknown form, and within one", async (t) => {
@@ -134,6 +168,47 @@ test("open says why there are no flags", async (t) => {
   await assert.rejects(Client.open({ addr, startTimeoutMs: 20, logger: quiet }), /no flags yet: no server has answered/);
 });
 
+test("a late listener first hears how things stand", async (t) => {
+  const cacheFile = join(scratch(), "flags");
+  writeFileSync(cacheFile, "half");
+  const { client, fake, stream, next } = await following(t, { cacheFile }, 60_000n);
+  async function standing() {
+    const heard: string[] = [];
+    const ends = KINDS.map((kind) => client.on(kind, () => heard.push(kind)));
+    await nextTurn();
+    for (const end of ends) end();
+    return heard;
+  }
+  assert.deepEqual(await standing(), ["STALE", "WARNING"]);
+  stream.response.destroy();
+  await next("ERROR");
+  assert.deepEqual(await standing(), ["STALE", "ERROR", "WARNING"]);
+  const second = await fake.accept();
+  second.send(difference(5n, 6n, [config("b", "")]));
+  await next("CHANGED");
+  assert.deepEqual(await standing(), ["STALE", "WARNING"]);
+  second.send(progress(6n));
+  await next("READY");
+  assert.deepEqual(await standing(), ["READY", "WARNING"]);
+});
+
+for (const [name, revision, epoch, ageMs, want] of [
+  ["an older revision", 4n, "e", 0n, "five"],
+  ["an epoch that was left behind", 9n, "old", 600_000n, "five"],
+  ["a newer revision", 6n, "e", 0n, "other"],
+  ["a restored cluster", 1n, "new", 0n, "other"],
+] as const) {
+  test(`a shared cache file keeps the newest, beside ${name}`, async (t) => {
+    const [fake, cacheFile] = [await startFake(t), join(scratch(), "flags")];
+    const other = watch(t, { addr: fake.addr, cacheFile }).client;
+    await (await following(t, { cacheFile }, 60_000n)).client.close();
+    (await fake.accept()).send(snapshot(revision, [config("a", "other")], epoch), progress(revision, ageMs, epoch));
+    await other.ready();
+    await other.close();
+    assert.equal(watch(t, { addr: fake.addr, cacheFile }).client.string("a", ""), want);
+  });
+}
+
 test("pauses double up to 30 s", (t) => {
   t.mock.method(Math, "random", () => 0.5);
   assert.deepEqual([0, 1, 2, 6, 5000].map(backoff), [250, 500, 1000, 15_000, 15_000]);
@@ -148,9 +223,9 @@ test("events and usage outlast an outage, hold only ids, and are sent once", asy
   fake.calls.status = 503;
   client.boolean("b", false, ann);
   for (let i = 0; i < 20_004; i++) client.track("purchase", ann, i);
-  await client.flush();
+  assert.equal(await client.flush(), false);
   fake.calls.status = 200;
-  await client.flush();
+  assert.equal(await client.flush(), true);
   client.boolean("b", false, ann);
   await client.close();
   const { batches, used } = fake.calls;
@@ -172,4 +247,27 @@ test("without reportUse no key leaves the process", async (t) => {
   client.string("a", "");
   await client.close();
   assert.deepEqual([stream.asked.reportsUse, fake.calls.used], [false, []]);
+});
+
+test("who got the default for a wrong type was shown no variant", async (t) => {
+  const { client, fake, stream, next } = await following(t);
+  const split = { weights: [{ variant: "on", weight: 100_000 }] };
+  stream.send(difference(5n, 6n, [record({ ...flag("b"), rules: [], default: { split, label: "experiment/x" } })]));
+  await next("CHANGED");
+  client.string("b", "mine", { targetingKey: "ann" });
+  await client.flush();
+  assert.deepEqual([fake.calls.batches.length, fake.calls.used], [0, ["b"]]);
+});
+
+test("keys from requests neither fill the log nor silence it", async (t) => {
+  const { client, fake, log } = await following(t, { reportUse: false });
+  for (let i = 0; i < 1100; i++) {
+    client.boolean(`flag-${i}`, false);
+    client.track(`event-${i}`, { targetingKey: "ann" }, NaN);
+  }
+  assert.equal(log.length, 1000);
+  fake.calls.status = 403; // as a proxy refuses, without an error of Connect
+  client.track("purchase", { targetingKey: "ann" });
+  await client.flush();
+  assert.match(log.at(-1)!, /were refused/);
 });

@@ -10,8 +10,9 @@ export const NOT_FOUND = failure("FLAG_NOT_FOUND", "there is no such flag");
 /** The metadata of a flag that has none. */
 export const NO_METADATA = Object.freeze({});
 
+/** Refuses a flag with an unknown member. */
 // prettier-ignore
-const checkFlag = members<FlagDefinition>(
+export const checkFlag = members<FlagDefinition>(
   "a flag",
   "key", "kind", "type", "name", "description", "owner", "tags", "annotations", "metadata", "temporary", "expires",
   "archived", "clientVisible", "value", "enabled", "variants", "off", "prerequisites", "rules", "default",

@@ -1,10 +1,14 @@
 """Servers that lag, fall silent or speak nonsense."""
 
+import base64
 import threading
+from pathlib import Path
 
 import pytest
 from support import HEAD, PATIENCE, Connect, Heard, Scripted, difference, envelope, progress, record, snapshot, until
 
+from hoistflags import Client
+from hoistflags._events import Observer
 from hoistflags._follower import backoff
 
 NONSENSE = {
@@ -35,12 +39,30 @@ def test_nonsense_gives_defaults_an_event_and_one_line(
         scripted.accept().send(NONSENSE[name]).end()
     stream = scripted.accept()
     assert heard.next("ERROR").error.isprintable()
-    assert len(caplog.messages) == 1
     details = flags.string_details("f", "mine")
     assert (details.value, details.error_code) == ("mine", "PROVIDER_NOT_READY")
+    assert len(caplog.messages) == 1
     stream.send(HEAD, envelope({"ofALaterRelease": {}}), snapshot(1, record("f", "theirs")))
     heard.next("READY")
     assert flags.string("f", "mine") == "theirs"
+
+
+def test_an_outage_of_several_servers_is_one_event(scripted: Scripted, connect: Connect) -> None:
+    flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b"])
+    observer, stream = Observer(flags._live), scripted.accept()
+    events = []
+    for answer in [b"SSH\r\n"] * 3 + [b"HTTP/1.0 401 -\r\n\r\n"] * 3:
+        stream.send(answer).end()
+        stream = scripted.accept()
+        events += observer.look()
+    assert [(event.kind, "unauthenticated" in event.error) for event in events] == [("ERROR", False), ("ERROR", True)]
+
+
+def test_a_server_that_hangs_does_not_use_up_the_start(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hoistflags._follower.SILENCE", 10 * PATIENCE)
+    monkeypatch.setattr("hoistflags._follower.FIRST_ANSWER", 0.1)
+    flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b"])
+    assert "timed out" in Heard(flags).next("ERROR").error
 
 
 def test_after_a_gap_a_server_that_lags_is_not_served(scripted: Scripted, connect: Connect) -> None:
@@ -54,6 +76,34 @@ def test_after_a_gap_a_server_that_lags_is_not_served(scripted: Scripted, connec
     stream.send(HEAD, difference(3, 8, record("f", 8)), difference(3, 4, record("f", 4)), progress(9))
     until(lambda: flags.status.revision == 9)
     assert flags.integer("f", 0) == 8
+
+
+def test_a_long_segment_is_edited(scripted: Scripted, connect: Connect, tmp_path: Path) -> None:
+    def edit(remove: list[str], append: list[str], included: int) -> list[dict[str, object]]:
+        return [{"segment": "s", "remove": remove, "append": append, "included": included}]
+
+    def members(flags: Client) -> str:
+        return "".join(key for key in "abcde" if flags.boolean_details("f", False, {"targetingKey": key}).rule_id)
+
+    body = base64.b64encode(b'{"key": "s", "include": ["a", "b", "b"]}').decode()
+    rule = {"id": "r", "if": [{"operator": "segment", "values": ["s"]}], "then": {"variant": "v"}}
+    flags, stream = connect(scripted.addr, cache_file=tmp_path / "flags"), scripted.accept()
+    assert stream.request["memberEdits"]
+    stream.send(HEAD, snapshot(1, record("f", True, rules=[rule]), {"kind": "RECORD_KIND_SEGMENT", "key": "s", "body": body}))
+    flags.wait_ready(PATIENCE)
+    heard = Heard(flags)
+    stream.send(difference(1, 2, memberEdits=edit(["a"], ["c"], 2)))
+    assert (heard.next("CHANGED").flags, members(flags)) == (("f",), "bc")
+    stream.send(difference(1, 3, memberEdits=edit(["b"], ["c", "a", "d"], 3)))  # it overlaps
+    assert (heard.next("CHANGED").flags, members(flags)) == (("f",), "acd")
+    stream.send(difference(3, 4, record("g", 1), memberEdits=edit([], ["e"], 9)))
+    assert scripted.accept().request["epoch"] == ""
+    assert (members(flags), flags.integer("g", 0)) == ("acd", 0)
+    flags.close()
+    again = connect(scripted.addr, cache_file=tmp_path / "flags")
+    assert members(again) == "acd"
+    scripted.accept().send(HEAD, difference(3, 4, memberEdits=edit([], ["e"], 4)))
+    until(lambda: members(again) == "acde")
 
 
 def test_half_a_difference_is_never_served(scripted: Scripted, connect: Connect) -> None:
@@ -94,6 +144,18 @@ def test_a_flag_of_a_newer_form_does_not_stop_a_kill(scripted: Scripted, connect
     assert flags.integer("new", 0) == 1
     stream.send(difference(3, 4, record("new", 4)))
     until(lambda: not flags.unreadable)
+
+
+def test_a_flag_that_was_never_readable_is_not_called_unknown(
+    scripted: Scripted, connect: Connect, caplog: pytest.LogCaptureFixture, tmp_path: Path
+) -> None:
+    with connect(scripted.addr, cache_file=tmp_path / "flags") as first:
+        scripted.accept().send(HEAD, snapshot(1, record("new", 1, novelty=True)))
+        first.wait_ready(PATIENCE)
+    caplog.clear()
+    flags = connect(scripted.addr, cache_file=tmp_path / "flags")
+    assert "upgrade" in flags.integer_details("new", 0).error
+    assert [message[:16] for message in caplog.messages] == ["cannot read new:"]
 
 
 @pytest.mark.parametrize(("when_stale", "want"), [("serve", (1, "STATIC")), ("default", (0, "DEFAULT")), ("error", (0, "ERROR"))])

@@ -3,6 +3,7 @@
 import hashlib
 import math
 import ssl
+import time
 from collections import UserDict
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
@@ -86,10 +87,10 @@ def test_every_letter_is_lowered_as_in_go() -> None:
         ("f", {"targetingKey": 7}, "INVALID_CONTEXT", "targetingKey must be a str"),
         ("f", {"targeting_key": "ann"}, "TARGETING_KEY_MISSING", "add 'targetingKey'"),
         ("f", None, "TARGETING_KEY_MISSING", "add 'targetingKey'"),
-        ("f", Broken(targetingKey="ann"), "GENERAL", "no database"),
+        ("f", Broken(targetingKey="ann"), "INVALID_CONTEXT", "no database"),
         ("one", STAFF, "TYPE_MISMATCH", "serves int, not bool"),
         ("a\nb", STAFF, "FLAG_NOT_FOUND", r"'a\nb'"),
-        ({}, STAFF, "GENERAL", "<dict>"),
+        ({}, STAFF, "FLAG_NOT_FOUND", "<dict>"),
     ],
 )
 def test_bad_input_gives_the_default_an_event_and_one_line(
@@ -102,6 +103,45 @@ def test_bad_input_gives_the_default_an_event_and_one_line(
         assert (details.value, details.reason, details.error_code) == (False, "ERROR", code)
         assert [heard.next("WARNING").error] == caplog.messages
         assert words in caplog.text
+
+
+def test_keys_from_requests_fill_neither_the_log_nor_silence_it(
+    scripted: Scripted, connect: Connect, caplog: pytest.LogCaptureFixture
+) -> None:
+    flags = connect(scripted.addr, report_use=False)
+    scripted.accept().send(HEAD, snapshot(1))
+    flags.wait_ready(PATIENCE)
+    for n in range(1100):
+        flags.boolean(f"flag-{n}", False)
+        flags.track(f"event-{n}", STAFF, math.nan)
+    assert len(caplog.messages) == 1000
+    scripted.report_status = 403
+    flags.track("purchase", STAFF)
+    flags.flush(PATIENCE)
+    assert "were refused" in caplog.text
+
+
+def test_a_warning_comes_again_after_an_hour(monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
+    with Flags() as flags:
+        heard = Heard(flags)
+        flags.boolean("f", False)
+        heard.next("WARNING")
+        monotonic = time.monotonic
+        monkeypatch.setattr("time.monotonic", lambda: monotonic() + 3601)
+        flags.boolean("f", False)
+        flags.boolean("f", False)
+        assert len(caplog.messages) == 2
+        assert heard.next("WARNING").flags == ("f",)
+
+
+async def coroutine(_: object) -> None:
+    """Nobody would await it."""
+
+
+@pytest.mark.parametrize("listener", [coroutine, "CHANGED"])
+def test_a_listener_that_cannot_be_called_is_refused(listener: Any) -> None:
+    with Flags() as flags, pytest.raises(ValueError, match="^listener .*async for"):
+        flags.subscribe(listener)
 
 
 def test_types_are_kept_apart() -> None:
@@ -139,6 +179,10 @@ def test_a_hook_that_fails_stops_nothing(scripted: Scripted, connect: Connect, c
         ("stale_after", 1),
         ("stale_after", "15s"),
         ("when_stale", "stale"),
+        ("hooks", print),
+        ("hooks", [coroutine]),
+        ("cache_file", True),
+        ("report_use", "false"),
         ("tls", "ca.pem"),
         ("tls", ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)),
     ],

@@ -3,6 +3,9 @@
 import pytest
 from support import HEAD, PATIENCE, STAFF, Connect, Scripted, record, snapshot, until
 
+from hoistflags._connect import Server
+from hoistflags._json import Fields
+
 
 def test_events_outlast_an_outage_and_carry_only_ids(scripted: Scripted, connect: Connect) -> None:
     experiment = {"label": "experiment/x", "split": {"by": "account", "weights": [{"variant": "v", "weight": 100_000}]}}
@@ -17,6 +20,23 @@ def test_events_outlast_an_outage_and_carry_only_ids(scripted: Scripted, connect
     until(lambda: scripted.reports)
     assert [event["units"] for event in scripted.reports[0]["exposures"]] == [{"account": "7"}]
     assert [event["units"] for event in scripted.reports[0]["outcomes"]] == [{"account": "7", "targetingKey": "ann"}]
+
+
+def test_a_flush_ends_under_steady_traffic(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("hoistflags._reporter._SEND_EVERY", PATIENCE)
+    flags, call = connect(scripted.addr, report_use=False), Server.call
+
+    def call_while_somebody_buys(server: Server, procedure: str, request: Fields, timeout: float) -> Fields:
+        if len(scripted.reports) < 5:
+            flags.track("purchase", STAFF)
+        return call(server, procedure, request, timeout)
+
+    flags.track("purchase", STAFF)
+    with monkeypatch.context() as patch:
+        patch.setattr(Server, "call", call_while_somebody_buys)
+        assert flags.flush(PATIENCE)
+    assert len(scripted.reports) == 1
+    flags.close()
 
 
 def test_events_are_bounded(

@@ -65,6 +65,15 @@ def test_a_segment_of_several_frames(hoist: Hoist, connect: Connect) -> None:
     hoist.run("apply long.json")
     late = connect(hoist.addr, token=hoist.token)
     until(lambda: all(client.boolean("new-checkout", False, {"targetingKey": keys[-1]}) for client in (flags, late)))
+    heard = Heard(flags)
+    for verb, key in [("add", "zoe"), ("remove", keys[0])]:
+        hoist.run(f"segment {verb} beta-testers {key}")
+        assert heard.next("CHANGED").flags == ("new-checkout",)
+    assert [flags.boolean_details("new-checkout", False, {"targetingKey": key}).rule_id == "beta" for key in ("zoe", keys[0])] == [
+        True,
+        False,
+    ]
+    assert flags._live.state.snapshot.segments["beta-testers"].edits  # the list was not sent again
 
 
 def test_the_next_address_takes_over(hoist: Hoist, connect: Connect) -> None:
@@ -111,7 +120,12 @@ def test_tls_with_a_client_certificate(hoist: Hoist, connect: Connect) -> None:
     tls.load_cert_chain(hoist.home / "shop.pem", hoist.home / "shop.key")
     with closing(hoist.edge("--tls-cert-file=127.0.0.1.pem", "--tls-key-file=127.0.0.1.key", "--tls-client-ca-file=ca.pem")) as edge:
         connect(f"https://{edge.host}", token=hoist.token, tls=tls).wait_ready(PATIENCE)
-        assert "CERTIFICATE_VERIFY_FAILED" in Heard(connect(f"https://{edge.host}", token=hoist.token)).next("ERROR").error
+        for addr, advice in [
+            (f"https://{edge.host}", "the option tls"),
+            (edge.addr, "https://"),
+            (f"https://{hoist.host}", "write http://"),
+        ]:
+            assert advice in Heard(connect(addr, token=hoist.token)).next("ERROR").error.partition(": ")[2]
 
 
 def test_the_server_counts_exposures_outcomes_and_use(hoist: Hoist, connect: Connect, caplog: pytest.LogCaptureFixture) -> None:

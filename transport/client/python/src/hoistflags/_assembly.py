@@ -47,7 +47,8 @@ class Assembly:
         if get(difference, "more", bool):
             return
         if (revision := whole(difference, "to")) > self.revision:
-            self._apply(replace(self.snapshot, revision=revision), each(difference, "removals", dict))
+            segments = self.snapshot.segments | dict(map(self._edited, each(difference, "memberEdits", dict)))
+            self._apply(replace(self.snapshot, revision=revision, segments=segments), each(difference, "removals", dict))
         self.begin()
 
     def progress(self, progress: Fields) -> None:
@@ -57,8 +58,21 @@ class Assembly:
 
     def _must_continue(self, epoch: str, revision: int) -> None:
         if not epoch or epoch != self.epoch or revision > self.revision:
-            self.epoch, self.revision = "", 0
-            raise ValueError("the stream does not continue what has arrived; the next one begins with a snapshot")
+            raise self._gap("the stream does not continue what has arrived")
+
+    def _edited(self, edit: Fields) -> tuple[str, Segment]:
+        """Return a segment after an edit of its include list. Some of the edit may be there already."""
+        key = get(edit, "segment", str)
+        if key in self.snapshot.segments and segment_name(key) not in self.snapshot.unreadable:
+            listed = dict.fromkeys(each(edit, "remove", str), False) | dict.fromkeys(each(edit, "append", str), True)
+            if (segment := self.snapshot.segments[key].edited(listed)).included == whole(edit, "included"):
+                return key, segment
+        raise self._gap(f"an edit does not fit segment {key!r}")
+
+    def _gap(self, what: str) -> ValueError:
+        """Forget the position, and return the error that ends the stream."""
+        self.epoch, self.revision = "", 0
+        return ValueError(f"{what}; the next stream begins with a snapshot")
 
     def _apply(self, base: Snapshot, removals: list[Fields]) -> None:
         if not base.epoch:

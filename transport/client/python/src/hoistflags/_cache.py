@@ -78,6 +78,8 @@ class Cache:
         head, body = self._read()
         records, count = body.splitlines(), get(head, "flags", int)
         flags, segments = _compile(Flag, records[:count]), _compile(Segment, records[count:])
+        edits = get(head, "edits", dict)
+        segments = {key: segment.edited(get(edits, key, dict)) for key, segment in segments.items()}
         unreadable = frozenset(each(head, "unreadable", str))
         snapshot = Snapshot(get(head, "epoch", str), get(head, "changed", int), flags, segments, unreadable)
         resumable = head.get("form") == FORM and len(flags) + len(segments) == len(records) and not unreadable
@@ -118,6 +120,7 @@ class Cache:
             "changed": snapshot.revision,
             "knownAt": max(0.0, time.time() - state.age),
             "flags": len(snapshot.flags),
+            "edits": {key: segment.edits for key, segment in snapshot.segments.items() if segment.edits},
             "unreadable": sorted(snapshot.unreadable),
         }
         items: list[Flag | Segment] = [*snapshot.flags.values(), *snapshot.segments.values()]

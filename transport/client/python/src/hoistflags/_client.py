@@ -19,7 +19,7 @@ from ._connect import Server
 from ._evaluator import Context, scalar
 from ._events import Observer, Subscription, stream
 from ._follower import Follower
-from ._getters import Getters, Hook, WhenStale, context_problem
+from ._getters import Getters, Hook, WhenStale, context_problem, is_plain_function
 from ._live import Event, Live, Status, log
 from ._reporter import Reporter
 
@@ -100,6 +100,10 @@ class Client(Getters):
             raise ValueError(f"stale_after must be a number of seconds, at least {_LEAST_STALE_AFTER}, not {stale_after!r}")
         if tls is not None and not isinstance(tls, ssl.SSLContext):
             raise ValueError("tls must be an SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
+        if cache_file is not None and not isinstance(cache_file, (str, os.PathLike)):
+            raise ValueError(f"cache_file must be a path such as '/var/lib/shop/flags', not {cache_file!r}")
+        if not isinstance(report_use, bool):  # the text "false" of a setting would count as true
+            raise ValueError(f"report_use must be True or False, not {report_use!r}")
         token, tenant, environment = _header("token", token), _header("tenant", tenant), _header("environment", environment)
         headers = {"Authorization": token and f"Bearer {token}", "X-Tenant-ID": tenant, "X-Hoist-Environment": environment}
         servers = [Server(address, {name: text for name, text in headers.items() if text}, tls) for address in _addresses(addr)]
@@ -162,6 +166,8 @@ class Client(Getters):
 
         It first hears how things stand. For a slow listener changes fold into one event.
         """
+        if not is_plain_function(listener):
+            raise ValueError("listener must be a function that is not async; in a coroutine, write: async for event in flags.events()")
         subscription = Subscription(self._live, listener)
         self._subscriptions.add(subscription)
         if not self._live.closed:
@@ -188,7 +194,7 @@ class Client(Getters):
                 raise ValueError(problem)
             self._track(event, context, number)
         except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
-            self._live.warn(f"track {event!r:.80}", f"event {event!r:.80} is not reported: {error}")
+            self._live.warn(f"track {event!r:.80}", f"event {event!r:.80} is not reported: {error}", limited=True)
 
     def _track(self, event: str, context: Context, value: float) -> None:
         if not (reporter := self._reporter):

@@ -18,6 +18,7 @@ from ._json import Fields, get, parse
 _ENVELOPE = struct.Struct(">BI")  # flags, length
 _END_OF_STREAM = 2
 _MAX_MESSAGE = 64 << 20  # servers cut frames at about 1 MiB
+_UNKNOWN_AUTHORITY = range(18, 22)  # codes of OpenSSL: self-signed, or no issuer is known
 
 
 class ServerError(Exception):
@@ -63,8 +64,10 @@ class Server:
             base, headers = self.address, headers | _proxy_headers(self._proxy)
         try:
             connection.request("POST", f"{base}/hoist.v1.{procedure}", body, headers)
-        except BaseException:
+        except BaseException as error:
             connection.close()
+            if advice := _tls_advice(error):
+                raise ConnectionError(advice) from error
             raise
         return connection
 
@@ -116,6 +119,15 @@ class Stream:
         """After a fork: drop this process's copy of the connection without a word, because the parent goes on using it."""
         with suppress(OSError):  # it has ended already
             os.close(self._socket.detach())
+
+
+def _tls_advice(error: BaseException) -> str:
+    """Return the way out of the two common mistakes with TLS, which OpenSSL's words lack."""
+    if isinstance(error, ssl.SSLCertVerificationError) and error.verify_code in _UNKNOWN_AUTHORITY:
+        return f"{error.verify_message}; give its authority in the option tls: ssl.create_default_context(cafile='ca.pem')"
+    if isinstance(error, ssl.SSLError) and error.reason in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"):
+        return "it does not speak TLS; check the port, or write http://"
+    return ""
 
 
 def _read(response: HTTPResponse, size: int) -> bytes:

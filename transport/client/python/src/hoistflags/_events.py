@@ -17,16 +17,16 @@ class Observer:
         self.live = live
         self._snapshot = live.state.snapshot
         self._told = ""  # READY or STALE
-        self._error = ""
-        self._warnings = 0
+        self._outage = ""
+        self._warnings: dict[tuple[str, ...], Event] = {}
 
     def look(self) -> list[Event]:
         """Return what happened since the last look."""
         state = self.live.state
         now = state.snapshot
-        events = list(self.live.warnings.copy().values())[self._warnings :]
-        self._warnings += len(events)
-        if self._error and not state.error:
+        heard, self._warnings = self._warnings, self.live.warnings.copy()
+        events = [event for name, event in self._warnings.items() if heard.get(name) is not event]
+        if self._outage and not state.outage:
             self._told = ""  # ERROR came after it, so it is said again
         if now.epoch:
             # Changes first: whoever hears READY has heard of everything that was missed until then.
@@ -36,9 +36,9 @@ class Observer:
             if standing.kind != self._told:
                 events.append(standing)
             self._snapshot, self._told = now, standing.kind
-        if state.error and state.error != self._error:
-            events.append(Event("ERROR", now.revision, error=state.error))
-        self._error = state.error
+        if state.outage and state.outage != self._outage:
+            events.append(Event("ERROR", now.revision, error=state.outage))
+        self._outage = state.outage
         return events
 
     def patience(self) -> float:

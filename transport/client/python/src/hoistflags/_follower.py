@@ -16,7 +16,7 @@ from ._live import Live, State, log
 
 # All in seconds.
 SILENCE = 15.0  # without a frame a connection counts as dead; servers send one every 2 s
-FIRST_ANSWER = 5.0  # the same for the next server after a go-away: data must not grow stale over one that is gone
+FIRST_ANSWER = 5.0  # the same after a go-away, and while addresses are untried: one dead host must not use up the start
 FIRST_PAUSE = 0.5
 LONGEST_PAUSE = 30.0
 
@@ -74,8 +74,10 @@ class Follower:
         """Read one stream until it is time for another server, and return the pause before that."""
         self._assembly.begin()
         began = time.monotonic()
-        request = {"epoch": self._assembly.epoch, "revision": str(self._assembly.revision), "reportsUse": self._reports_use, "form": FORM}
-        self._stream = Stream(self.upstream(), "SyncService/Follow", request, FIRST_ANSWER if self._live.state.connected else SILENCE)
+        position = {"epoch": self._assembly.epoch, "revision": str(self._assembly.revision)}
+        request: Fields = {**position, "reportsUse": self._reports_use, "form": FORM, "memberEdits": True}
+        hurried = self._live.state.connected or self._failures < len(self._servers) - 1
+        self._stream = Stream(self.upstream(), "SyncService/Follow", request, FIRST_ANSWER if hurried else SILENCE)
         with closing(self._stream), closing(self._stream.messages(SILENCE)) as frames:
             if self._stopped.is_set():  # while there was no stream to interrupt
                 return 0
@@ -120,20 +122,18 @@ class Follower:
         self._logged.clear()
         if not before.connected:
             log.info("following %s at revision %d", self.upstream().address, state.revision)
-        if names := sorted(state.snapshot.unreadable - before.snapshot.unreadable):
-            message = f"cannot read {describe(', '.join(names))}: the last known state is served, or your default; upgrade hoistflags"
-            self._live.warn("unreadable", message, *names)
 
     def _lost(self, error: Exception) -> None:
         if self._stopped.is_set():
             return
         message = f"following {self.upstream().address}: {describe(error)}"
-        # One line for an outage, and one more if it turns into a refusal, which needs somebody to act.
+        # One line and one event for an outage, and one more if it turns into a refusal, which needs somebody to act.
         kind = error.code if isinstance(error, ServerError) and error.code != "unavailable" else ""
-        log.log(logging.DEBUG if kind in self._logged else logging.WARNING, "%s; serving what is known, and trying again", message)
+        known, state = kind in self._logged, self._live.state
+        log.log(logging.DEBUG if known else logging.WARNING, "%s; serving what is known, and trying again", message)
         self._logged.add(kind)
         self._failures += 1
-        self._publish(replace(self._live.state, connected=False, error=message))
+        self._publish(replace(state, connected=False, error=message, outage=state.outage if known else message))
 
     def _publish(self, state: State) -> None:
         with self._publishing:

@@ -1,5 +1,6 @@
 """The getters: evaluate, check the type, tell the hooks. Whatever goes wrong, the caller gets its default."""
 
+import inspect
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, Literal, TypeAlias, TypeVar
@@ -49,6 +50,7 @@ def _error(code: ErrorCode, message: str) -> Result:
 
 _NOT_READY = _error("PROVIDER_NOT_READY", "no flags have arrived yet; wait_ready() waits for them")
 _NOT_FOUND = _error("FLAG_NOT_FOUND", "there is no such flag")
+_UNREADABLE = _error("FLAG_NOT_FOUND", "this release of hoistflags cannot read it; upgrade")
 _WHEN_STALE = {"serve": None, "default": Result("DEFAULT"), "error": _error("GENERAL", "what is known is older than stale_after")}
 
 
@@ -58,6 +60,11 @@ def context_problem(context: object) -> str:
         return f"the context must be a mapping such as {{'targetingKey': 'user-1'}}, not {type(context).__name__}"
     key = context.get(TARGETING_KEY)
     return "" if key is None or isinstance(key, str) else f"targetingKey must be a str, not {type(key).__name__}; pass str(...) of it"
+
+
+def is_plain_function(value: object) -> bool:
+    """Tell whether calling it does its work. Nobody would await a coroutine."""
+    return callable(value) and not inspect.iscoroutinefunction(value)
 
 
 def _convert(value: object, kind: type) -> object:
@@ -73,7 +80,9 @@ class Getters:
     def __init__(self, live: Live, when_stale: WhenStale, hooks: Iterable[Hook]) -> None:
         if when_stale not in _WHEN_STALE:
             raise ValueError(f"when_stale must be 'serve', 'default' or 'error', not {when_stale!r}")
-        self._live, self._when_stale, self._hooks = live, _WHEN_STALE[when_stale], tuple(hooks)
+        if not isinstance(hooks, Iterable) or not all(map(is_plain_function, hooks := tuple(hooks))):
+            raise ValueError("hooks must be a list of functions, and none of them async")
+        self._live, self._when_stale, self._hooks = live, _WHEN_STALE[when_stale], hooks
         self._reporter: Reporter | None = None
 
     def boolean(self, key: str, default: bool, context: Context | None = None) -> bool:
@@ -151,12 +160,14 @@ class Getters:
         try:
             result = self._evaluate(state, kind, key, {} if context is None else context)
         except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
-            result = _error("GENERAL", f"the evaluation failed: {error!r}")
-        if result is _NOT_READY or (result is self._when_stale and result.error):  # one warning for all flags
-            self._live.warn(result.error, f"defaults are served: {result.error}")
-        elif result.error_code:
+            result = _error("INVALID_CONTEXT", f"the context could not be read: {error!r}") if isinstance(key, str) else _NOT_FOUND
+        if not result.error_code or result is _UNREADABLE:  # which had its warning when it arrived
+            return result
+        if result is not _NOT_READY and result is not self._when_stale:
             name = key[:200] if isinstance(key, str) else f"<{type(key).__name__}>"
-            self._live.warn(result.error_code, f"flag {name!r} gives your default: {result.error}", name)
+            self._live.warn(result.error_code, f"flag {name!r} gives your default: {result.error}", name, limited=True)
+        elif not state.outage:  # one warning for all flags, unless the cause had its own
+            self._live.warn(result.error, f"defaults are served: {result.error}")
         return result
 
     def _evaluate(self, state: State, kind: type, key: str, context: Context) -> Result:
@@ -169,7 +180,7 @@ class Getters:
         if flag and reporter:
             reporter.used.add(flag.key)
         if flag is None or flag.archived:
-            return _NOT_FOUND
+            return _UNREADABLE if key in snapshot.unreadable else _NOT_FOUND
         if problem := context_problem(context):
             return _error("INVALID_CONTEXT", problem)
         result = flag.constant or Evaluation(snapshot, context).flag(flag)

@@ -8,11 +8,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Literal
 
+from ._connect import describe
 from ._evaluator import Snapshot
 
 log = logging.getLogger("hoistflags")
 
-_MAX_WARNINGS = 1000  # keys of flags may come from requests
+_MAX_WARNINGS = 1000  # about what callers pass: keys of flags may come from requests
+_WARN_AGAIN = 3600.0  # seconds
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +53,8 @@ class State:
     known_at: float = -math.inf  # when it was last known to be current, by time.monotonic
     resumable: bool = True  # false: a release that reads another form put it together, so only a whole snapshot continues it
     connected: bool = False
-    error: str = ""
+    error: str = ""  # of the last attempt
+    outage: str = ""  # what listeners were told of it; attempts that fail alike are one event
 
     @property
     def age(self) -> float:
@@ -67,6 +70,7 @@ class Live:
         self.stale_after = stale_after
         self.closed = False
         self.warnings: dict[tuple[str, ...], Event] = {}  # by cause and flags, the oldest first
+        self._warnings_since = time.monotonic()
         self.watchers: set[Callable[[], object]] = set()
 
     def status(self) -> Status:
@@ -77,13 +81,18 @@ class Live:
 
     def publish(self, state: State) -> None:
         """Serve another state. One thread at a time does."""
-        self.state = state
+        before, self.state = self.state, state
+        if names := sorted(state.snapshot.unreadable - before.snapshot.unreadable):
+            message = f"cannot read {describe(', '.join(names))}: the last known state is served, or your default; upgrade hoistflags"
+            self.warn("unreadable", message, *names)
         self.wake()
 
-    def warn(self, cause: str, message: str, *flags: str) -> None:
-        """Give one log line and one event, however often the same goes wrong."""
+    def warn(self, cause: str, message: str, *flags: str, limited: bool = False) -> None:
+        """Give one log line and one event an hour, however often the same goes wrong. Limited ones must not crowd out the others."""
+        if (now := time.monotonic()) - self._warnings_since > _WARN_AGAIN:
+            self.warnings, self._warnings_since = {}, now
         name = (cause, *flags)
-        if name in self.warnings or len(self.warnings) >= _MAX_WARNINGS:
+        if name in self.warnings or (limited and len(self.warnings) >= _MAX_WARNINGS):
             return
         event = Event("WARNING", self.state.snapshot.revision, flags, message)
         if self.warnings.setdefault(name, event) is event:

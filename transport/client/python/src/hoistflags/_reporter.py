@@ -89,14 +89,16 @@ class Reporter:
         self._send_use(_LAST_WAIT)
 
     def flush(self, timeout: float) -> bool:
-        """Send all events, and tell whether a server took them in time."""
+        """Send the events that are there, and tell whether a server took them in time."""
         deadline = time.monotonic() + timeout
         if not self._sending.acquire(timeout=max(0, timeout)):
             return False
         try:
-            while self._queue:
-                if (left := deadline - time.monotonic()) <= 0 or not self._send_batch(left):
+            due = len(self._queue)  # only what is there now: under steady traffic the queue is never empty
+            while due > 0:
+                if (left := deadline - time.monotonic()) <= 0 or not (sent := self._send_batch(left)):
                     return False
+                due -= sent
             self._log_dropped()
             return True
         finally:
@@ -116,7 +118,8 @@ class Reporter:
         if dropped:
             log.warning("%d events of experiments were dropped: no server took them in time, or an id was too long", dropped)
 
-    def _send_batch(self, timeout: float) -> bool:
+    def _send_batch(self, timeout: float) -> int:
+        """Send the oldest events, and return how many a server took."""
         batch: list[_Pending] = []
         room = _BATCH_BYTES
         while self._queue and len(batch) < _BATCH_EVENTS and (room := room - self._queue[0].size) >= 0:
@@ -133,8 +136,8 @@ class Reporter:
             else:
                 log.debug("events of experiments were not taken: %s", describe(error))
                 self._queue.extendleft(reversed(batch))  # they have ids and times, so they count once
-            return False
-        return True
+            return 0
+        return len(batch)
 
     def _send_use(self, timeout: float) -> None:
         now = time.monotonic()

@@ -2,6 +2,7 @@
 
 from bisect import bisect_right
 from collections.abc import Mapping
+from copy import copy
 from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Literal, TypeAlias
@@ -159,7 +160,7 @@ class Flag:
 class Segment:
     """A named audience: two lists of keys, then rules of which one must match."""
 
-    __slots__ = ("by", "exclude", "include", "key", "record", "references", "rules")
+    __slots__ = ("by", "edits", "exclude", "include", "included", "key", "record", "references", "rules")
 
     def __init__(self, record: bytes) -> None:
         fields = parse(record)
@@ -169,3 +170,22 @@ class Segment:
         self.include, self.exclude = frozenset(each(fields, "include", str)), frozenset(each(fields, "exclude", str))
         self.rules = tuple(map(_clauses, each(fields, "rules", dict)))
         self.references = tuple(references(clause for clauses in self.rules for clause in clauses))
+        # A list may have a million keys, which come and go one by one. So who has come or gone since the record is noted beside it.
+        self.edits: dict[str, bool] = {}
+        self.included = len(self.include)  # with the edits
+
+    def includes(self, key: str) -> bool:
+        """Tell whether a key is on the include list."""
+        return self.edits.get(key, key in self.include)
+
+    def edited(self, listed: Mapping[str, bool]) -> "Segment":
+        """Return the segment with some keys on its include list, or off it."""
+        after = copy(self)
+        after.edits = self.edits.copy()
+        for key, wanted in listed.items():
+            after.included += wanted - self.includes(key)
+            if wanted == (key in self.include):
+                after.edits.pop(key, None)
+            else:
+                after.edits[key] = wanted
+        return after

@@ -83,7 +83,7 @@ class Evaluation:
         if segment is None or level >= _MAX_SEGMENT_DEPTH or not self._visit():
             return False
         if key := key_text(segment.by.find(self._context)):
-            if key in segment.include:
+            if segment.includes(key):
                 return True
             if key in segment.exclude:
                 return False

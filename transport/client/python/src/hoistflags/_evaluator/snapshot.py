@@ -24,6 +24,7 @@ class Snapshot:
         old, new = before._by_name(), self._by_name()
         touched = old.keys() ^ new.keys()
         touched.update(name for name, item in new.items() if name in old and item.record != old[name].record)
+        touched.update(segment_name(key) for key, now in self.segments.items() if before.segments.get(key, now).edits != now.edits)
         referrers = [(name, item.references) for name, item in new.items() if item.references]
         while more := [name for name, references in referrers if name not in touched and not touched.isdisjoint(references)]:
             touched.update(more)

@@ -112,10 +112,11 @@ def growthbook() -> Ask:
     return lambda key: partial(client.is_on, key)
 
 
-def microseconds(call: Callable[[], object]) -> float:
-    """Return the best of 25 rounds of about 10 ms."""
-    calls = max(1, int(0.01 / min(timeit.repeat(call, number=1, repeat=20))))
-    return min(timeit.repeat(call, number=calls, repeat=25)) / calls * 1e6
+def microseconds(calls: list[Callable[[], object]]) -> list[float]:
+    """Return for each call the best of 25 rounds of about 10 ms. They take turns, so that a busy moment hits all alike."""
+    counts = [max(1, int(0.01 / min(timeit.repeat(call, number=1, repeat=20)))) for call in calls]
+    rounds = [[timeit.timeit(call, number=count) / count * 1e6 for call, count in zip(calls, counts, strict=True)] for _ in range(25)]
+    return [min(times) for times in zip(*rounds, strict=True)]
 
 
 def compare(folder: Path) -> None:
@@ -132,7 +133,8 @@ def compare(folder: Path) -> None:
             for name, ask in sdks.items():
                 if (answer := ask(question)()) is not True and (question, answer) != ("split", False):  # hashes differ by design
                     sys.exit(f"{name} answers {answer!r} to {question}")
-            print(f"| {question} | {' | '.join(f'{microseconds(ask(question)):.2f}' for ask in sdks.values())} |")
+            times = microseconds([ask(question) for ask in sdks.values()])
+            print(f"| {question} | {' | '.join(f'{each:.2f}' for each in times)} |")
 
 
 def start(folder: Path) -> None:

@@ -73,15 +73,17 @@ const (
 	settling = 3 * time.Second
 	// A second in which less is allocated is quiet. Evaluations allocate next to nothing.
 	quietBytes = 16 << 20
+	// The archive and a snapshot hold on to a large write for some seconds, and allocate too little to be noticed.
+	lingering = 4 // quiet seconds
 )
 
-// tidy returns to the system what loading and each large write left behind, in the first quiet second after it, until ctx ends. Go would
-// keep it for minutes.
+// tidy returns to the system what loading and each large write left behind, in the first quiet second after it and once more a little
+// later, until ctx ends. Go would keep it for minutes.
 func tidy(ctx context.Context) {
 	wait := time.NewTimer(settling)
 	defer wait.Stop()
 	var before usage
-	busy := true // loading was
+	quiet := 0 // seconds in a row
 	for {
 		select {
 		case <-ctx.Done():
@@ -90,18 +92,15 @@ func tidy(ctx context.Context) {
 		}
 		wait.Reset(time.Second)
 		now := memoryInUse()
-		quiet := before.allocated > 0 && now.allocated-before.allocated < quietBytes
-		before = now
-		if !quiet {
-			busy = true
-			continue
+		if quiet++; before.allocated == 0 || now.allocated-before.allocated >= quietBytes {
+			quiet = 0
 		}
-		if busy {
+		before = now
+		if quiet == 1 || quiet == lingering {
 			debug.FreeOSMemory()
 			live := max(memoryInUse().live, 1)
 			collect(int(min(serverGarbage, max(leastGarbage, 100*garbageRoom/live))))
 		}
-		busy = false
 	}
 }
 

@@ -26,7 +26,7 @@ func TestTuningLeavesTheLastWordToTheEnvironment(t *testing.T) {
 	require.Equal(t, leastProcessors, runtime.GOMAXPROCS(0))
 }
 
-// What a large write leaves behind is returned in the first quiet second after it.
+// What a large write leaves behind is returned in the first quiet second after it, and so is what was still in use then.
 func TestMemoryIsReturned(t *testing.T) {
 	percent := debug.SetGCPercent(serverGarbage)
 	t.Cleanup(func() { debug.SetGCPercent(percent) })
@@ -39,11 +39,16 @@ func TestMemoryIsReturned(t *testing.T) {
 			runtime.ReadMemStats(&m)
 			return m.HeapSys - m.HeapReleased
 		}
-		large := bytes.Repeat([]byte{1}, 200<<20)
+		large, lingers := bytes.Repeat([]byte{1}, 200<<20), bytes.Repeat([]byte{1}, 200<<20)
 		used := held()
-		require.Greater(t, used, uint64(len(large)))
+		runtime.KeepAlive(large)
+		require.Greater(t, used, uint64(400<<20))
 		time.Sleep(2500 * time.Millisecond)
 		synctest.Wait()
 		require.Less(t, held(), used-150<<20)
+		runtime.KeepAlive(lingers)
+		time.Sleep(lingering * time.Second)
+		synctest.Wait()
+		require.Less(t, held(), used-350<<20)
 	})
 }

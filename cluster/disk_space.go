@@ -81,18 +81,18 @@ func (sp *space) check() error {
 	switch was := sp.full.Load(); {
 	case !was && usable < full:
 		sp.node.log.Error("the disk is almost full: this server refuses writes and hands leadership to another until space is free again",
-			"free", free, "needed", full, "fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
+			"free_bytes", free, "needed_bytes", full, "fix", "free space on the disk of the data directory, or make it larger; no restart is needed")
 		sp.full.Store(true)
 	// A tenth above the limit, or the state would change with every small file.
 	case was && usable >= full+full/10:
-		sp.node.log.Info("the disk has space again: this server accepts writes", "free", free)
+		sp.node.log.Info("the disk has space again: this server accepts writes", "free_bytes", free)
 		sp.full.Store(false)
 		sp.node.changed.raise()
 	}
 	if isLow := usable < low; isLow != sp.low {
 		sp.low = isLow
 		if isLow {
-			sp.node.log.Warn("the disk is filling up", "free", free, "size", size, "no_writes_below", full)
+			sp.node.log.Warn("the disk is filling up", "free_bytes", free, "size_bytes", size, "no_writes_below_bytes", full)
 		}
 	}
 	if sp.full.Load() { // seen here, or by a write that found no space

@@ -23,6 +23,9 @@ type raftLogger struct {
 // sameLineEvery is how often a line may be repeated. With another server down, raft repeats itself at every heartbeat.
 const sameLineEvery = 10 * time.Second
 
+// snapshotUnderWay is raft's warning whenever snapshots are listed while one is written. Those that a crash left are removed at the start.
+const snapshotUnderWay = "found temporary snapshot"
+
 // calls remembers when each line was last written.
 type calls struct {
 	mu    sync.Mutex
@@ -70,7 +73,7 @@ func level(l hclog.Level) slog.Level {
 
 // Log implements hclog.Logger, like the methods below.
 func (l *raftLogger) Log(at hclog.Level, msg string, args ...any) {
-	if at < hclog.Warn || l.calls.repeated(subject(msg, args)) {
+	if at < hclog.Warn || msg == snapshotUnderWay || l.calls.repeated(subject(msg, args)) {
 		return
 	}
 	for i, a := range args {

@@ -127,7 +127,7 @@ func (b *backups) run(ctx context.Context) {
 		if name, m, err := b.write(ctx, time.Now()); err != nil {
 			b.failures.Inc()
 			wait = min(b.every, backupRetry)
-			b.logger.Error("no backup was made; it is tried again", "place", b.to.String(), "error", err, "again_in", wait.String())
+			b.logger.Error("no backup was made; it is tried again", "place", b.to.String(), "error", err, "again_in", wait)
 		} else {
 			b.written.Store(time.Now().Unix())
 			b.logger.Info("a backup was written and read back", "place", b.to.String(), "file", name, "revision", m.Revision, "bytes", m.Size)

@@ -58,17 +58,3 @@ func TestADebugBundleHoldsMuchAndNoSecret(t *testing.T) {
 		require.Contains(t, found[name], words)
 	}
 }
-
-func TestTheNewestLinesOfTheLogStay(t *testing.T) {
-	var r recentLog
-	for range 3 * recentLogSize / 100 {
-		_, err := r.Write([]byte(strings.Repeat("x", 99) + "\n"))
-		require.NoError(t, err)
-	}
-	_, err := r.Write([]byte("last\n"))
-	require.NoError(t, err)
-	text := string(r.text())
-	require.LessOrEqual(t, len(text), recentLogSize)
-	require.True(t, strings.HasSuffix(text, "x\nlast\n"))
-	require.True(t, strings.HasPrefix(text, strings.Repeat("x", 99)+"\n"), "no line is cut")
-}

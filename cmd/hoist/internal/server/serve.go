@@ -5,8 +5,6 @@ package server
 import (
 	"context"
 	"encoding/hex"
-	"io"
-	"log/slog"
 	"os"
 	"strings"
 
@@ -18,7 +16,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/transport/signon"
 )
 
@@ -160,28 +157,4 @@ func (s *settings) gossipKey() ([]byte, error) {
 		return nil, failure.New("openssl rand -hex 32 > "+s.GossipKeyFile, "gossip_key_file: %s does not hold 64 hex digits", s.GossipKeyFile)
 	}
 	return key, nil
-}
-
-func logLevel(text string) (slog.Level, error) {
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(text)); err != nil {
-		return 0, failure.New("--log-level info", "log_level: %q is not debug, info, warn or error", text)
-	}
-	return level, nil
-}
-
-// newLogger writes to standard error: text in a terminal, JSON otherwise. The level is that of the App, so SIGHUP can change it. Each line
-// also goes to the others.
-func newLogger(a *command.App, levelText string, others ...io.Writer) (*slog.Logger, error) {
-	level, err := logLevel(levelText)
-	if err != nil {
-		return nil, err
-	}
-	a.Level.Set(level)
-	options := &slog.HandlerOptions{Level: &a.Level}
-	out := io.MultiWriter(append(others, a.Stderr)...)
-	if output.IsTerminal(a.Stderr) {
-		return slog.New(slog.NewTextHandler(out, options)), nil
-	}
-	return slog.New(slog.NewJSONHandler(out, options)), nil
 }

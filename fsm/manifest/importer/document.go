@@ -85,10 +85,15 @@ func Decode(data []byte, into any) error {
 	case !errors.As(err, &wrong):
 		return err
 	case wrong.JSONPointer == "":
-		return fmt.Errorf("an object is expected, not %.40s", bytes.TrimSpace(data))
+		return &FormError{fmt.Sprintf("an object is expected, not %.40s", bytes.TrimSpace(data))}
 	}
-	return fmt.Errorf("%s has a value of the wrong type or format", wrong.JSONPointer)
+	return &FormError{string(wrong.JSONPointer) + " has a value of the wrong type or format"}
 }
+
+// FormError is about JSON that is well formed, but has not the shape that the system gives it.
+type FormError struct{ Message string }
+
+func (e *FormError) Error() string { return e.Message }
 
 // Decode reads the source of the item, and leaves the item out when it cannot.
 func (it *Item) Decode(data []byte, into any) bool {

@@ -3,6 +3,7 @@ package importer
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
@@ -26,38 +27,55 @@ type graph map[string]*node
 func (b *Builder) finish() *Result {
 	slices.SortStableFunc(b.flags, func(x, y *Flag) int { return cmp.Compare(x.Key, y.Key) })
 	slices.SortStableFunc(b.segments, func(x, y *Segment) int { return cmp.Compare(x.Key, y.Key) })
-	g := graph{}
+	g, r := graph{}, &Result{Limits: b.limits}
 	for _, f := range b.flags {
 		f.settleType()
+		f.fit()
 		g.add(f.Item, f.Def.Check, f.Def.References)
+		r.Items = append(r.Items, f.Item)
 	}
 	for _, s := range b.segments {
+		s.fit()
 		g.add(s.Item, s.Def.Check, s.Def.References)
+		r.Items = append(r.Items, s.Item)
 	}
+	refuseTwins(r.Items)
 	for _, name := range Sorted(g) {
 		g.judge(g[name])
 	}
-	r := &Result{}
 	for _, f := range b.flags {
-		if r.Items = append(r.Items, f.Item); f.Status != LeftOut {
+		if f.Status != LeftOut {
 			r.Content.Flags = append(r.Content.Flags, &f.Def)
 		}
 	}
 	for _, s := range b.segments {
-		if r.Items = append(r.Items, s.Item); s.Status != LeftOut {
+		if s.Status != LeftOut {
 			r.Content.Segments = append(r.Content.Segments, &s.Def)
 		}
 	}
 	return r
 }
 
+// refuseTwins leaves out the items whose keys a server cannot tell apart.
+func refuseTwins(items []*Item) {
+	seen := map[string]*Item{}
+	for _, it := range items {
+		name := string(it.Kind) + " " + strings.ToLower(it.Key)
+		twin := seen[name]
+		if seen[name] = it; twin == nil {
+			continue
+		}
+		why := "two items have this key"
+		if twin.Key != it.Key {
+			why = twin.Key + " and " + it.Key + " differ only in case"
+		}
+		twin.Refuse("%s; rename one at the source", why)
+		it.Refuse("%s; rename one at the source", why)
+	}
+}
+
 func (g graph) add(it *Item, check func() evaluator.Problems, references func() evaluator.References) {
 	name, n := string(it.Kind)+" "+it.Key, &node{Item: it}
-	if twin := g[name]; twin != nil {
-		const twice = "two items have this key; rename one at the source"
-		twin.Refuse(twice)
-		it.Refuse(twice)
-	}
 	if g[name] = n; it.Status == LeftOut {
 		return
 	}

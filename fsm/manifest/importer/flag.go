@@ -31,13 +31,17 @@ type Flag struct {
 }
 
 // Flag adds an enabled flag without variants.
-func (b *Builder) Flag(name string) *Flag { return b.Companion(name, "") }
+func (b *Builder) Flag(name string) *Flag { return b.flag(name, "") }
 
-// Companion adds a second flag for a feature that answers two questions, under its key with a suffix.
-func (b *Builder) Companion(name, suffix string) *Flag {
+// Companion adds a second flag for a feature that answers two questions, under its key with the system's Suffix.
+func (b *Builder) Companion(name string) *Flag { return b.flag(name, b.system.Suffix) }
+
+func (b *Builder) flag(name, suffix string) *Flag {
 	f := &Flag{Item: &Item{Kind: fsm.ObjectFlag, Key: Key(name) + suffix, Status: Exact}}
 	f.Def = evaluator.Flag{Key: f.Key, Enabled: true, Annotations: b.source(Key(name))}
-	if Key(name) != name {
+	if name == "" {
+		f.Refuse("it has no name; import %s", b.system.Reads)
+	} else if Key(name) != name {
 		f.Differs("%q is not a valid key in hoist; use the new key in your code", name)
 	}
 	b.flags = append(b.flags, f)
@@ -45,16 +49,31 @@ func (b *Builder) Companion(name, suffix string) *Flag {
 }
 
 func (b *Builder) source(name string) map[string]string {
-	return map[string]string{AnnotationSource: b.system + "/" + name}
+	return map[string]string{AnnotationSource: b.system.Name + "/" + name}
 }
 
 // Named adds a variant that has a name in the other system, and returns its key. Null means the default in the caller's code.
 func (f *Flag) Named(name string, value Value) string {
 	key := f.add(Key(name), value)
-	if key != name {
+	if key != Key(name) && value.Kind() == evaluator.KindBool {
+		f.Differs("variant %q has the same value as %s, and is reported under that name", name, key)
+	} else if key != name {
 		f.Differs("variant %q is renamed to %s", name, key)
 	}
 	return key
+}
+
+// Declare adds the variants that no rule has served. It comes after the rules: a boolean flag has one variant for each value, and of
+// several names one that is served should stay.
+func (f *Flag) Declare(variants map[string]Value) {
+	for _, name := range Sorted(variants) {
+		if value := variants[name]; value.Kind() == evaluator.KindBool {
+			f.add(Key(name), value)
+		} else {
+			f.Named(name, value)
+		}
+	}
+	slices.SortFunc(f.Def.Variants, func(a, b evaluator.Variant) int { return cmp.Compare(a.Key, b.Key) })
 }
 
 // Variant returns the key of the variant with a value. It is named after the value, so it keeps its key when others come and go.
@@ -115,11 +134,13 @@ func (f *Flag) Rule(id string, when Condition, then evaluator.Serve) {
 // Default ends the rules.
 func (f *Flag) Default(serve evaluator.Serve) { f.Def.Default = &serve }
 
-// Metadata adds what is sent with every answer.
+// Metadata adds what is sent with every answer. An entry that hoist does not take is no reason to leave the flag out.
 func (f *Flag) Metadata(metadata map[string]Value) {
 	for _, name := range Sorted(metadata) {
-		if !IsScalar(metadata[name]) {
-			f.Differs("metadata %q is dropped: it is not a string, number or boolean", name)
+		with := probe(Bool(true))
+		with.Metadata = map[string]Value{name: metadata[name]}
+		if problems := with.Check(); len(problems) > 0 {
+			f.Differs("metadata %q is dropped: %s", name, problems[0].Text())
 			continue
 		}
 		if f.Def.Metadata == nil {

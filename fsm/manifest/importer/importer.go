@@ -18,9 +18,14 @@ import (
 // System is one product that flags can come from.
 type System struct {
 	Name     string   // as --from has it
+	Reads    string   // what to import, for whoever gave something else
 	Dialects []string // generations of its engine that answer differently, the default first
 	Header   string   // the HTTP header that carries its token
+	Paged    string   // the list in its document that goes on where a Link header names a next page; empty: none does
 	Limits   []string // what differs for every flag, however exactly it came over
+
+	NamesVariants bool   // its variants have names, which come over
+	Suffix        string // ends the key of the second flag of a feature; empty: there is none
 
 	// Translate adds the flags and segments of a JSON document. An error is about the document as a whole.
 	Translate func(b *Builder, document []byte) error
@@ -81,6 +86,7 @@ func (it *Item) note(status Status, text string) {
 type Result struct {
 	Content fsm.Content // without what is left out; nothing in it refers to anything else
 	Items   []*Item     // flags, then segments, by key
+	Limits  []string    // those of the system, and what holds for many items of this document
 }
 
 // Import translates a file of JSON or YAML.
@@ -95,7 +101,10 @@ func (s *System) Import(file []byte, o Options) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Builder{Now: o.Now, Dialect: o.Dialect, system: s.Name, options: o, projects: map[string]bool{}}
+	if document, err = unwrapped(document); err != nil {
+		return nil, err
+	}
+	b := &Builder{Now: o.Now, Dialect: o.Dialect, system: s, options: o, projects: map[string]bool{}, limits: slices.Clone(s.Limits)}
 	switch err := s.Translate(b, document); {
 	case err != nil:
 		return nil, err
@@ -104,9 +113,17 @@ func (s *System) Import(file []byte, o Options) (*Result, error) {
 	case o.Environment != "" && !b.chose:
 		return nil, errors.New("it holds a single environment; leave out --source-env")
 	case len(b.flags) == 0:
-		return nil, fmt.Errorf("it holds no flags of %s; check the file and --from", s.Name)
+		return nil, &FormError{"it holds no flags of " + s.Name}
 	}
 	return b.finish(), nil
+}
+
+// FlagKey is the key in hoist of what the system calls name. A name with the Suffix means the second flag of a feature.
+func (s *System) FlagKey(name string) string {
+	if feature, second := strings.CutSuffix(name, s.Suffix); second {
+		return Key(feature) + s.Suffix
+	}
+	return Key(name)
 }
 
 // Builder collects the definitions of one document.
@@ -114,12 +131,20 @@ type Builder struct {
 	Now     time.Time // of the Options
 	Dialect string    // of the Options, or the default
 
-	system   string
+	system   *System
 	options  Options
 	chose    bool            // the document named its environments
 	projects map[string]bool // that the document named
+	limits   []string
 	flags    []*Flag
 	segments []*Segment
+}
+
+// Limit adds a note below the table, once. It is for what would else stand in most rows and hide the real differences.
+func (b *Builder) Limit(text string) {
+	if !slices.Contains(b.limits, text) {
+		b.limits = append(b.limits, text)
+	}
 }
 
 // Environment chooses among those of a document.

@@ -37,6 +37,9 @@ func TestWhatCannotBeSaidExactlyIsNamed(t *testing.T) {
 	}{
 		{"flagd", flagdWith(`{if: [{"==": [{var: x}, {var: y}]}, b]}`), importer.LeftOut, "two attributes"},
 		{"flagd", flagdWith(`{substr: [{var: x}, 1]}`), importer.LeftOut, "operator substr"},
+		{"flagd", flagdWith(`{startswith: [{var: x}, a]}`), importer.LeftOut, "operator startswith is unknown"},
+		{"flagd", flagdWith(`{fractionalEvaluation: [x, [a, 100]]}`), importer.LeftOut, "write fractional"},
+		{"flagd", flagdWith(`{fractional: [{var: x}, [a, 1], [b, 1]]}`), importer.Different, "without x"},
 		{"flagd", flagdWith(`{$ref: loop}`), importer.LeftOut, "refers to itself"},
 		{"flagd", flagdWith(`{if: [{$ref: loop}, b]}`), importer.LeftOut, "refers to itself"},
 		{"flagd", flagdWith(`{cat: [` + strings.Repeat(`{if: [{var: x}, a, b]},`, 40) + `]}`), importer.LeftOut, "too large"},

@@ -3,6 +3,7 @@ package imports_test
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -75,7 +76,7 @@ func TestNothingIsLostWithoutBeingAskedFor(t *testing.T) {
 	Refuses(t, failure.ExitConflict, "not from goff: flag search-ranking", "import", "--from", "goff", other)
 	Does(t, "import", "--from", "goff", other, "--force")
 	Refuses(t, failure.ExitNotFound, `"nope"`, "import", "--rehash", "nope")
-	Refuses(t, failure.ExitFailed, "no flags of unleash", "import", "--from", "unleash", flags)
+	Refuses(t, failure.ExitFailed, "try: --from flagd", "import", "--from", "unleash", flags)
 	Refuses(t, failure.ExitUsage, "launchdarkly", "import", flags)
 	Refuses(t, failure.ExitUsage, "--prune", fromFlagd("--compare", answers, "--prune")...)
 	Refuses(t, failure.ExitFailed, "c:2: this line", fromFlagd("--compare", File(t, "c", "\n{"))...)
@@ -99,12 +100,16 @@ func TestAServerTakesWhatEachImporterMakes(t *testing.T) {
 
 func TestTheOldSystemIsAskedOverHTTP(t *testing.T) {
 	address := Dev(t)
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the token went to another server") }))
+	defer other.Close()
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Header.Get("Authorization") != "key":
 			w.WriteHeader(http.StatusUnauthorized)
 		case r.URL.Path == "/moved":
 			http.Redirect(w, r, "/flags", http.StatusFound)
+		case r.URL.Path == "/elsewhere":
+			http.Redirect(w, r, other.URL, http.StatusFound)
 		default:
 			http.ServeFile(w, r, flags)
 		}
@@ -112,8 +117,8 @@ func TestTheOldSystemIsAskedOverHTTP(t *testing.T) {
 	defer old.Close()
 	require.NotContains(t, Refuses(t, failure.ExitFailed, "HOIST_IMPORT_TOKEN", fromFlagd(old.URL+"/secret")...).Stderr, "secret")
 	t.Setenv("HOIST_IMPORT_TOKEN", "key")
-	Refuses(t, failure.ExitFailed, "302", fromFlagd(old.URL+"/moved")...)
-	Does(t, fromFlagd(old.URL+"/flags", "--prune")...)
+	Refuses(t, failure.ExitFailed, "302", fromFlagd(old.URL+"/elsewhere")...)
+	Does(t, fromFlagd(old.URL+"/moved", "--prune")...)
 
 	// This server speaks OFREP too, and stands for the old one.
 	t.Setenv("HOIST_IMPORT_TOKEN", "Bearer "+strings.TrimSpace(Does(t, "token", "create", "--kind", "server")))
@@ -133,4 +138,71 @@ func TestABrokenFileIsJudgedInItsOwnFormat(t *testing.T) {
 	} {
 		Refuses(t, failure.ExitFailed, says, fromFlagd(File(t, "export", text), "--dry-run")...)
 	}
+}
+
+func TestEveryPageOfFlagsmithIsRead(t *testing.T) {
+	Alone(t)
+	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the token went to another server") }))
+	defer other.Close()
+	next := map[string]string{"ann": "/document?page_id=bob", "bob": "/document?page_id=eve", "loop": "?page_id=loop", "away": other.URL}
+	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		page := r.URL.Query().Get("page_id")
+		if next[page] != "" {
+			w.Header().Set("Link", `</first>; rel="first", <`+next[page]+`>; rel="next"`)
+		}
+		fmt.Fprintf(w, `{"feature_states": [{"feature": {"name": "f"}}],
+			"identity_overrides": [{"identifier": %q, "identity_features": [{"feature": {"name": "f"}, "enabled": true}]}]}`, page)
+	}))
+	defer old.Close()
+	lines := File(t, "lines", `{"flag": "f", "context": {"identifier": "ann"}, "value": true}
+		{"flag": "f", "context": {"identifier": "eve"}, "value": true}`)
+	from := func(page string) []string {
+		return []string{"import", "--from", "flagsmith", old.URL + "/document?page_id=" + page, "--compare", lines}
+	}
+	Does(t, from("ann")...)
+	Refuses(t, failure.ExitFailed, "next page", from("loop")...)
+	Refuses(t, failure.ExitFailed, "next page", from("away")...)
+}
+
+func TestTheWrongFileIsToldFromTheWrongSystem(t *testing.T) {
+	Alone(t)
+	for _, system := range []string{"goff", "launchdarkly", "flagsmith"} {
+		Refuses(t, failure.ExitFailed, "try: --from flagd", "import", "--from", system, flags)
+	}
+	Refuses(t, failure.ExitFailed, "/api/client/features", "import", "--from", "unleash", File(t, "f", `{"toggles": [{"name": "f"}]}`))
+	Refuses(t, failure.ExitFailed, "/api/v1/environment-document/", "import", "--from", "flagsmith", File(t, "f", `[{"name": "f"}]`))
+	Refuses(t, failure.ExitFailed, "/api/features/", "import", "--from", "growthbook", File(t, "f", `{"features": [{"id": "f"}]}`))
+}
+
+func TestWhatHoldsForManyFlagsIsSaidOnce(t *testing.T) {
+	Dev(t)
+	got := Run(t, "import", "--from", "launchdarkly", File(t, "f", `flags:
+  a: &flag {variations: [true], fallthrough: {variation: 0}, clientSideAvailability: {usingMobileKey: true}}
+  b: *flag`))
+	require.Contains(t, got.Stdout, "2 exact")
+	require.Equal(t, 1, strings.Count(got.Stderr, "clientVisible"))
+	got = Run(t, "import", "--from", "growthbook", File(t, "f", `{features: {f: {defaultValue: 1}}, experiments: [{key: banner}]}`))
+	require.Contains(t, got.Stderr, "Visual and redirect experiments")
+}
+
+// OpenFeature's providers name a variant also where the system has no names: LaunchDarkly's gives the index.
+func TestVariantsAreComparedOnlyWhereTheirNamesCameOver(t *testing.T) {
+	Alone(t)
+	compare := func(system, document, line string) []string {
+		return []string{"import", "--from", system, File(t, "flags", document), "--compare", File(t, "lines", line)}
+	}
+	Does(t, compare("launchdarkly", `flags: {f: {on: true, variations: [red], fallthrough: {variation: 0}}}`,
+		`{"flag": "f", "context": {"key": "k"}, "value": "red", "variant": "0"}`)...)
+	Does(t, compare("goff", `f: {variations: {a: false, b: false}, defaultRule: {variation: b}, targeting: [{query: x pr, variation: a}]}`,
+		`{"flag": "f", "context": {}, "value": false, "variant": "b"}`)...)
+	require.Equal(t, failure.ExitDifferent, Run(t, compare("goff", `f: {variations: {a: 1, b: 1}, defaultRule: {variation: a}}`,
+		`{"flag": "f", "context": {}, "value": 1, "variant": "b"}`)...).Code)
+}
+
+func TestARecordedAnswerIsFoundAsServicesLogIt(t *testing.T) {
+	Alone(t)
+	document := File(t, "flags", `features: [{name: new cart, enabled: true, variants: [{name: blue, weight: 1}]}]`)
+	require.Contains(t, Does(t, "import", "--from", "unleash", document, "--compare", File(t, "lines", `{"flag": "new cart", "value": true}
+		{"flag": "new cart", "context": null, "value": true}
+		{"flag": "new cart.variant", "context": {}, "value": "blue"}`)), "3 answer(s) compared, 0 disagree")
 }

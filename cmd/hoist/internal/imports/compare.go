@@ -134,14 +134,16 @@ func parseLine(text []byte) (l line, err error) {
 	if !importer.Raw(text).IsValid() || text[0] != '{' || importer.Decode(text, &whole) != nil {
 		return l, errors.New("this line is no object of JSON")
 	}
-	if _, wrapped := whole["context"].(map[string]any); !wrapped {
+	_, wrapped := whole["context"].(map[string]any)
+	_, hasFlag := whole["flag"].(string)
+	if _, hasValue := whole["value"]; !wrapped && (!hasFlag || !hasValue || whole["context"] != nil) {
 		return line{Context: whole}, nil
 	}
 	if err = importer.Decode(text, &l); err == nil && l.Value != nil && l.Flag == "" {
 		err = errors.New("a value needs its flag")
 	}
-	if l.Flag != "" {
-		l.Flag = importer.Key(l.Flag)
+	if l.Context == nil {
+		l.Context = map[string]any{} // the service passed none
 	}
 	return l, err
 }
@@ -151,6 +153,9 @@ func (c *comparison) parse(text []byte) (line, error) {
 	l, err := parseLine(text)
 	if err != nil {
 		return l, err
+	}
+	if l.Flag != "" {
+		l.Flag = c.system.FlagKey(l.Flag)
 	}
 	if l.who, err = c.system.ParseContext(l.Context); err != nil {
 		return l, err
@@ -190,10 +195,11 @@ func (c *comparison) line(ctx context.Context, number int, l line) (err error) {
 	return nil
 }
 
-// judge compares variants only where both sides name one and serve a value.
+// judge compares the names of variants only where they came over. A boolean has one variant for each value, so its name says no more.
 func (c *comparison) judge(d disagreement, l line) {
 	c.compared++
-	named := d.Old.Variant != "" && d.New.Variant != "" && d.New.Value.Kind() != evaluator.KindNull
+	kind := d.New.Value.Kind()
+	named := c.system.NamesVariants && d.Old.Variant != "" && d.New.Variant != "" && kind != evaluator.KindNull && kind != evaluator.KindBool
 	if importer.Same(d.Old.Value, d.New.Value) && (!named || importer.Key(d.Old.Variant) == d.New.Variant) {
 		return
 	}

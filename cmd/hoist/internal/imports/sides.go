@@ -85,7 +85,7 @@ func evaluate(ctx context.Context, n *remote.Node, who *evaluator.Context, key s
 
 // askOld is the side of a system that speaks OFREP.
 func (j *job) askOld(ctx context.Context, who *evaluator.Context, key string) (map[string]answer, error) {
-	body, err := j.call(ctx, http.MethodPost, strings.TrimSuffix(j.ofrep, "/")+"/ofrep/v1/evaluate/flags", fmt.Appendf(nil, `{"context":%s}`, who.AppendCanonical(nil)))
+	body, _, err := j.call(ctx, http.MethodPost, strings.TrimSuffix(j.ofrep, "/")+"/ofrep/v1/evaluate/flags", fmt.Appendf(nil, `{"context":%s}`, who.AppendCanonical(nil)))
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func (j *job) askOld(ctx context.Context, who *evaluator.Context, key string) (m
 	}
 	answers := map[string]answer{}
 	for _, f := range bulk.Flags {
-		if ours := importer.Key(f.Key); key == "" || key == ours {
+		if ours := j.system.FlagKey(f.Key); key == "" || key == ours {
 			answers[ours] = answer{Value: f.Value, Variant: f.Variant}
 		}
 	}

@@ -1,13 +1,11 @@
 package imports
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -16,7 +14,6 @@ import (
 	"github.com/BurntSushi/toml"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 )
@@ -48,10 +45,29 @@ func (j *job) translate(ctx context.Context, stdin io.Reader) (*importer.Result,
 	}
 	j.options.Now = time.Now()
 	result, err := j.system.Import(data, j.options)
+	var form *importer.FormError
+	if misshapen := errors.As(err, &form); misshapen || err == nil && len(result.Content.Flags) == 0 {
+		if other := j.otherSystem(data); other != nil {
+			return nil, failure.New("--from "+other.Name, "%s has flags of %s, not of %s", shown(j.source), other.Name, j.system.Name)
+		}
+		if misshapen {
+			return nil, failure.New("import "+j.system.Reads, "%s: %v", shown(j.source), err)
+		}
+	}
 	if err != nil {
-		return nil, failure.New("hoist import --help", "%s: %v", shown(j.source), err)
+		return nil, failure.New("", "%s: %v", shown(j.source), err)
 	}
 	return result, nil
+}
+
+// otherSystem finds one that makes flags of a document; nil if none does.
+func (j *job) otherSystem(data []byte) *importer.System {
+	for _, s := range systems {
+		if result, err := s.Import(data, importer.Options{Now: j.options.Now}); s != j.system && err == nil && len(result.Content.Flags) > 0 {
+			return s
+		}
+	}
+	return nil
 }
 
 func fromTOML(data []byte) ([]byte, error) {
@@ -64,7 +80,7 @@ func fromTOML(data []byte) ([]byte, error) {
 
 func (j *job) read(ctx context.Context, stdin io.Reader) ([]byte, error) {
 	if isURL(j.source) {
-		return j.call(ctx, http.MethodGet, j.source, nil)
+		return j.download(ctx)
 	}
 	file, err := open(j.source, stdin)
 	if err != nil {
@@ -94,29 +110,4 @@ func readAll(r io.Reader) ([]byte, error) {
 		return nil, failure.New("one file with the flags of one project", "%v", err)
 	}
 	return data, nil
-}
-
-// call asks the other system. It follows no redirect, which would carry the token elsewhere.
-func (j *job) call(ctx context.Context, method, address string, body []byte) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
-	if err != nil || !isURL(address) {
-		return nil, failure.New("an address such as https://flags.example.com", "the address of %s is no URL", j.system.Name)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	if token := input.Variable("HOIST_IMPORT_TOKEN"); token != "" {
-		request.Header.Set(j.system.Header, token)
-	}
-	client := http.Client{Timeout: j.Timeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, failure.New("check the address", "%s: %v", shown(address), errors.Unwrap(err)) // err itself has the whole URL
-	}
-	defer response.Body.Close() //nolint:errcheck // read only: nothing can be lost
-	switch response.StatusCode {
-	case http.StatusOK:
-		return readAll(response.Body)
-	case http.StatusUnauthorized, http.StatusForbidden:
-		return nil, failure.New("set HOIST_IMPORT_TOKEN to a server-side key of "+j.system.Name, "%s answers %s", shown(address), response.Status)
-	}
-	return nil, failure.New("check the address; redirects are not followed", "%s answers %s", shown(address), response.Status)
 }

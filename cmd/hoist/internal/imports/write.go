@@ -27,7 +27,7 @@ type report struct {
 
 // write prints the account before it needs a server.
 func (j *job) write(ctx context.Context, result *importer.Result) error {
-	r := report{Items: result.Items, Limits: j.system.Limits}
+	r := report{Items: result.Items, Limits: result.Limits}
 	if leftOut := j.account(r); leftOut > 0 && (!j.skipInvalid || j.prune) {
 		refusal := failure.New("--skip-invalid imports the rest, but not together with --prune", "%d item(s) cannot come over; nothing was imported", leftOut)
 		if j.Output != "table" {

@@ -11,6 +11,7 @@ import (
 
 // System is flagd. Its dialects are the three ways in which its releases have computed fractional.
 var System = &importer.System{Name: "flagd", Dialects: []string{"v2", "v1", "v3"}, Header: "Authorization", Translate: translate,
+	Reads: "the file of flag definitions that flagd reads, or a FeatureFlag resource", NamesVariants: true,
 	Limits: []string{"flagd has changed its buckets twice. --dialect v1 is its core before 0.15, v2 (the default) is 0.15 to 0.18, v3 is from 0.19.",
 		"flagd's engines disagree about missing attributes and mixed types; hoist converts as JavaScript does, but missing is not 0.", importer.JavaScriptLimit}}
 
@@ -82,9 +83,6 @@ func (d *document) flag(b *importer.Builder, f flag) {
 	}
 	out.Metadata(d.Metadata)
 	out.Metadata(f.Metadata)
-	for _, name := range importer.Sorted(f.Variants) {
-		out.Named(name, f.Variants[name])
-	}
 	t := &translator{source: f, out: out, hash: "flagd-" + b.Dialect}
 	t.Translator = jsonlogic.Translator{Item: out.Item, Builder: b, Shared: d.Evaluators, Operators: t.operators(),
 		Variables: map[string]jsonlogic.Term{"$flagd.flagKey": {Value: evaluator.String(f.Key)}, "$flagd.timestamp": {Clock: true}}}
@@ -100,6 +98,7 @@ func (d *document) flag(b *importer.Builder, f flag) {
 		out.Rule(id, c.When, rest)
 	}
 	out.Default(rest)
+	out.Declare(f.Variants)
 }
 
 // serve is what one case serves. Where the variant's name comes from an attribute, it also adds a rule for each variant, because a rule

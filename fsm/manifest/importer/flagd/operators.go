@@ -38,6 +38,10 @@ func (t *translator) operators() map[string]func([]importer.Value) cases {
 		"ends_with":   takes(2, func(x []jsonlogic.Term) cases { return t.affix(evaluator.OpEndsWith, x[0], x[1]) }),
 		"sem_ver":     takes(3, t.semver),
 		"fractional":  t.fractional,
+		"fractionalEvaluation": func([]importer.Value) cases {
+			t.Refuse("flagd has removed fractionalEvaluation; write fractional there, then import again")
+			return null()
+		},
 	}
 }
 
@@ -132,12 +136,17 @@ func (t *translator) fractional(args []importer.Value) cases {
 		case hashed != nil:
 			return t.hashed(terms[len(results)], buckets)
 		}
-		draw := importer.Draw{By: importer.TargetingKey, Hash: t.hash, Salt: t.source.Key}
-		if t.hash != evaluator.HashFlagdV3 {
-			draw.Salt += evaluator.KeyMark
-		}
-		return t.split(draw, buckets, null())
+		return t.byTargetingKey(buckets)
 	})
+}
+
+// byTargetingKey is fractional without an expression to hash.
+func (t *translator) byTargetingKey(buckets []bucket) cases {
+	draw := importer.Draw{By: importer.TargetingKey, Hash: t.hash, Salt: t.source.Key}
+	if t.hash != evaluator.HashFlagdV3 {
+		draw.Salt += evaluator.KeyMark
+	}
+	return t.split(draw, buckets, null())
 }
 
 // buckets is nil for weights that flagd does not take.
@@ -171,17 +180,28 @@ func (t *translator) hashed(term jsonlogic.Term, buckets []bucket) cases {
 	place := uint64(evaluator.Place(draw.Hash, draw.Salt, term.Value.AsString()))
 	// What a constant gets; of an attribute, what the empty text gets.
 	fixed := buckets[slices.IndexFunc(buckets, func(b bucket) bool { return place < b.end })].result
+	// Before v3 flagd takes null as if no expression was given.
+	forNull := null()
+	if t.hash != evaluator.HashFlagdV3 && term.Attribute != importer.TargetingKey && !term.Joined {
+		forNull = t.byTargetingKey(buckets)
+	}
 	switch {
 	case term.Value.Kind() == evaluator.KindString:
 		return fixed
+	case term.IsConstant() && term.Value.Kind() == evaluator.KindNull:
+		return forNull
 	case term.Joined && !strings.Contains(term.Suffix, evaluator.KeyMark):
 		return t.split(draw, buckets, fixed)
 	case !term.IsAttribute():
 		return t.Unsupported("fractional of anything but a text")
-	case term.Attribute != importer.TargetingKey && t.hash == evaluator.HashFlagdV3:
+	case term.Attribute == importer.TargetingKey:
+	case t.hash == evaluator.HashFlagdV3:
 		t.Differs("%s is hashed only where it is a text; others get the default variant", term.Attribute)
+	default:
+		t.Differs("without %s hoist draws by targetingKey, as flagd does; its in-process provider for Node gives the default variant", term.Attribute)
+		forNull = jsonlogic.If(importer.Not(importer.Exists(term.Attribute)), forNull, null())
 	}
-	return jsonlogic.If(isText(term.Attribute), t.split(draw, buckets, fixed), null())
+	return jsonlogic.If(isText(term.Attribute), t.split(draw, buckets, fixed), forNull)
 }
 
 // split is a split where all results are constants, and else a share for each.

@@ -6,7 +6,6 @@ package flagsmith
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -17,6 +16,7 @@ import (
 
 // System is Flagsmith.
 var System = &importer.System{Name: "flagsmith", Header: "X-Environment-Key", Translate: translate, Context: flatten,
+	Reads: "the environment document, from /api/v1/environment-document/", Paged: "identity_overrides", Suffix: ValueSuffix,
 	Limits: []string{"Send the identifier as targetingKey and all traits as attributes: hoist stores none.",
 		`A trait that is a text counts as a number where JSON would read one: unlike in Flagsmith, "1e2" does and "05" does not.`}}
 
@@ -117,7 +117,7 @@ func (d *document) feature(b *importer.Builder, usual state, overrides []overrid
 	enabled := b.Flag(usual.Feature.Name)
 	fill(enabled, evaluator.Bool(false), func(s state) evaluator.Serve { return enabled.Serve(evaluator.Bool(s.Enabled)) })
 	if usual.hasValue() || slices.ContainsFunc(overrides, override.hasValue) {
-		values := b.Companion(usual.Feature.Name, ValueSuffix)
+		values := b.Companion(usual.Feature.Name)
 		fill(values, usual.Value, func(s state) evaluator.Serve { return d.value(values, s) })
 	}
 }
@@ -167,7 +167,12 @@ func flatten(theirs map[string]any) map[string]any {
 	delete(ours, "traits")
 	switch traits := theirs["traits"].(type) {
 	case map[string]any:
-		maps.Copy(ours, traits)
+		for name, trait := range traits {
+			if described, ok := trait.(map[string]any); ok { // the form of a transient trait
+				trait = described["value"]
+			}
+			ours[name] = trait
+		}
 	case []any:
 		for _, one := range traits {
 			if trait, ok := one.(map[string]any); ok {

@@ -1,6 +1,7 @@
 package flagsmith
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -64,18 +65,21 @@ func (t translator) rule(r rule) importer.Condition {
 	return importer.And(join(conditions), join(rules))
 }
 
+// traitPath is a JSONPath to one trait, whose name follows a point or stands in brackets.
+var traitPath = regexp.MustCompile(`^\$\.identity\.traits(?:\.([^.\[*]+)|\['([^'\\]+)'\]|\["([^"\\]+)"\])$`)
+
 // condition resolves the property, which may be a JSONPath into Flagsmith's evaluation context. The name of the environment is known at
 // import time, so a test of it becomes a constant.
 func (t translator) condition(property, operator, text string) importer.Condition {
-	switch trait, isTrait := strings.CutPrefix(property, "$.identity.traits."); {
+	switch trait := traitPath.FindStringSubmatch(property); {
 	case operator == "PERCENTAGE_SPLIT" && (property == "" || property == "$.identity.key"):
 		return share(t.document.byIdentity(t.Item, t.id), text)
 	case property == "$.environment.name":
 		return importer.Bool(importer.HoldsFor(t.Accepts(t.test(evaluator.Item, operator, text)), evaluator.String(t.document.Name)))
 	case property == "$.identity.identifier":
 		property = importer.TargetingKey
-	case isTrait && !strings.ContainsAny(trait, ".[*"):
-		property = trait
+	case trait != nil:
+		property = cmp.Or(trait[1:]...)
 	case strings.HasPrefix(property, "$."):
 		t.Refuse("hoist cannot target by %s; send it as a trait, or write a prerequisite", property)
 	}

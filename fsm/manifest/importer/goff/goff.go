@@ -13,6 +13,7 @@ import (
 
 // System is GO Feature Flag.
 var System = &importer.System{Name: "goff", Header: "Authorization", Translate: translate, Context: flatten,
+	Reads: "the flag file that GO Feature Flag reads", NamesVariants: true,
 	Limits: []string{"Send key as targetingKey, and what the relay proxy adds, such as env, as attributes.",
 		"A query for a.b where a is no object fails as a whole in GO Feature Flag; in hoist a.b is missing.", importer.JavaScriptLimit}}
 
@@ -84,9 +85,6 @@ func (t *translator) flag(name string) {
 	t.draw = importer.Draw{By: t.attribute(cmp.Or(f.BucketingKey, "key")), Hash: evaluator.HashGOFF, Salt: name + evaluator.KeyMark}
 	t.Def.Enabled = !orZero(f.Disable)
 	t.Metadata(f.Metadata)
-	for _, name := range importer.Sorted(f.Variations) {
-		t.Named(name, f.Variations[name])
-	}
 	t.needKey()
 	if x := f.Experimentation; x.Start != nil {
 		t.Rule("before-experiment", t.Clock(evaluator.OpBefore, *x.Start, now), t.Serve(importer.Value{}))
@@ -100,6 +98,7 @@ func (t *translator) flag(name string) {
 		}
 	}
 	t.Default(t.serve(*f.DefaultRule))
+	t.Declare(f.Variations)
 }
 
 func orZero[T any](p *T) T { return *cmp.Or(p, new(T)) }
@@ -147,7 +146,7 @@ func (t *translator) serve(r rule) evaluator.Serve {
 
 // percentages lays the variations out from the last name to the first. Their sum need not be 100.
 func (t *translator) percentages(shares map[string]float64) evaluator.Serve {
-	names, total := importer.Sorted(shares), 0.0
+	names, total := slices.DeleteFunc(importer.Sorted(shares), func(name string) bool { return shares[name] == 0 }), 0.0
 	slices.Reverse(names)
 	for _, name := range names {
 		total += shares[name]

@@ -160,6 +160,9 @@ func (t *translator) operator(name, operator string, v value) condition {
 		return importer.Not(t.test(name, v, false))
 	case "$regex", "$regexi":
 		return t.pattern(name, v, operator == "$regexi")
+	case "$notRegex", "$notRegexi":
+		t.Differs("%s is read as in GrowthBook's Python SDK; in an SDK that does not know it, it matches nobody", operator)
+		return importer.And(importer.Bool(t.Pattern(v.AsString())), importer.HasType(name, "string"), importer.Not(t.pattern(name, v, operator == "$notRegexi")))
 	case "$size":
 		return t.size(name, v)
 	case "$elemMatch":

@@ -15,12 +15,14 @@ import (
 
 // System is GrowthBook. Its dialects are the major versions of its JavaScript SDK. Attributes keep their names: id may be a number.
 var System = &importer.System{Name: "growthbook", Dialects: []string{"v1", "v2"}, Header: "Authorization", Translate: translate,
+	Reads: "the payload of an SDK connection, from /api/features/CLIENT_KEY",
 	Limits: []string{"--dialect v1 (the default) converts types as GrowthBook's JavaScript SDK 1 does; v2 is strict, as SDK 2.",
 		"Sticky bucket assignments are not imported: everybody gets what the hash says today.", importer.JavaScriptLimit}}
 
 type document struct {
 	Features                                map[string]importer.Raw
 	SavedGroups                             map[string]importer.Value
+	Experiments                             []importer.Raw
 	EncryptedFeatures, EncryptedSavedGroups string
 }
 
@@ -76,8 +78,15 @@ type translator struct {
 
 func translate(b *importer.Builder, data []byte) error {
 	var d document
-	if err := importer.Decode(data, &d); err != nil {
+	into := any(&d)
+	if onlyFeatures(data) {
+		into = &d.Features
+	}
+	if err := importer.Decode(data, into); err != nil {
 		return err
+	}
+	if len(d.Experiments) > 0 {
+		b.Limit("Visual and redirect experiments are not imported; they are no features.")
 	}
 	if d.EncryptedFeatures+d.EncryptedSavedGroups != "" {
 		return errors.New("it is encrypted; import from an SDK connection with a plain payload")
@@ -96,6 +105,20 @@ func translate(b *importer.Builder, data []byte) error {
 		}
 	}
 	return nil
+}
+
+// onlyFeatures tells the form in which programs hand features to an SDK themselves, without the payload around them.
+func onlyFeatures(data []byte) bool {
+	var features map[string]struct{ DefaultValue, Rules importer.Raw }
+	if importer.Decode(data, &features) != nil {
+		return false
+	}
+	for _, f := range features {
+		if f.DefaultValue == nil && f.Rules.Kind() != '[' {
+			return false
+		}
+	}
+	return true
 }
 
 // declare creates the variants. It runs for all features before any rule is translated, because parent needs the values of the other

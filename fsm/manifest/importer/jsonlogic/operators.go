@@ -40,8 +40,15 @@ var arithmetic = map[string]func(x, y float64) float64{
 	"%": math.Mod, "min": math.Min, "max": math.Max,
 }
 
+// others are the operators of JSONLogic that are translated only in some uses, or in none.
+var others = strings.Fields("== === != !== < <= > >= in missing missing_some map filter reduce merge substr log")
+
 // arithmetic computes with constants.
 func (t *Translator) arithmetic(name string, terms []Term) []Case {
+	if arithmetic[name] == nil && !slices.Contains(others, name) {
+		t.Refuse("the operator %s is unknown; correct it at the source", name)
+		return Constant(value{})
+	}
 	if arithmetic[name] == nil || len(terms) < 2 || slices.ContainsFunc(terms, func(x Term) bool { return x.Value.Kind() != evaluator.KindNumber }) {
 		return t.Unsupported("this use of the operator " + name)
 	}

@@ -1,4 +1,4 @@
-// Package launchdarkly translates what LaunchDarkly serves to its SDKs (/sdk/latest-all), and the list of its flag API.
+// Package launchdarkly translates what LaunchDarkly serves to its SDKs (/sdk/latest-all), the files of its SDKs, and its flag API.
 package launchdarkly
 
 import (
@@ -13,6 +13,7 @@ import (
 
 // System is LaunchDarkly.
 var System = &importer.System{Name: "launchdarkly", Header: "Authorization", Translate: translate, Context: flatten,
+	Reads:  "the answer of /sdk/latest-all",
 	Limits: []string{"Send the user's key as targetingKey, and each other kind of context as an object under the name of its kind."}}
 
 // allWeight is the sum of the weights of a rollout.
@@ -65,10 +66,11 @@ type listedFlag struct {
 	Environments           map[string]importer.Raw
 }
 
-// document is either the SDK payload (Flags, Segments) or a page of the flag API (Items, TotalCount).
+// document is the SDK payload (Flags, Segments), a file data source (FlagValues too), or an answer of the flag API (Items, TotalCount).
 type document struct {
 	Flags      map[string]importer.Raw
 	Segments   map[string]*segment
+	FlagValues map[string]importer.Value // flags that serve everybody one value
 	Items      []listedFlag
 	TotalCount int
 
@@ -84,8 +86,14 @@ func translate(b *importer.Builder, data []byte) error {
 	if err := importer.Decode(data, d); err != nil {
 		return err
 	}
+	if one := (listedFlag{}); importer.Decode(data, &one) == nil && one.Environments != nil {
+		d.Items = append(d.Items, one)
+	}
 	if err := d.readList(b); err != nil {
 		return err
+	}
+	for key, value := range d.FlagValues {
+		d.flags[key] = &flag{out: b.Flag(key), On: true, Variations: []importer.Value{value}, Fallthrough: rule{Variation: new(0)}}
 	}
 	for key, raw := range d.Flags {
 		if f := new(flag); importer.Decode(raw, f) != nil {
@@ -105,7 +113,7 @@ func translate(b *importer.Builder, data []byte) error {
 	}
 	for key, f := range d.flags {
 		if f.out.Status != importer.LeftOut {
-			d.flag(key, f)
+			d.flag(b, key, f)
 		}
 	}
 	for key, s := range d.Segments {
@@ -149,12 +157,12 @@ func (d *document) readList(b *importer.Builder) error {
 	return nil
 }
 
-func (d *document) flag(key string, f *flag) {
+func (d *document) flag(b *importer.Builder, key string, f *flag) {
 	def := &f.out.Def
 	def.Enabled = f.On
 	def.ClientVisible = f.ClientSide || f.ClientSideAvailability.UsingEnvironmentID
 	if !def.ClientVisible && f.ClientSideAvailability.UsingMobileKey {
-		f.out.Differs("it was available to mobile apps but not to browsers; hoist has one switch for both, clientVisible, which is left off")
+		b.Limit("Flags for mobile apps but not for browsers stay hidden from client tokens: hoist has one switch for both. Set clientVisible.")
 	}
 	if f.OffVariation != nil {
 		def.Off = f.variant(*f.OffVariation)

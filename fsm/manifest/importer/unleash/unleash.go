@@ -16,6 +16,7 @@ import (
 
 // System is Unleash.
 var System = &importer.System{Name: "unleash", Header: "Authorization", Translate: translate, Context: flatten,
+	Reads: "the answer of /api/client/features, or an export of flags", NamesVariants: true, Suffix: VariantSuffix,
 	Limits: []string{"Send userId as targetingKey, and properties, appName and environment as attributes."}}
 
 // VariantSuffix ends the key of the flag that answers getVariant.
@@ -139,7 +140,7 @@ func (t *translator) dependency(child *importer.Flag, d dependency) importer.Con
 
 // variantFlag has the feature's flag as its prerequisite, so one kill stops both.
 func (t *translator) variantFlag(f *feature) {
-	out := t.Companion(f.Name, VariantSuffix)
+	out := t.Companion(f.Name)
 	t.variants[f.Name] = out
 	out.Def.Off = variant{Name: disabled}.key(out)
 	out.Def.Prerequisites = []evaluator.Prerequisite{{Flag: importer.Key(f.Name), Variants: []string{"on"}}}

@@ -1,0 +1,111 @@
+package imports
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
+)
+
+// download reads the source. Where the system continues a list on further pages, they become one document.
+func (j *job) download(ctx context.Context) ([]byte, error) {
+	var pages [][]byte
+	size, seen := 0, map[string]bool{}
+	for address := j.source; ; {
+		page, response, err := j.call(ctx, http.MethodGet, address, nil)
+		if err != nil {
+			return nil, err
+		}
+		pages, size, seen[address] = append(pages, page), size+len(page), true
+		link := nextLink.FindStringSubmatch(strings.Join(response.Header.Values("Link"), ","))
+		if link == nil || j.system.Paged == "" {
+			break
+		}
+		next, err := response.Request.URL.Parse(link[1])
+		if err != nil || !sameServer(next, response.Request.URL) || seen[next.String()] || size > maxDocument {
+			return nil, failure.New("join the pages into one file, and import that",
+				"%s: the next page is on another server, or the pages do not end within %d MiB", shown(j.source), maxDocument>>20)
+		}
+		address = next.String()
+	}
+	if len(pages) == 1 {
+		return pages[0], nil
+	}
+	document, err := joinPages(pages, j.system.Paged)
+	if err != nil {
+		return nil, failure.New("import "+j.system.Reads, "%s: a page: %v", shown(j.source), err)
+	}
+	return document, nil
+}
+
+var nextLink = regexp.MustCompile(`<([^>]*)>[^,]*;\s*rel="?next\b`)
+
+// joinPages is the first page, with the elements that all pages have in one of its lists.
+func joinPages(pages [][]byte, list string) ([]byte, error) {
+	var first map[string]any
+	var all []json.RawMessage
+	for _, data := range pages {
+		var page map[string]json.RawMessage
+		var elements []json.RawMessage
+		err := json.Unmarshal(data, &page)
+		if err == nil && page[list] != nil {
+			err = json.Unmarshal(page[list], &elements)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if all = append(all, elements...); first == nil {
+			first = map[string]any{}
+			for name, member := range page {
+				first[name] = member
+			}
+		}
+	}
+	first[list] = all
+	return json.Marshal(first)
+}
+
+func sameServer(a, b *url.URL) bool { return a.Scheme == b.Scheme && a.Host == b.Host }
+
+// stayOnServer follows a redirect unless it would carry the token elsewhere, or drop the body.
+func stayOnServer(next *http.Request, via []*http.Request) error {
+	if first := via[0]; !sameServer(next.URL, first.URL) || next.Method != first.Method || len(via) > 5 {
+		return http.ErrUseLastResponse
+	}
+	return nil
+}
+
+// call asks the other system. The body of the response is read and closed.
+func (j *job) call(ctx context.Context, method, address string, body []byte) ([]byte, *http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
+	if err != nil || !isURL(address) {
+		return nil, nil, failure.New("an address such as https://flags.example.com", "the address of %s is no URL", j.system.Name)
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if token := input.Variable("HOIST_IMPORT_TOKEN"); token != "" {
+		request.Header.Set(j.system.Header, token)
+	}
+	response, err := (&http.Client{Timeout: j.Timeout, CheckRedirect: stayOnServer}).Do(request)
+	if err != nil {
+		return nil, nil, failure.New("check the address", "%s: %v", shown(address), errors.Unwrap(err)) // err itself has the whole URL
+	}
+	defer response.Body.Close() //nolint:errcheck // read only: nothing can be lost
+	try := "check the address"
+	switch code := response.StatusCode; {
+	case code == http.StatusOK:
+		data, err := readAll(response.Body)
+		return data, response, err
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		try = "set HOIST_IMPORT_TOKEN to a server-side key of " + j.system.Name
+	case code/100 == 3:
+		try = "give the final address; the token follows no redirect to another server"
+	}
+	return nil, nil, failure.New(try, "%s answers %s", shown(address), response.Status)
+}

@@ -1,0 +1,110 @@
+package importer
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/hoistflags/hoist/evaluator"
+)
+
+// The limits of a definition that another way of writing it can meet. A definition within them stays as it was written.
+const maxRules, maxClauses, maxPatterns, maxPatternBytes, maxMemberBytes = 64, 32, 4, 256, 512
+
+// fit rewrites what a server would refuse, without changing an answer.
+func (f *Flag) fit() {
+	def := &f.Def
+	def.Name, def.Description = printable(def.Name, ""), printable(def.Description, "\n\r\t")
+	if len(def.Rules) > maxRules {
+		def.Rules = joinNeighbours(def.Rules)
+	}
+	conditions := make([]*[]Condition, len(def.Rules))
+	for i := range def.Rules {
+		conditions[i] = &def.Rules[i].If
+	}
+	fitConditions(conditions)
+}
+
+func (s *Segment) fit() {
+	def := &s.Def
+	def.Name = printable(def.Name, "")
+	nobody := func(key string) bool { return key == "" || len(key) > maxMemberBytes } // no context has such a key
+	def.Include, def.Exclude = slices.DeleteFunc(def.Include, nobody), slices.DeleteFunc(def.Exclude, nobody)
+	if rules := def.Rules; len(rules) > maxRules {
+		var either []Condition
+		for _, r := range rules {
+			either = append(either, And(r.If...))
+		}
+		def.Rules = nil
+		s.Rule(Or(either...))
+	}
+	conditions := make([]*[]Condition, len(def.Rules))
+	for i := range def.Rules {
+		conditions[i] = &def.Rules[i].If
+	}
+	fitConditions(conditions)
+}
+
+// printable removes the control characters that pasted text brings along.
+func printable(text, allowed string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case strings.ContainsRune(allowed, r), !unicode.In(r, unicode.Cc, unicode.Bidi_Control):
+			return r
+		case unicode.IsSpace(r):
+			return ' '
+		}
+		return -1
+	}, text)
+}
+
+// joinNeighbours makes one rule of those in a row that serve the same variant.
+func joinNeighbours(rules []evaluator.Rule) (joined []evaluator.Rule) {
+	for _, r := range rules {
+		if last := len(joined) - 1; last >= 0 && r.Then.Split == nil && r.Then == joined[last].Then {
+			joined[last].If = members(evaluator.OpAll, Or(And(joined[last].If...), And(r.If...)))
+		} else {
+			joined = append(joined, r)
+		}
+	}
+	return joined
+}
+
+// fitConditions takes the conditions of all rules of one definition.
+func fitConditions(rules []*[]Condition) {
+	patterns := 0
+	for _, when := range rules {
+		if len(*when) > maxClauses { // inside a group there is more room
+			*when = []Condition{{Operator: evaluator.OpAll, Clauses: *when}}
+		}
+		for c := range evaluator.AllClauses(*when) {
+			if c.Operator == evaluator.OpMatches {
+				patterns += len(c.Values)
+			}
+		}
+	}
+	if patterns <= maxPatterns {
+		return
+	}
+	for _, when := range rules {
+		for c := range evaluator.AllClauses(*when) {
+			if c.Operator == evaluator.OpMatches && len(c.Values) > 1 {
+				c.Values = alternations(c.Values)
+			}
+		}
+	}
+}
+
+// alternations joins patterns into as few as their length allows. The group keeps a flag such as (?i) to its own pattern.
+func alternations(patterns []Value) []Value {
+	var joined []string
+	for _, p := range patterns {
+		group := "(?:" + p.AsString() + ")"
+		if last := len(joined) - 1; last >= 0 && len(joined[last]+"|"+group) <= maxPatternBytes {
+			joined[last] += "|" + group
+		} else {
+			joined = append(joined, group)
+		}
+	}
+	return Texts(joined...)
+}

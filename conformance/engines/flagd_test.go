@@ -50,6 +50,9 @@ func flagdQuestion(plain dice) question {
 		c := d.traits(d.usual)
 		c["targetingKey"], c["account"] = d.user(), object{"id": d.user()}
 		c["roles"] = several(plain, 1, 3, func() any { return d.usual("text") })
+		if d.dialect == "v3" && d.oneIn(6) { // the engines for JavaScript hash something else than flagd does where it is missing
+			delete(c, "account")
+		}
 		return c
 	})}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"reflect"
 	"regexp"
 	"strings"
 
@@ -84,10 +85,26 @@ func Decode(data []byte, into any) error {
 	switch {
 	case !errors.As(err, &wrong):
 		return err
-	case wrong.JSONPointer == "":
-		return &FormError{fmt.Sprintf("an object is expected, not %.40s", bytes.TrimSpace(data))}
+	case wrong.Err != nil:
+		return &FormError{fmt.Sprintf("%s: %v", cmp.Or(wrong.JSONPointer, "a value"), wrong.Err)}
 	}
-	return &FormError{string(wrong.JSONPointer) + " has a value of the wrong type or format"}
+	return &FormError{fmt.Sprintf("%s is %s, where %s is expected", cmp.Or(wrong.JSONPointer, "it"), found[wrong.JSONKind], expected(wrong.GoType))}
+}
+
+var found = map[jsontext.Kind]string{'"': "a text", '0': "a number", 't': "a boolean", 'f': "a boolean", '[': "a list", '{': "an object"}
+
+func expected(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.String:
+		return "a text"
+	case reflect.Bool:
+		return "a boolean"
+	case reflect.Int, reflect.Int64, reflect.Float64:
+		return "a number"
+	case reflect.Slice, reflect.Array:
+		return "a list"
+	}
+	return "an object"
 }
 
 // FormError is about JSON that is well formed, but has not the shape that the system gives it.

@@ -206,3 +206,14 @@ func TestARecordedAnswerIsFoundAsServicesLogIt(t *testing.T) {
 		{"flag": "new cart", "context": null, "value": true}
 		{"flag": "new cart.variant", "context": {}, "value": "blue"}`)), "3 answer(s) compared, 0 disagree")
 }
+
+func TestAnswersMayBeAListOrIndented(t *testing.T) {
+	Alone(t)
+	const right, wrong = `{"flag": "express-shipping", "context": {}, "value": false}`, "{\"flag\": \"express-shipping\",\n\"value\": true\n}"
+	for _, text := range []string{"[\n" + right + ",\n" + wrong + ",\n" + right + "\n]\n", "\n" + right + "\n" + wrong + right} {
+		got := Run(t, fromFlagd(flags, "--compare", File(t, "answers", text))...)
+		require.Contains(t, got.Stdout, "line 3: express-shipping was true", got.Stderr)
+		require.Contains(t, got.Stdout, "3 answer(s) compared, 1 disagree")
+	}
+	Refuses(t, failure.ExitFailed, "c:2: this line", fromFlagd(flags, "--compare", File(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
+}

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -107,22 +108,42 @@ func copyText(to io.Writer, file io.Reader) error {
 func (c *comparison) lines(ctx context.Context, from io.Reader) error {
 	scanner := bufio.NewScanner(from)
 	scanner.Buffer(nil, maxLine)
-	number := 1
-	for ; scanner.Scan(); number++ {
-		if text := bytes.TrimSpace(scanner.Bytes()); len(text) > 0 {
-			l, err := c.parse(text)
-			if err != nil {
-				return c.badLine(number, err)
-			}
-			if err := c.line(ctx, number, l); err != nil {
-				return err
-			}
+	number := 1 // of the line in which the next value begins
+	scanner.Split(func(data []byte, atEOF bool) (int, []byte, error) {
+		skipped, value := nextValue(data, atEOF)
+		number += bytes.Count(skipped, []byte("\n"))
+		return len(skipped) + len(value), value, nil
+	})
+	for ; scanner.Scan(); number += bytes.Count(scanner.Bytes(), []byte("\n")) {
+		l, err := c.parse(scanner.Bytes())
+		if err != nil {
+			return c.badLine(number, err)
+		}
+		if err := c.line(ctx, number, l); err != nil {
+			return err
 		}
 	}
 	if err := scanner.Err(); err != nil {
 		return c.badLine(number, err)
 	}
 	return nil
+}
+
+// nextValue finds a JSON value whether it has a line, is indented over several, or stands in a list. It is nil while more must be read.
+// What is no JSON is handed on as it is, to be refused.
+func nextValue(data []byte, atEOF bool) (skipped, value []byte) {
+	rest := bytes.TrimLeft(data, " \t\r\n,[]")
+	if skipped = data[:len(data)-len(rest)]; len(rest) == 0 {
+		return skipped, nil
+	}
+	var whole json.RawMessage
+	switch err := json.NewDecoder(bytes.NewReader(rest)).Decode(&whole); {
+	case err == nil:
+		return skipped, rest[:len(whole)]
+	case errors.Is(err, io.ErrUnexpectedEOF) && !atEOF:
+		return skipped, nil
+	}
+	return skipped, rest
 }
 
 func (c *comparison) badLine(number int, err error) error {

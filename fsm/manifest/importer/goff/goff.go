@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
@@ -26,9 +25,9 @@ type flag struct {
 	BucketingKey     string
 	Disable          *bool
 	Metadata         map[string]importer.Value
-	Experimentation  struct{ Start, End *time.Time }
+	Experimentation  struct{ Start, End *date }
 	ScheduledRollout []flag
-	Date             time.Time // of a step of ScheduledRollout
+	Date             date // of a step of ScheduledRollout
 }
 
 type rule struct {
@@ -46,7 +45,7 @@ type progression struct{ Initial, End ramp }
 type ramp struct {
 	Variation  importer.Value
 	Percentage *float64
-	Date       time.Time
+	Date       date
 }
 
 // perPercent is the number of buckets in one percent.
@@ -87,10 +86,10 @@ func (t *translator) flag(name string) {
 	t.Metadata(f.Metadata)
 	t.needKey()
 	if x := f.Experimentation; x.Start != nil {
-		t.Rule("before-experiment", t.Clock(evaluator.OpBefore, *x.Start, now), t.Serve(importer.Value{}))
+		t.Rule("before-experiment", t.Clock(evaluator.OpBefore, x.Start.Time, now), t.Serve(importer.Value{}))
 	}
 	if x := f.Experimentation; x.End != nil {
-		t.Rule("after-experiment", t.Clock(evaluator.OpAfter, *x.End, now), t.Serve(importer.Value{}))
+		t.Rule("after-experiment", t.Clock(evaluator.OpAfter, x.End.Time, now), t.Serve(importer.Value{}))
 	}
 	for i, r := range f.Targeting {
 		if !orZero(r.Disable) {
@@ -177,9 +176,9 @@ func (t *translator) progressive(initial, end ramp) evaluator.Serve {
 	switch {
 	case initial.Date.IsZero() || end.Date.Unix() <= initial.Date.Unix():
 		t.Refuse("its progressive rollout does not end after it begins; correct the dates")
-	case now.Before(initial.Date):
+	case now.Before(initial.Date.Time):
 		percent = 0
-	case now.Before(end.Date):
+	case now.Before(end.Date.Time):
 		done := float64(now.Unix()-initial.Date.Unix()) / float64(end.Date.Unix()-initial.Date.Unix())
 		percent = first + done*(percent-first)
 	}

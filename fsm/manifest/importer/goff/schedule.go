@@ -2,17 +2,32 @@ package goff
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 )
 
+// date is a time in one of the spellings of YAML and TOML. Without an offset it is UTC.
+type date struct{ time.Time }
+
+func (d *date) UnmarshalJSON(data []byte) (err error) {
+	text := strings.ToUpper(strings.Replace(strings.Trim(string(data), `"`), " ", "T", 1))
+	for _, layout := range []string{"2006-1-2T15:4:5Z07:00", "2006-1-2T15:4:5", "2006-1-2"} {
+		if d.Time, err = time.Parse(layout, text); err == nil || text == "NULL" {
+			return nil
+		}
+	}
+	return fmt.Errorf("%.40s is no time such as 2026-12-31T09:00:00Z", data)
+}
+
 // takeSteps merges the scheduled steps that are due, oldest first. One without a date never is.
 func (t *translator) takeSteps() {
 	steps := slices.DeleteFunc(slices.Clone(t.source.ScheduledRollout), func(step flag) bool { return step.Date.IsZero() })
-	slices.SortStableFunc(steps, func(x, y flag) int { return x.Date.Compare(y.Date) })
+	slices.SortStableFunc(steps, func(x, y flag) int { return x.Date.Compare(y.Date.Time) })
 	for _, step := range steps {
 		if step.Date.After(t.builder.Now) {
 			t.Differs("its scheduled step at %s is not imported; import again then, or add a schedule", step.Date.Format(time.RFC3339))

@@ -60,12 +60,14 @@ func printable(text, allowed string) string {
 
 // joinNeighbours makes one rule of those in a row that serve the same variant.
 func joinNeighbours(rules []evaluator.Rule) (joined []evaluator.Rule) {
-	for _, r := range rules {
-		if last := len(joined) - 1; last >= 0 && r.Then.Split == nil && r.Then == joined[last].Then {
-			joined[last].If = members(evaluator.OpAll, Or(And(joined[last].If...), And(r.If...)))
-		} else {
-			joined = append(joined, r)
+	for len(rules) > 0 {
+		first := rules[0]
+		var either []Condition
+		for ; len(rules) > 0 && rules[0].Then == first.Then; rules = rules[1:] { // no two splits are equal: they are pointers
+			either = append(either, And(rules[0].If...))
 		}
+		first.If = members(evaluator.OpAll, Or(either...))
+		joined = append(joined, first)
 	}
 	return joined
 }

@@ -125,6 +125,8 @@ func (j *job) checkOptions(cmd *cobra.Command) error {
 		return failure.Usage(cmd, "--rehash changes what was imported before and takes no file; separate several keys by commas")
 	case len(j.rehashed) > 0:
 		return without("with --rehash", "from", "dialect", "source-env", "project", "skip-invalid", "prune", "compare", "listen", "ofrep")
+	case strings.EqualFold(j.from, "cloudbees"):
+		return &failure.Error{Code: failure.ExitUsage, Message: "the trees of CloudBees are flags as code", Try: "hoist apply DIR --format cloudbees"}
 	case j.system == nil:
 		return failure.Usage(cmd, "--from needs one of %s", strings.Join(systemNames(), ", "))
 	case j.source == "" && (!j.compares() || j.options != importer.Options{}):

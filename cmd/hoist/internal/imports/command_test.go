@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -216,4 +217,27 @@ func TestAnswersMayBeAListOrIndented(t *testing.T) {
 		require.Contains(t, got.Stdout, "3 answer(s) compared, 1 disagree")
 	}
 	Refuses(t, failure.ExitFailed, "c:2: this line", fromFlagd(flags, "--compare", File(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
+}
+
+// production is protected from the start, which the pages have to allow for.
+func TestThePageOfEachSystemImportsAsItIsWritten(t *testing.T) {
+	Dev(t)
+	for system, document := range map[string]string{
+		"launchdarkly": `flagValues: {f: 1}`,
+		"unleash":      `features: [{name: f}]`,
+		"flagd":        `flags: {f: {state: ENABLED, variants: {a: 1}}}`,
+		"growthbook":   `features: {f: {defaultValue: 1}}`,
+		"flagsmith":    `feature_states: [{feature: {name: f}}]`,
+		"goff":         `f: {variations: {a: 1}, defaultRule: {variation: a}}`,
+	} {
+		page, err := os.ReadFile("../../../../docs/import-" + system + ".md")
+		require.NoError(t, err)
+		commands := regexp.MustCompile(`(?m)^hoist import --from \w+ [^-]\S+ (.*)`).FindAllStringSubmatch(string(page), -1)
+		require.NotEmpty(t, commands, system)
+		for _, c := range commands {
+			options := regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(c[1], -1)
+			Does(t, append([]string{"import", "--from", system, File(t, "flags", document)}, options...)...)
+		}
+	}
+	Refuses(t, failure.ExitUsage, "hoist apply DIR --format cloudbees", "import", "--from", "cloudbees", ".")
 }

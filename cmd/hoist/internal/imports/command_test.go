@@ -241,3 +241,13 @@ func TestThePageOfEachSystemImportsAsItIsWritten(t *testing.T) {
 	}
 	Refuses(t, failure.ExitUsage, "hoist apply DIR --format cloudbees", "import", "--from", "cloudbees", ".")
 }
+
+// An SDK that is asked for the wrong type gives the default in the code, in the old system and here.
+func TestAskingForTheWrongTypeIsNoDisagreement(t *testing.T) {
+	Alone(t)
+	got := Run(t, fromFlagd(flags, "--compare", File(t, "answers", `{"flag": "express-shipping", "value": "none", "default": "none"}
+		{"flag": "express-shipping", "value": false, "default": "none"}
+		{"flag": "express-shipping", "value": "some", "default": "none"}
+		{"flag": "express-shipping", "value": true, "default": true}`))...)
+	require.Regexp(t, `^line 3: .*\nline 4: .*\n4 answer\(s\) compared, 2 disagree`, got.Stdout)
+}

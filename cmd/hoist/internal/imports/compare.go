@@ -208,7 +208,9 @@ func (c *comparison) line(ctx context.Context, number int, l line) (err error) {
 		if !known {
 			now.Reason = string(evaluator.ErrorFlagNotFound)
 		}
-		if now.Value.Kind() == evaluator.KindNull {
+		// Where the old SDK gave the default because it was asked for another type, the new one does too.
+		mistyped := importer.IsScalar(now.Value) && importer.IsScalar(l.Default) && now.Value.Kind() != l.Default.Kind()
+		if now.Value.Kind() == evaluator.KindNull || mistyped && before[key].Value.Equal(l.Default) {
 			now.Value = l.Default
 		}
 		c.judge(disagreement{Line: number, Flag: key, Old: before[key], New: now}, l)

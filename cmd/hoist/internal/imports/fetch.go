@@ -19,17 +19,17 @@ func (j *job) download(ctx context.Context) ([]byte, error) {
 	var pages [][]byte
 	size, seen := 0, map[string]bool{}
 	for address := j.source; ; {
-		page, response, err := j.call(ctx, http.MethodGet, address, nil)
+		page, err := j.call(ctx, http.MethodGet, address, nil)
 		if err != nil {
 			return nil, err
 		}
-		pages, size, seen[address] = append(pages, page), size+len(page), true
-		link := nextLink.FindStringSubmatch(strings.Join(response.Header.Values("Link"), ","))
+		pages, size, seen[address] = append(pages, page.body), size+len(page.body), true
+		link := nextLink.FindStringSubmatch(page.links)
 		if link == nil || j.system.Paged == "" {
 			break
 		}
-		next, err := response.Request.URL.Parse(link[1])
-		if err != nil || !sameServer(next, response.Request.URL) || seen[next.String()] || size > maxDocument {
+		next, err := page.from.Parse(link[1])
+		if err != nil || !sameServer(next, page.from) || seen[next.String()] || size > maxDocument {
 			return nil, failure.New("join the pages into one file, and import that",
 				"%s: the next page is on another server, or the pages do not end within %d MiB", shown(j.source), maxDocument>>20)
 		}
@@ -82,11 +82,18 @@ func stayOnServer(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// call asks the other system. The body of the response is read and closed.
-func (j *job) call(ctx context.Context, method, address string, body []byte) ([]byte, *http.Response, error) {
+// reply is what the other system answered.
+type reply struct {
+	body  []byte
+	links string   // the header Link
+	from  *url.URL // after redirects
+}
+
+// call asks the other system.
+func (j *job) call(ctx context.Context, method, address string, body []byte) (reply, error) {
 	request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(body))
 	if err != nil || !isURL(address) {
-		return nil, nil, failure.New("an address such as https://flags.example.com", "the address of %s is no URL", j.system.Name)
+		return reply{}, failure.New("an address such as https://flags.example.com", "the address of %s is no URL", j.system.Name)
 	}
 	request.Header.Set("Content-Type", "application/json")
 	if token := input.Variable("HOIST_IMPORT_TOKEN"); token != "" {
@@ -94,18 +101,18 @@ func (j *job) call(ctx context.Context, method, address string, body []byte) ([]
 	}
 	response, err := (&http.Client{Timeout: j.Timeout, CheckRedirect: stayOnServer}).Do(request)
 	if err != nil {
-		return nil, nil, failure.New("check the address", "%s: %v", shown(address), errors.Unwrap(err)) // err itself has the whole URL
+		return reply{}, failure.New("check the address", "%s: %v", shown(address), errors.Unwrap(err)) // err itself has the whole URL
 	}
 	defer response.Body.Close() //nolint:errcheck // read only: nothing can be lost
 	try := "check the address"
 	switch code := response.StatusCode; {
 	case code == http.StatusOK:
 		data, err := readAll(response.Body)
-		return data, response, err
+		return reply{data, strings.Join(response.Header.Values("Link"), ","), response.Request.URL}, err
 	case code == http.StatusUnauthorized, code == http.StatusForbidden:
 		try = "set HOIST_IMPORT_TOKEN to a server-side key of " + j.system.Name
 	case code/100 == 3:
 		try = "give the final address; the token follows no redirect to another server"
 	}
-	return nil, nil, failure.New(try, "%s answers %s", shown(address), response.Status)
+	return reply{}, failure.New(try, "%s answers %s", shown(address), response.Status)
 }

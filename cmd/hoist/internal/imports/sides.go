@@ -85,7 +85,7 @@ func evaluate(ctx context.Context, n *remote.Node, who *evaluator.Context, key s
 
 // askOld is the side of a system that speaks OFREP.
 func (j *job) askOld(ctx context.Context, who *evaluator.Context, key string) (map[string]answer, error) {
-	body, _, err := j.call(ctx, http.MethodPost, strings.TrimSuffix(j.ofrep, "/")+"/ofrep/v1/evaluate/flags", fmt.Appendf(nil, `{"context":%s}`, who.AppendCanonical(nil)))
+	old, err := j.call(ctx, http.MethodPost, strings.TrimSuffix(j.ofrep, "/")+"/ofrep/v1/evaluate/flags", fmt.Appendf(nil, `{"context":%s}`, who.AppendCanonical(nil)))
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +95,7 @@ func (j *job) askOld(ctx context.Context, who *evaluator.Context, key string) (m
 			Value        evaluator.Value
 		}
 	}
-	if importer.Decode(body, &bulk) != nil || bulk.Flags == nil {
+	if importer.Decode(old.body, &bulk) != nil || bulk.Flags == nil {
 		return nil, failure.New("the address without /ofrep/v1", "%s does not answer in OFREP", shown(j.ofrep))
 	}
 	answers := map[string]answer{}

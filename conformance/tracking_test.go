@@ -16,7 +16,7 @@ func TestStockProvidersReportOutcomes(t *testing.T) {
 	running := start(t, "../examples/shop")
 	running.hoist(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
 	running.hoist(t, "metric", "put", "sales", "--event", "purchase")
-	running.hoist(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
+	running.hoist(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales", "--split-by", "account")
 	running.hoist(t, "experiment", "start", "colour")
 	send := func(t *testing.T, batch string) string {
 		r, err := http.NewRequest(http.MethodPost, running.url+"/api/v1/events", strings.NewReader(batch))
@@ -36,22 +36,27 @@ import { OFREPProvider } from '@openfeature/ofrep-provider';
 import { tracking } from '../../examples/ofrep-tracking/tracking.mjs';
 const [, baseUrl, token] = process.argv;
 await OpenFeature.setProviderAndWait(Object.assign(new OFREPProvider({ baseUrl }), { track: tracking(baseUrl, token) }));
-OpenFeature.getClient().track('purchase', { targetingKey: 'node' }, { value: 20 });`},
+OpenFeature.getClient().track('purchase', { targetingKey: 'ann', account: 'node', born: new Date(), tags: [{}], none: null }, { value: 20 });
+OpenFeature.getClient().track('purchase', { targetingKey: 'bob' });`},
 		"python": {"-B", "-c", `
 import sys
 sys.path.append("../../examples/ofrep-tracking")
 from ofrep_tracking import *
 from openfeature import api
 api.set_provider(TrackingProvider(*sys.argv[1:]))
-api.get_client().track("purchase", EvaluationContext("python"), TrackingEventDetails(value=20))`},
+from datetime import datetime
+about = EvaluationContext("ann", {"account": "python", "born": datetime.now(), "tags": [{}]})
+api.get_client().track("purchase", about, TrackingEventDetails(value=20))
+api.get_client().track("purchase", EvaluationContext("bob"))`},
 	} {
 		t.Run(language, func(t *testing.T) {
-			who := `"units":{"targetingKey":"` + language + `"}`
+			who := `"units":{"account":"` + language + `"}`
 			send(t, `{"exposures":[{"flag":"button","variant":"red","label":"experiment/colour",`+who+`}]}`)
 			program := exec.Command(prepare(t, language).run[0], append(script, running.url, running.backend)...)
 			program.Dir = language
 			said, err := program.CombinedOutput()
 			require.NoError(t, err, "%s", said)
+			require.Contains(t, string(said), "tells people apart by account", "what is not counted is logged")
 			require.Contains(t, send(t, `{"outcomes":[{"event":"purchase",`+who+`}]}`), `"repeated"`, "the server knows of a purchase already: %s", said)
 		})
 	}

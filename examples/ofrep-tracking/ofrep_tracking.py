@@ -19,8 +19,11 @@ later = ThreadPoolExecutor(1)  # nobody who buys waits for a report
 
 def send(request: Request) -> None:
     try:
-        urlopen(request, timeout=5).close()
-    except OSError as error:
+        with urlopen(request, timeout=5) as answer:
+            for result in json.load(answer).get("results", []):
+                if result.get("detail"):
+                    logging.getLogger(__name__).warning("not counted: %s", result["detail"])
+    except (OSError, ValueError) as error:
         logging.getLogger(__name__).warning("not reported: %s", error)
 
 
@@ -36,7 +39,8 @@ class TrackingProvider(OFREPProvider):
         evaluation_context: EvaluationContext | None = None,
         tracking_event_details: TrackingEventDetails | None = None,
     ) -> None:
-        units = {"targetingKey": evaluation_context.targeting_key if evaluation_context else None}
+        about = evaluation_context or EvaluationContext()
+        units = {**about.attributes, "targetingKey": about.targeting_key}  # an experiment may tell people apart by any of them
         value = tracking_event_details.value if tracking_event_details else None
         outcome = {"event": tracking_event_name, "units": units, "value": value or 0, "id": str(uuid.uuid4())}
-        later.submit(send, Request(self.events, json.dumps({"outcomes": [outcome]}).encode(), self.headers))
+        later.submit(send, Request(self.events, json.dumps({"outcomes": [outcome]}, default=str).encode(), self.headers))

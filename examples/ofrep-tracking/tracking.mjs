@@ -3,10 +3,13 @@
 //   const provider = new OFREPProvider({ baseUrl, headers: [['Authorization', `Bearer ${token}`]] });
 //   await OpenFeature.setProviderAndWait(Object.assign(provider, { track: tracking(baseUrl, token) }));
 //   OpenFeature.getClient().track('purchase', { targetingKey: 'ann' }, { value: 20 });
+//
+// All attributes go along as units, since an experiment may tell people apart by any of them.
 export const tracking = (baseUrl, token) => (event, context, details) => {
-  const outcome = { event, units: { targetingKey: context.targetingKey }, value: details?.value ?? 0, id: crypto.randomUUID() };
+  const outcome = { event, units: context, value: details?.value ?? 0, id: crypto.randomUUID() };
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
   fetch(`${baseUrl}/api/v1/events`, { method: 'POST', headers, body: JSON.stringify({ outcomes: [outcome] }) })
-    .then(async (answer) => answer.ok || console.warn('not reported:', await answer.text()))
+    .then((answer) => answer.json())
+    .then((said) => (said.results ?? [said]).forEach(({ detail }) => detail && console.warn('not counted:', detail)))
     .catch((error) => console.warn('not reported:', error.message));
 };

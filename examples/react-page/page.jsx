@@ -16,20 +16,20 @@ await OpenFeature.setContext({ targetingKey: 'ann', email: 'ann@shop.example' })
 const provider = new OFREPWebProvider({ baseUrl, headers: [['Authorization', `Bearer ${token}`]] });
 
 // For experiments. A page has all flags at once, so only it knows which of them it showed: the hook reports those.
+// All attributes go along as units, since an experiment may tell people apart by any of them.
 const report = (events) =>
   fetch(`${baseUrl}/api/v1/events`, {
     method: 'POST', keepalive: true, headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
     body: JSON.stringify({ sentAt: new Date(), ...events }),
   }).catch((error) => console.warn('not reported:', error.message));
-const units = (context) => ({ targetingKey: context.targetingKey });
 OpenFeature.addHooks({
   after: ({ flagKey: flag, context }, { variant, flagMetadata }) => {
     const label = flagMetadata['hoist.label'];
-    if (label) report({ exposures: [{ flag, variant, label, units: units(context), at: new Date() }] });
+    if (label) report({ exposures: [{ flag, variant, label, units: context, at: new Date() }] });
   },
 });
 const track = (event, context, details) =>
-  report({ outcomes: [{ event, units: units(context), value: details?.value ?? 0, at: new Date(), id: crypto.randomUUID() }] });
+  report({ outcomes: [{ event, units: context, value: details?.value ?? 0, at: new Date(), id: crypto.randomUUID() }] });
 OpenFeature.setProvider(Object.assign(provider, { track }));
 
 function Checkout() {

@@ -95,9 +95,10 @@ func TestTheSplitIsCheckedOnPeopleAndNotOnRequests(t *testing.T) {
 
 func TestCountersThatDoNotFitAreNamed(t *testing.T) {
 	for want, spoil := range map[string]func(*scraped){
-		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`: func(c *scraped) { delete(c.total, "on") },
-		"more events than requests, and 600 were left out":                 func(c *scraped) { c.events["on"] = 6 },
-		"has series without the label of the variant":                      func(c *scraped) { c.events = map[string]int64{"": 3} },
+		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`:             func(c *scraped) { delete(c.total, "on") },
+		"more events than requests, and 600 were left out":                             func(c *scraped) { c.events["on"] = 6 },
+		"has series without the label of the variant":                                  func(c *scraped) { c.events = map[string]int64{"": 3} },
+		`no request had the event so far; if some should have, check sum by (v) (bad)`: func(c *scraped) { c.events = nil },
 	} {
 		c := newScraped(t)
 		spoil(c)

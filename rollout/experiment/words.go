@@ -68,11 +68,23 @@ func notes(x *fsm.Experiment) (out []string) {
 		if m.Problem != "" {
 			out = append(out, name+": "+m.Problem)
 		}
+		if !m.Metric.PerPerson() && m.Problem == "" && withoutEvents(m.Arms) { // a misspelt counter looks the same, and would prove a variant safe
+			out = append(out, fmt.Sprintf("%s: no request had the event so far; if some should have, check %s", name, m.Metric.Prometheus.Events))
+		}
 		if m.Excess > 0 {
 			out = append(out, fmt.Sprintf("%s had more events than requests, and %d were left out: its events must be a part of its total", name, m.Excess))
 		}
 	}
 	return out
+}
+
+// withoutEvents tells whether somebody was counted, and nobody had the event.
+func withoutEvents(arms []fsm.OutcomeCount) bool {
+	var people, events int64
+	for _, a := range arms {
+		people, events = people+a.People, events+a.Events
+	}
+	return people > 0 && events == 0
 }
 
 // text gives a relative difference in percent, that of two rates in points, and any other in the unit of the metric.

@@ -18,6 +18,7 @@ import (
 type flagWrite struct {
 	done  string // what happened, for the message: "killed"
 	hides bool   // the write is meant to hide the flag, so no hint says that nobody sees it
+	plain bool   // one variant for everybody is what was asked for, so no hint advises another
 	call  func(ctx context.Context, n *remote.Node, key string, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error)
 }
 
@@ -43,7 +44,8 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		return err
 	}
 	why := unseen(done.GetState())
-	if write.hides || done.GetReceipt().GetChangeId() != "" {
+	serves := done.GetState().GetFlag().GetEnabled() && !done.GetState().GetKilled() && !done.GetState().GetFlag().GetArchived()
+	if write.hides || write.plain && serves || done.GetReceipt().GetChangeId() != "" {
 		why = ""
 	}
 	findings := done.GetState().GetFindings()
@@ -51,7 +53,7 @@ func writeFlag(ctx context.Context, a *command.App, n *remote.Node, w *command.W
 		findings = nil
 	}
 	for _, finding := range findings {
-		if why == "" || finding.GetCode() != "lint.unserved" { // the hint below says the same
+		if why == "" && !write.plain || finding.GetCode() != "lint.unserved" { // the hint below says the same
 			a.Talk("note: %s: %s", finding.GetField(), finding.GetMessage())
 		}
 	}

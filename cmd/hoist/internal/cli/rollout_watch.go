@@ -189,7 +189,11 @@ func verdictOf(r *hoistv1.Rollout, through bool) error {
 		}
 		return &failure.Error{Code: failure.ExitPaused, Message: "the rollout is paused and needs a person: " + r.GetReason(), Try: next + ", or hoist rollout abort " + id}
 	}
-	return &failure.Error{Code: failure.ExitTimeout, Message: "the time is over; the rollout goes on: " + phaseText(r), Try: "hoist rollout status " + id + " --wait"}
+	stands := phaseText(r)
+	if r.GetProxies() != "" {
+		stands += "; it waits for proxies: " + r.GetProxies()
+	}
+	return &failure.Error{Code: failure.ExitTimeout, Message: "the time is over; the rollout goes on: " + stands, Try: "hoist rollout status " + id + " --wait"}
 }
 
 func rolloutWatchCommand(a *command.App) *cobra.Command {

@@ -106,7 +106,9 @@ As few people as possible change sides.`,
 		if only := soleVariant(flag.GetDefault().GetSplit()); only != "" {
 			flag.Default = &hoistv1.Serve{Variant: only}
 		}
-		return writeFlag(ctx, a, n, w, flag.GetKey(), put(flag, "changed; route "+args[0]+" follows it"))
+		write := put(flag, "changed for route "+args[0])
+		write.plain = true
+		return writeFlag(ctx, a, n, w, flag.GetKey(), write)
 	})
 	c, w = a.Changing(c)
 	return c

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 func TestRoutesByCommand(t *testing.T) {
@@ -52,4 +53,19 @@ func TestARouteWithoutProxiesSaysHowToAddOne(t *testing.T) {
 	require.Contains(t, status, "--proxies-file")
 	require.NotContains(t, status, "PROXY")
 	require.NotContains(t, does(t, "route", "status", "shop", "-o", "json"), "--proxies-file")
+}
+
+// The manual says to do this before a rollout. A hint that gives everybody the new version would undo it.
+func TestSettingTheStableVersionAdvisesNothingElse(t *testing.T) {
+	dev(t)
+	does(t, "flag", "create", "checkout", "--enabled")
+	does(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "off=v1,on=v2")
+	require.NotContains(t, hoist(t, "route", "set-split", "shop", "v1=100%").Stderr, "--default on")
+	does(t, "flag", "kill", "checkout")
+	says(t, "while the flag is killed", "route", "set-split", "shop", "v2=100%")
+}
+
+func TestAPipelineHearsWhichProxyItWaitedFor(t *testing.T) {
+	waiting := &hoistv1.Rollout{Id: "shop-7", Phase: "progressing", Proxies: "web-1 of route shop: HAProxy has no backend v2"}
+	require.ErrorContains(t, verdictOf(waiting, false), "waits for proxies: web-1 of route shop")
 }

@@ -35,8 +35,10 @@ func TestProxiesSendPeopleToTheirVersion(t *testing.T) {
 		command    func(file, folder string) []string
 	}{
 		{"nginx", "nginx.conf", func(file, folder string) []string {
-			return []string{"-p", folder, "-c", file, "-e", filepath.Join(folder, "error.log"), "-g",
-				"daemon off; pid " + folder + "/pid; master_process off;"}
+			return []string{"-p", folder, "-c", file, "-e", filepath.Join(folder, "error.log"), "-g", "daemon off; master_process off;"}
+		}},
+		{"envoy", "envoy-ext-authz.yaml", func(file, _ string) []string {
+			return []string{"-c", file, "--disable-hot-restart", "--concurrency", "1", "-l", "warn"}
 		}},
 		{"caddy", "Caddyfile", func(file, _ string) []string { return []string{"run", "--adapter", "caddyfile", "--config", file} }},
 	} {
@@ -54,9 +56,12 @@ func TestProxiesSendPeopleToTheirVersion(t *testing.T) {
 			folder, free := t.TempDir(), ports(t, 1)[0]
 			_, port, _ := strings.Cut(free, ":")
 			file := filepath.Join(folder, proxy.file)
-			require.NoError(t, os.WriteFile(file, []byte(strings.NewReplacer("HOIST_TOKEN\"", hoist.backend+"\"",
-				"127.0.0.1:7700", strings.TrimPrefix(hoist.url, "http://"), "127.0.0.1:8000", free, ":8000 {", ":"+port+" {",
-				"127.0.0.1:8001", version("stable"), "127.0.0.1:8002", version("canary")).Replace(string(text))), 0o600))
+			places := []string{`HOIST_TOKEN"`, hoist.backend + `"`, ":8000 {", ":" + port + " {"}
+			places = append(places, "200ms", "30s", "0.2s", "30s") // a slow machine is not a hoist that is away
+			for shown, address := range map[string]string{"7700": strings.TrimPrefix(hoist.url, "http://"), "8000": free, "8001": version("stable"), "8002": version("canary")} {
+				places = append(places, "127.0.0.1:"+shown, address, "127.0.0.1, port_value: "+shown, strings.Replace(address, ":", ", port_value: ", 1))
+			}
+			require.NoError(t, os.WriteFile(file, []byte(strings.NewReplacer(places...).Replace(string(text))), 0o600))
 			running := exec.Command(proxy.name, proxy.command(file, folder)...)
 			running.Env = append(os.Environ(), "HOME="+folder, "XDG_DATA_HOME="+folder, "XDG_CONFIG_HOME="+folder)
 			var out strings.Builder
@@ -106,7 +111,9 @@ func TestProxiesSendPeopleToTheirVersion(t *testing.T) {
 			}
 			hoist.hoist(t, "flag", "unkill", "checkout")
 			hoist.hoist(t, "token", "revoke", strings.Split(hoist.backend, "_")[2], "--reason", "test", "--wait")
-			eventually(t, "the token ends", func() bool { return get(canary) == "stable" })
+			eventually(t, "the token ends", func() bool {
+				return get(canary) == "stable" || proxy.name == "envoy" && strings.Contains(get(canary), "401") // as its example warns
+			})
 			stop()
 			for i := range 30 {
 				require.Equal(t, "stable", get(fmt.Sprint("user-", i)), "while hoist is away")

@@ -29,7 +29,7 @@ var (
 	haproxy = realProxy{"haproxy", "proxies.yaml", "/", []string{"haproxy", "-db", "-f", "haproxy.cfg"}}
 	envoy   = realProxy{"envoy", "proxies-xds.yaml", "/", []string{"envoy", "-c", "envoy.yaml", "--disable-hot-restart", "--concurrency", "2", "-l", "warn"}}
 	nginx   = realProxy{"nginx", "proxies-nginx.yaml", "/usr/lib/nginx/modules/ngx_http_js_module.so",
-		[]string{"nginx", "-p", ".", "-c", "nginx-route.conf", "-e", "stderr", "-g", "daemon off; pid pid; master_process off;"}}
+		[]string{"nginx", "-p", ".", "-c", "nginx-route.conf", "-e", "stderr", "-g", "daemon off; master_process off;"}}
 	splitClients = realProxy{"split_clients", "proxies-split-clients.yaml", "/",
 		[]string{"nginx", "-p", ".", "-c", "nginx-split-clients.conf", "-e", "stderr", "-g", "daemon off;"}}
 )

@@ -296,3 +296,18 @@ func TestRoutesReachAnEnvoyWithItsOwnListenerOverMutualTLS(t *testing.T) {
 		require.Equal(t, want, r.version(cookieOf(i)), visitor(i))
 	}
 }
+
+// A file in its place is not enough: nginx has to run, and to find it.
+func TestRoutesAreReadBackFromNginx(t *testing.T) {
+	t.Parallel()
+	r := prepareRouted(t, nginx)
+	r.up()
+	r.split(100)
+	r.stop()
+	r.says("nginx does not answer")
+	r.hoist("flag", "kill", "checkout")
+	eventually(t, "a kill is written all the same", func() bool { return !strings.Contains(r.read("nginx/shop.route"), "shop-v2") })
+	r.edit("nginx/hoist.js", "/nginx/'", "/lost/'")
+	r.start()
+	r.says("nginx cannot read")
+}

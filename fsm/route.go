@@ -179,15 +179,11 @@ func (d routes) canCount(c StartRollout, stable string) error {
 		if m.Traffic == nil {
 			continue
 		}
-		var why string
-		switch r, ok := d.env.Route(m.Traffic.Route); {
-		case !ok:
-			why = fmt.Sprintf("there is no route %q; `hoist route list` shows them", m.Traffic.Route)
-		case r.Flag != c.Plan.Flag:
-			why = fmt.Sprintf("route %q follows flag %q; name a route of flag %q", r.Key, r.Flag, c.Plan.Flag)
-		case r.Target(c.Plan.Target.Variant) == r.Target(stable):
-			why = fmt.Sprintf("route %q sends both variants to %s; give %q a target of its own", r.Key, r.Target(stable), c.Plan.Target.Variant)
-		default:
+		why := fmt.Sprintf("there is no route %q; `hoist route list` shows them", m.Traffic.Route)
+		if r, ok := d.env.Route(m.Traffic.Route); ok {
+			why = r.CannotCount(c.Plan.Flag, stable, c.Plan.Target.Variant)
+		}
+		if why == "" {
 			continue
 		}
 		return &Error{Kind: KindInvalid, Op: c.Verb(), Target: c.target().String(), Detail: "the traffic cannot be counted; correct the named field",

@@ -185,3 +185,22 @@ func TestMatchesOfARouteCountOnlyWhileItsFlagIsOn(t *testing.T) {
 		require.Empty(t, matches(), off.Verb())
 	}
 }
+
+// Whoever is sent elsewhere than the flag says is named in the status.
+func TestARouteNamesWhomItCannotFollow(t *testing.T) {
+	const button = `{"key":"button","type":"string","enabled":true,"off":"red",
+		"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],`
+	for rest, want := range map[string]string{
+		`"default":{"variant":"blue"}}`:  "",
+		`"default":{"variant":"green"}}`: "variant green has no target, so it goes to v1",
+		`"default":{"split":{"weights":[{"variant":"red","weight":90000},{"variant":"green","weight":10000}]}}}`: "variant green has no target, so it goes to v1",
+		`"default":{"variant":"blue"},"prerequisites":[{"flag":"base","variants":["green"]}]}`:                   "everybody goes to v1, because a prerequisite of the flag fails for a request without attributes",
+	} {
+		n := routed(t)
+		n.put(coloured("base"))
+		n.put(button + rest)
+		split, err := n.route().Split(n.env().Snapshot())
+		require.NoError(t, err)
+		require.Equal(t, want, split.Note)
+	}
+}

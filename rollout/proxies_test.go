@@ -1,6 +1,7 @@
 package rollout_test
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -37,6 +38,22 @@ func TestARolloutWaitsForItsProxies(t *testing.T) {
 	})
 }
 
+// Otherwise the first proxy that reports would jump to the last step, and nothing of the way there would have been tried.
+func TestARolloutWaitsForTheFirstProxyOfARoute(t *testing.T) {
+	within(t, func(w *world) {
+		w.flag("f")
+		w.do(routeTo("f", "v2"))
+		id := w.start(unwatched)
+		w.after(time.Hour)
+		require.EqualValues(w.t, 10_000, w.get(id).Weight)
+		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
+		require.Contains(w.t, env.RoutesLack("f"), "route shop has no proxy")
+		w.do(fsm.DeleteRoute{Scope: dev, Key: "shop"})
+		w.after(time.Hour)
+		require.EqualValues(w.t, fsm.All, w.get(id).Weight)
+	})
+}
+
 const byTraffic = `kind: RolloutPlan
 name: p
 flag: f
@@ -57,10 +74,12 @@ func TestARolloutIsJudgedByWhatItsProxiesCount(t *testing.T) {
 		return &model.RouteTraffic{Counts: []model.RouteCount{{Target: "v1", Requests: 1000}, {Target: "v2", Requests: requests, Errors: errors}}}
 	}
 	broken := &model.RouteTraffic{Problem: "no socket"}
+	silent := &model.RouteTraffic{Counts: counted(100, 0).Counts, Problem: "no calls reach v2"}
 	for name, c := range map[string]struct {
 		one, two *model.RouteTraffic
 		behind   bool // they counted an earlier step
 		later    time.Duration
+		edit     fsm.PutRoute // of the route, while the rollout runs
 		verdict  fsm.Verdict
 		detail   string
 	}{
@@ -71,10 +90,15 @@ func TestARolloutIsJudgedByWhatItsProxiesCount(t *testing.T) {
 		"a part can fail":       {one: counted(100, 50), two: broken, verdict: fsm.VerdictFailed, detail: "two: no socket"},
 		"of an earlier step":    {one: counted(100, 0), behind: true, verdict: fsm.VerdictNoData, detail: "one has no recent counts"},
 		"of an edge that ended": {one: counted(100, 0), later: time.Minute, verdict: fsm.VerdictNoData, detail: "one has no recent counts"},
+		"a target went silent":  {one: silent, verdict: fsm.VerdictNoData, detail: "one: no calls reach v2"},
+		"the targets are one":   {one: counted(100, 0), edit: routeTo("f", "v1"), verdict: fsm.VerdictError, detail: "sends both variants to v1"},
+		"of another flag":       {one: counted(100, 0), edit: routeTo("g", "v2"), verdict: fsm.VerdictError, detail: `follows flag "g"`},
+		"silent after errors":   {one: &model.RouteTraffic{Counts: counted(100, 50).Counts, Problem: silent.Problem}, verdict: fsm.VerdictFailed, detail: "50 of 100"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			within(t, func(w *world) {
 				w.flag("f")
+				w.flag("g")
 				w.do(routeTo("f", "v2"))
 				id := w.start(byTraffic)
 				w.after(3 * time.Second)
@@ -82,6 +106,10 @@ func TestARolloutIsJudgedByWhatItsProxiesCount(t *testing.T) {
 				revision := w.get(id).Revision
 				if c.behind {
 					revision = 1
+				}
+				if c.edit.Plan != nil {
+					w.do(c.edit)
+					revision = math.MaxInt32
 				}
 				w.do(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{
 					{Route: "shop", RouteOutput: fsm.RouteOutput{Name: "one", Kind: "haproxy", Revision: revision, Traffic: c.one}},

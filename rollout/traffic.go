@@ -3,7 +3,9 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +48,7 @@ func (s *session) measure(q question, r *fsm.Rollout, run *fsm.Run, m *fsm.Metri
 func (s *session) counted(at place, r *fsm.Rollout, by *fsm.Metric) (m fsm.Measurement, early bool) {
 	state, now := s.controller.Store.State(), s.controller.Cluster.Now()
 	read := func(variant string) reply {
-		answer, err := errorRate(state, at, by.Traffic, variant, now)
+		answer, err := errorRate(state, at, r, by.Traffic, variant, now)
 		return reply{asked: true, Answer: answer, err: err}
 	}
 	candidate, stable := read(r.Candidate), reply{}
@@ -58,7 +60,7 @@ func (s *session) counted(at place, r *fsm.Rollout, by *fsm.Metric) (m fsm.Measu
 }
 
 // errorRate adds up what the proxies of a route counted for a variant. A proxy whose counts are old or missing makes the answer partial.
-func errorRate(state *fsm.State, at place, by *model.Traffic, variant string, now time.Time) (Answer, error) {
+func errorRate(state *fsm.State, at place, r *fsm.Rollout, by *model.Traffic, variant string, now time.Time) (Answer, error) {
 	env, ok := state.Environment(at.tenant, at.environment)
 	if !ok {
 		return Answer{}, fmt.Errorf("environment %s was deleted", at.environment)
@@ -66,6 +68,9 @@ func errorRate(state *fsm.State, at place, by *model.Traffic, variant string, no
 	route, ok := env.Route(by.Route)
 	if !ok {
 		return Answer{}, fmt.Errorf("route %s was deleted", by.Route)
+	}
+	if why := route.CannotCount(r.Flag, r.Stable, r.Candidate); why != "" { // it was edited since the start
+		return Answer{}, errors.New(why)
 	}
 	_, since, err := route.Wanted(env.Snapshot())
 	if err != nil {
@@ -75,19 +80,18 @@ func errorRate(state *fsm.State, at place, by *model.Traffic, variant string, no
 	var missing []string
 	counting := 0
 	for _, o := range route.Outputs {
-		switch {
-		case o.Traffic == nil:
-		case o.Traffic.Problem != "":
+		if o.Traffic == nil {
+			continue
+		}
+		recent := o.Revision >= since && now.Sub(time.UnixMilli(o.At)) <= 3*model.SlowestCount.Of()
+		if o.Traffic.Problem != "" {
 			missing = append(missing, o.Name+": "+o.Traffic.Problem)
-		case o.Revision < since || now.Sub(time.UnixMilli(o.At)) > 3*model.SlowestCount.Of():
+		} else if !recent {
 			missing = append(missing, o.Name+" has no recent counts")
-		default:
+		}
+		if i := slices.IndexFunc(o.Traffic.Counts, func(c model.RouteCount) bool { return c.Target == sum.Target }); recent && i >= 0 {
 			counting++
-			for _, c := range o.Traffic.Counts {
-				if c.Target == sum.Target {
-					sum.Requests, sum.Errors = sum.Requests+c.Requests, sum.Errors+c.Errors
-				}
-			}
+			sum.Requests, sum.Errors = sum.Requests+o.Traffic.Counts[i].Requests, sum.Errors+o.Traffic.Counts[i].Errors
 		}
 	}
 	out := Answer{Partial: strings.Join(missing, "; "),

@@ -2,3 +2,4 @@
 web-1:
   kind: nginx
   folder: nginx
+  status: 127.0.0.1:8009

@@ -49,6 +49,9 @@ func (r *Route) since(now *evaluator.Snapshot) uint64 {
 
 // Lacks names the proxies that do not send people where the route wants it now, with the reason; empty: all do.
 func (r *Route) Lacks(now *evaluator.Snapshot) string {
+	if len(r.Outputs) == 0 { // else the first proxy that reports would jump to a share that no request has tried
+		return fmt.Sprintf("route %s has no proxy yet; start an edge with --proxies-file, or delete the route", r.Key)
+	}
 	var all []string
 	for i := range r.Outputs {
 		if why := r.Outputs[i].Lacks(r.since(now)); why != "" {
@@ -68,13 +71,18 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 	out := &RouteSplit{User: p.User}
 	// Somebody of whom nothing is known tells whether the flag is the same for all, or lacks a prerequisite: then all get its off variant.
 	one := now.EvaluateCompiled(flag, evaluator.NewContext(""))
-	if one.Label == evaluator.LabelKill || one.Reason == evaluator.ReasonDisabled || one.Reason == evaluator.ReasonPrerequisiteFailed {
+	if one.Reason == evaluator.ReasonPrerequisiteFailed {
+		out.Note = fmt.Sprintf("everybody goes to %s, because a prerequisite of the flag fails for a request without attributes", p.Target(one.Variant))
+		return out.all(p.Target(one.Variant)), nil
+	}
+	if one.Label == evaluator.LabelKill || one.Reason == evaluator.ReasonDisabled {
 		return out.all(p.Target(one.Variant)), nil // without matches: a kill is for everybody
 	}
 	for _, m := range p.Matches {
 		out.Matches = append(out.Matches, TargetMatch{m.On, m.Value, p.Target(m.Variant)})
 	}
 	if flag.Constant() != nil {
+		out.Note = strings.Join(p.untargeted(&evaluator.Serve{Variant: one.Variant}), "; ")
 		return out.all(p.Target(one.Variant)), nil
 	}
 	definition, err := evaluator.FlagOf(flag.Record())
@@ -105,8 +113,21 @@ func (p *RoutePlan) Split(now *evaluator.Snapshot) (*RouteSplit, error) {
 		}
 		out.divide(p, serve.Split)
 	}
-	out.Note = strings.Join(notes, "; ")
+	out.Note = strings.Join(append(notes, p.untargeted(serve)...), "; ")
 	return out, nil
+}
+
+// untargeted names the variants that are served and have no target. A rollout of such a one moves no request.
+func (p *RoutePlan) untargeted(serve *evaluator.Serve) (notes []string) {
+	if serve == nil {
+		return nil
+	}
+	for _, variant := range ServedBy(*serve) {
+		if variant != "" && !slices.ContainsFunc(p.Targets, func(t RouteTarget) bool { return t.Variant == variant }) {
+			notes = append(notes, fmt.Sprintf("variant %s has no target, so it goes to %s", variant, p.Target(variant)))
+		}
+	}
+	return notes
 }
 
 func (s *RouteSplit) all(target string) *RouteSplit {

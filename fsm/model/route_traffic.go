@@ -17,7 +17,7 @@ type Traffic struct {
 type RouteTraffic struct {
 	Until   int64        `json:"until"`             // unix ms by the clock of the edge; it only tells one count from the next
 	Counts  []RouteCount `json:"counts,omitempty"`  // by target
-	Problem string       `json:"problem,omitempty"` // why there are none
+	Problem string       `json:"problem,omitempty"` // why there are none, or what they leave out
 }
 
 // RouteCount is how many requests to a target ended, and how many of them failed.
@@ -68,6 +68,17 @@ func (p *RoutePlan) CountEvery(live []*Rollout) (every Duration) {
 		}
 	}
 	return every
+}
+
+// CannotCount says why the counts of the route do not tell two variants of a flag apart; empty: they do.
+func (p *RoutePlan) CannotCount(flag, stable, candidate string) string {
+	switch {
+	case p.Flag != flag:
+		return fmt.Sprintf("route %q follows flag %q; name a route of flag %q", p.Key, p.Flag, flag)
+	case p.Target(candidate) == p.Target(stable):
+		return fmt.Sprintf("route %q sends both variants to %s; give %q a target of its own", p.Key, p.Target(stable), candidate)
+	}
+	return ""
 }
 
 // traffic: proxies follow the default of a flag and count by variant.

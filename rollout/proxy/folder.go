@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,6 +31,14 @@ func (f Folder) Write(_ context.Context, split *Split) error {
 		return err
 	}
 	return replace(filepath.Join(string(f), split.Route+".json"), string(data)+"\n")
+}
+
+// checkScriptFolder refuses a path that scripts, includes and commands of a socket would each have to quote in their own way.
+func checkScriptFolder(path string) error {
+	if strings.ContainsAny(path, " \t\n\"'\\;$#{}") {
+		return fmt.Errorf("folder: the proxy cannot load %q; choose a path without spaces, quotes and any of \\ ; $ # { }", path)
+	}
+	return nil
 }
 
 // readAll returns the texts of the files whose names have a suffix, by the rest of the name.

@@ -31,6 +31,9 @@ const maxLine = 15 << 10
 
 // openHAProxy writes the script that HAProxy loads, and an empty map for the first start.
 func openHAProxy(s Settings) (Output, error) {
+	if err := checkScriptFolder(s.Folder); err != nil {
+		return nil, err
+	}
 	h := haproxy{s.Folder, s.Socket}
 	if err := replace(filepath.Join(h.folder, "hoist.lua"), strings.ReplaceAll(haproxyScript, "ROUTES_MAP", h.mapFile())); err != nil {
 		return nil, err

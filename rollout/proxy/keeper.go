@@ -13,9 +13,17 @@ import (
 
 // Route is a route as a server tells it to an edge.
 type Route struct {
-	*fsm.Route
+	*fsm.Route               // of its outputs only Name and At are needed
 	CountEvery time.Duration // how often its counts are wanted; 0: never
 }
+
+// report is what a proxy has made of a route.
+type report struct {
+	fsm.RouteReport
+	of uint64 // revision of the route
+}
+
+type reportKey struct{ proxy, route string }
 
 // How often proxies are looked at without a change, to find one that was restarted, and how often servers are asked for routes.
 const (
@@ -35,62 +43,20 @@ type Keeper struct {
 
 	mu      sync.Mutex
 	routes  []Route
-	changed chan struct{}                 // closes when routes are replaced
-	reports map[[2]string]fsm.RouteReport // by proxy and route
-	news    chan struct{}                 // capacity 1: a report changed
+	changed chan struct{}        // closes when routes are replaced
+	reports map[reportKey]report // the newest
+	news    chan struct{}        // capacity 1: a report changed
 }
 
 // Run works until ctx ends. The proxies keep what they have then.
 func (k *Keeper) Run(ctx context.Context) {
-	k.changed, k.news, k.reports = make(chan struct{}), make(chan struct{}, 1), map[[2]string]fsm.RouteReport{}
+	k.changed, k.news, k.reports = make(chan struct{}), make(chan struct{}, 1), map[reportKey]report{}
 	var working sync.WaitGroup
 	for _, p := range k.Proxies {
 		working.Go(func() { k.keep(ctx, p) })
 	}
-	k.exchange(ctx)
+	(&exchanger{Keeper: k, rivals: map[reportKey]time.Time{}}).run(ctx)
 	working.Wait()
-}
-
-// exchange talks with the servers: at once when a proxy has something new to say, else now and then.
-func (k *Keeper) exchange(ctx context.Context) {
-	lost, first := false, true
-	for ctx.Err() == nil {
-		k.mu.Lock()
-		reports := make([]fsm.RouteReport, 0, len(k.reports))
-		for _, r := range k.reports {
-			reports = append(reports, r)
-		}
-		k.mu.Unlock()
-		routes, err := k.Exchange(ctx, reports)
-		if err == nil {
-			k.take(routes)
-			if first {
-				k.warnOfUnknown(routes)
-			}
-			first = false
-		} else if !lost && ctx.Err() == nil {
-			k.Logger.Warn("cannot fetch routes from any server; the known routes stay and still follow their flags", "error", err)
-		}
-		lost = err != nil
-		pause := time.NewTimer(askEvery)
-		select {
-		case <-k.news:
-		case <-pause.C:
-		case <-ctx.Done():
-		}
-		pause.Stop()
-	}
-}
-
-// warnOfUnknown names the routes that the file lists and the servers do not have. No status could show such a misspelling.
-func (k *Keeper) warnOfUnknown(routes []Route) {
-	for _, p := range k.Proxies {
-		for _, key := range p.Routes {
-			if !slices.ContainsFunc(routes, func(r Route) bool { return r.Key == key }) {
-				k.Logger.Warn("the --proxies-file names a route that does not exist; create it, or correct the file", "proxy", p.Name, "route", key)
-			}
-		}
-	}
 }
 
 // take replaces the routes and wakes the proxies if one is another.
@@ -137,12 +103,12 @@ func (k *Keeper) wait(ctx context.Context, seen *evaluator.Snapshot, changed <-c
 }
 
 // report notes what a proxy has made of a route, and wakes the exchange if that is new.
-func (k *Keeper) report(r fsm.RouteReport) {
+func (k *Keeper) report(r report) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	at := [2]string{r.Name, r.Route}
+	at := reportKey{r.Name, r.Route}
 	old, known := k.reports[at]
-	if known && old.Same(r.RouteOutput) {
+	if known && old.of == r.of && old.Same(r.RouteOutput) {
 		return
 	}
 	if r.Problem != "" && old.Problem != r.Problem {

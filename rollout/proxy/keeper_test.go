@@ -112,15 +112,20 @@ func (r *reconciler) bring(t *testing.T, want *Split) fsm.RouteOutput {
 	return r.describe(t.Context(), wanted{Route: Route{Route: &fsm.Route{RoutePlan: fsm.RoutePlan{Key: "shop"}}}, split: want}, state, err)
 }
 
-// Two clusters on one proxy do not take it from each other in turns: the one that came first lets go, and both say so.
+// Two clusters on one proxy do not take it from each other in turns: each writes only when its split is new, and both say so.
 func TestAnotherClusterOnTheSameProxyIsNamed(t *testing.T) {
 	at := &shelf{lines: map[string]string{}}
 	first, second := reconciling(at), reconciling(at)
 	one, two := line(t, "7|one|cookie:uid||v1|0,v1"), line(t, "9|two|cookie:uid||v2|0,v2")
 	require.Empty(t, first.bring(t, one).Problem)
 	require.Contains(t, second.bring(t, two).Note, "replaced a split of epoch one")
-	require.Equal(t, "another hoist, of epoch two, writes to it too; remove the proxy from the --proxies-file of one of them", first.bring(t, one).Problem)
+	require.Contains(t, first.bring(t, one).Problem, "another hoist, of epoch two, writes to it too")
 	require.Equal(t, two.Line(), at.lines["shop"])
+
+	kill := line(t, "8|one|cookie:uid||v1|0,v1")
+	require.Contains(t, first.bring(t, kill).Note, "replaced a split of epoch two", "the other one may be long gone")
+	require.Contains(t, second.bring(t, two).Problem, "another hoist, of epoch one")
+	require.Equal(t, kill.Line(), at.lines["shop"])
 }
 
 func TestACorrectionIsReportedUntilTheNextSplit(t *testing.T) {
@@ -139,15 +144,17 @@ func TestTheFileOfProxiesSaysWhatIsWrong(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const nginx = "a: {kind: nginx-split-clients, folder: x, reload: [nginx], "
 	for document, want := range map[string]string{
-		"web-1: {kind: haproxy, folder: x}":                        "proxy web-1: socket is missing: name the one of 'stats socket' in haproxy.cfg",
-		"web-1: {kind: haproxy, socket: s}":                        "proxy web-1: folder is missing",
-		"web-1: {kind: apache, folder: x}":                         `kind is "apache"; it can be file, haproxy`,
-		"web 1: {kind: haproxy, folder: x, socket: s}":             "a name has only letters",
-		"web-1: {kind: haproxy, folder: x, sockets: s}":            "sockets",
-		"web-1: {kind: nginx, folder: x, socket: s}":               "socket is not for kind nginx, which takes folder",
-		"a: {kind: webhook, folder: x, url: 'http://127.0.0.1:1'}": "give secret_file or secret_env",
-		nginx + "routes: [a], status: '8009'}":                     "give a free port on loopback",
-		nginx + "routes: [a-b, a.b], status: '127.0.0.1:1'}":       "would both be $hoist_a_b",
+		"web-1: {kind: haproxy, folder: x}":                           "proxy web-1: socket is missing: name the one of 'stats socket' in haproxy.cfg",
+		"web-1: {kind: haproxy, socket: s}":                           "proxy web-1: folder is missing",
+		"web-1: {kind: apache, folder: x}":                            `kind is "apache"; it can be file, haproxy`,
+		"web 1: {kind: haproxy, folder: x, socket: s}":                "a name has only letters",
+		"web-1: {kind: haproxy, folder: x, sockets: s}":               "sockets",
+		"web-1: {kind: file, folder: x, socket: s}":                   "socket is not for kind file, which takes folder",
+		"a: {kind: webhook, folder: x, url: 'http://127.0.0.1:1'}":    "give secret_file or secret_env",
+		"{a: {kind: file, folder: x}, b: {kind: file, folder: ./x/}}": "proxy b: folder: proxy a has it already",
+		"a: {kind: haproxy, socket: s, folder: 'my proxies'}":         "choose a path without",
+		nginx + "routes: [a], status: '8009'}":                        "give a free port on loopback",
+		nginx + "routes: [a-b, a.b], status: '127.0.0.1:1'}":          "would both be $hoist_a_b",
 	} {
 		f, err := Parse([]byte(document), Builtin())
 		if err == nil {
@@ -155,7 +162,7 @@ func TestTheFileOfProxiesSaysWhatIsWrong(t *testing.T) {
 		}
 		require.ErrorContains(t, err, want)
 	}
-	f, err := Parse([]byte("web-1: {kind: nginx, folder: x, environment: stagging}"), Builtin())
+	f, err := Parse([]byte("web-1: {kind: file, folder: x, environment: stagging}"), Builtin())
 	require.NoError(t, err)
 	require.EqualError(t, f.Follows([]string{"dev", "staging"}), `proxy web-1: the edge does not follow environment "stagging"; it follows dev, staging`)
 	require.NoError(t, f.Follows([]string{"stagging"}))

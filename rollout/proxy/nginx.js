@@ -1,18 +1,31 @@
 // Written by hoist, which replaces it when it starts. In nginx.conf:
 //
-//   js_import hoist from …/hoist.js;
-//   js_set $hoist_target hoist.target;
+//   include …/hoist.conf;
 //   server { set $hoist_route ROUTE; … }
 //
 // It computes the same buckets as every SDK, so each person is on the same side everywhere.
 
 import fs from 'fs';
 
-// target is where a request goes; empty: nothing is known of the route.
+const folder = 'ROUTES_FOLDER/', suffix = '.route';
+
+const read = route => fs.readFileSync(folder + route + suffix, 'utf8').trim();
+
+// loaded tells the edge what a worker reads, or why it cannot.
+function loaded(r) {
+  try {
+    const routes = fs.readdirSync(folder).filter(name => name.endsWith(suffix)).map(name => name.slice(0, -suffix.length));
+    r.return(200, 'hoist\n' + routes.map(route => route + ' ' + read(route) + '\n').join(''));
+  } catch (e) {
+    r.return(500, 'hoist\n' + e.message);
+  }
+}
+
+// target is where a request goes; empty: nothing is known of the route, and loaded says why.
 function target(r) {
   let line;
   try {
-    line = fs.readFileSync('ROUTES_FOLDER/' + r.variables.hoist_route + '.route', 'utf8').trim();
+    line = read(r.variables.hoist_route);
   } catch (e) {
     return '';
   }
@@ -65,4 +78,4 @@ function bucket(salt, key) {
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-export default {target};
+export default {target, loaded};

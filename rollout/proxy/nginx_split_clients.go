@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
-	"net/http"
-	"net/netip"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,11 +17,11 @@ import (
 )
 
 // splitClients is for an nginx without njs: a file to include, and a reload for each change. A reload can fail without a word to who asked
-// for it, so the file also holds a small server that says which splits are loaded.
+// for it, so only the running nginx knows which splits are loaded.
 type splitClients struct {
 	Settings
-	client *http.Client
-	lines  map[string]string // of the file, by route
+	nginxStatus
+	lines map[string]string // of the file, by route
 }
 
 // splitComment begins the comments from which the file is read back at a start.
@@ -33,47 +29,28 @@ const splitComment = "# split "
 
 // openSplitClients writes the file with a variable for every route, because nginx does not start without those that it uses.
 func openSplitClients(s Settings) (Output, error) {
-	if at, err := netip.ParseAddrPort(s.Status); err != nil || !at.Addr().IsLoopback() || at.Port() == 0 {
-		return nil, fmt.Errorf("status is %q; give a free port on loopback, such as 127.0.0.1:8009", s.Status)
+	status, err := newNginxStatus(s)
+	if err != nil {
+		return nil, err
 	}
 	for i, route := range s.Routes {
 		if at := slices.IndexFunc(s.Routes[:i], func(other string) bool { return variable(other) == variable(route) }); at >= 0 {
 			return nil, fmt.Errorf("routes %s and %s would both be $hoist_%s; rename one", s.Routes[at], route, variable(route))
 		}
 	}
-	// A connection that is kept would stay with a worker from before the reload.
-	n := &splitClients{Settings: s, client: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
-	old, err := os.ReadFile(n.file())
+	n := &splitClients{Settings: s, nginxStatus: status}
+	old, err := os.ReadFile(n.include)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	n.lines = linesOf(string(old), splitComment)
-	return n, replace(n.file(), n.config())
+	return n, replace(n.include, n.config())
 }
-
-func (n *splitClients) file() string { return filepath.Join(n.Folder, "hoist.conf") }
 
 // Read asks the running nginx.
 func (n *splitClients) Read(ctx context.Context) (map[string]State, error) {
 	lines, err := n.loaded(ctx)
 	return statesOf(lines, model.KeepsShare), err
-}
-
-func (n *splitClients) loaded(ctx context.Context) (map[string]string, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Status, nil)
-	if err != nil {
-		return nil, err
-	}
-	answer, err := n.client.Do(request)
-	if err != nil {
-		return nil, fmt.Errorf("nginx does not answer; is it running, with `include %s;` under http? %w", n.file(), err)
-	}
-	defer answer.Body.Close() //nolint:errcheck // it is read by then
-	text, err := io.ReadAll(answer.Body)
-	if err == nil && !strings.HasPrefix(string(text), "hoist\n") {
-		err = fmt.Errorf("another server answers at %s; give status a port of its own", n.Status)
-	}
-	return linesOf(string(text), ""), err
 }
 
 // logStamp is the time and process that nginx puts before a message. With it each try would be reported as a new problem.
@@ -92,14 +69,14 @@ func (n *splitClients) Write(ctx context.Context, split *Split) error {
 	}
 	before := maps.Clone(n.lines)
 	n.lines[split.Route] = split.Line()
-	if err := replace(n.file(), n.config()); err != nil {
+	if err := replace(n.include, n.config()); err != nil {
 		return err
 	}
 	reload := exec.CommandContext(ctx, n.Reload[0], n.Reload[1:]...)
 	reload.WaitDelay = time.Second
 	if said, err := reload.CombinedOutput(); err != nil {
 		n.lines = before
-		return errors.Join(fmt.Errorf("the reload failed: %w: %s", err, logStamp.ReplaceAll(said, nil)), replace(n.file(), n.config()))
+		return errors.Join(fmt.Errorf("the reload failed: %w: %s", err, logStamp.ReplaceAll(said, nil)), replace(n.include, n.config()))
 	}
 	return n.await(ctx, split)
 }
@@ -124,7 +101,7 @@ func (n *splitClients) await(ctx context.Context, split *Split) error {
 func (n *splitClients) config() string {
 	var b strings.Builder
 	b.WriteString("# Written by hoist. Include it under http: $hoist_ROUTE is the target of a request, or empty until there is a split.\n")
-	loaded := []byte("hoist\n")
+	loaded := []byte(statusGreeting)
 	states := statesOf(n.lines, "")
 	for i, route := range n.Routes {
 		split := states[route].Split

@@ -24,6 +24,8 @@ type State struct {
 	Problem error            // why the split is not in effect, where writing it again would not help
 	Rewrite bool             // the split has to be written again
 	Editor  string           // who changed the shares since it was written, if that is known
+
+	Undercounts bool // its counts leave out the requests that find no connection to their target
 }
 
 // Counter is an output whose proxy counts requests.
@@ -47,7 +49,7 @@ type Kind struct {
 func Builtin() map[string]Kind {
 	return map[string]Kind{
 		"haproxy":             {Needs: []string{"folder", "socket"}, Open: openHAProxy},
-		"nginx":               {Needs: []string{"folder"}, Open: openNginx},
+		"nginx":               {Needs: []string{"folder", "status"}, Open: openNginx},
 		"nginx-split-clients": {Needs: []string{"folder", "routes", "reload", "status"}, Open: openSplitClients},
 		"file":                {Needs: []string{"folder"}, Open: func(s Settings) (Output, error) { return Folder(s.Folder), nil }},
 		"webhook":             {Needs: []string{"folder", "url"}, Takes: []string{"secret_file", "secret_env"}, Open: openWebhook},

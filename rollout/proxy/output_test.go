@@ -53,7 +53,7 @@ func TestAWebhookGetsEachSplitSignedUntilItAccepts(t *testing.T) {
 		body, _ := io.ReadAll(r.Body)
 		assert.NoError(t, webhook.Verify([][]byte{[]byte(secret)}, r.Header, body, time.Now()))
 		assert.JSONEq(t, quarterJSON, string(body))
-		assert.Equal(t, "one-7-shop", r.Header.Get(webhook.HeaderID))
+		assert.Regexp(t, "^one-7-shop-[0-9a-f]{8}$", r.Header.Get(webhook.HeaderID), "two splits of one revision have two ids")
 		if calls.Add(1) == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}

@@ -32,8 +32,7 @@ func newReconciler(k *Keeper, p Proxy) *reconciler {
 
 // confirmed is the newest of this edge's splits that the proxy was seen to have.
 type confirmed struct {
-	epoch    string
-	revision uint64
+	line     string
 	incident string // what else the proxy had meanwhile; it is reported until the next split
 }
 
@@ -75,7 +74,7 @@ func (r *reconciler) pass(ctx context.Context, routes []Route, now *evaluator.Sn
 		if ctx.Err() != nil {
 			return
 		}
-		r.report(fsm.RouteReport{Route: w.Key, RouteOutput: r.describe(ctx, w, state, cmp.Or(err, state.Problem))})
+		r.report(report{fsm.RouteReport{Route: w.Key, RouteOutput: r.describe(ctx, w, state, cmp.Or(err, state.Problem))}, w.Revision})
 		newest := r.Live.Snapshot()
 		changed := func(w wanted) bool { return newest.ClosureRevision(w.Flag) != now.ClosureRevision(w.Flag) }
 		if newest != now && slices.ContainsFunc(all, changed) {
@@ -92,17 +91,16 @@ func (r *reconciler) read(ctx context.Context) (map[string]State, error) {
 
 // apply puts a split into effect unless the proxy has it or a newer one, and returns what the proxy has then.
 func (r *reconciler) apply(ctx context.Context, want *Split, had State) (State, error) {
-	seen, old := r.seen[want.Route], had.Split
-	again := seen.epoch == want.Epoch && seen.revision == want.Revision
-	next := confirmed{epoch: want.Epoch, revision: want.Revision}
+	old, next := had.Split, confirmed{line: want.Line()}
+	again := r.seen[want.Route].line == next.line
 	switch foreign := old != nil && old.Epoch != want.Epoch; {
 	case had.is(want):
 		if !again {
 			r.seen[want.Route] = next
 		}
 		return had, nil
-	case foreign && seen.epoch == want.Epoch:
-		return had, fmt.Errorf("another hoist, of epoch %s, writes to it too; remove the proxy from the --proxies-file of one of them", old.Epoch)
+	case foreign && again: // a new split goes through, since it may be a kill
+		return had, fmt.Errorf("another hoist, of epoch %s, writes to it too; remove the proxy from the --proxies-file of one of them, and restart both edges", old.Epoch)
 	case foreign && !r.Current():
 		return had, errors.New("its split is from another cluster or restore; it stays until this edge reaches a server")
 	case foreign:
@@ -154,7 +152,7 @@ func (r *reconciler) describe(ctx context.Context, w wanted, state State, proble
 		o.Keeps = model.KeepsShare
 	}
 	// Also beside a problem: one client that lags must not hide the errors that the others see.
-	o.Traffic = r.count(ctx, w)
+	o.Traffic = r.count(ctx, w, state)
 	if w.split != nil && state.is(w.split) {
 		o.Revision = w.split.Revision
 		notes := slices.DeleteFunc([]string{r.seen[w.Key].incident, state.Note, w.split.Note}, func(note string) bool { return note == "" })
@@ -167,7 +165,7 @@ func (r *reconciler) describe(ctx context.Context, w wanted, state State, proble
 }
 
 // count returns the counts of a route while a rollout reads them. They change only as often as it asks for.
-func (r *reconciler) count(ctx context.Context, w wanted) *model.RouteTraffic {
+func (r *reconciler) count(ctx context.Context, w wanted, state State) *model.RouteTraffic {
 	counter, counts := r.proxy.output.(Counter)
 	if !counts || w.CountEvery == 0 || w.split == nil {
 		delete(r.windows, w.Key)
@@ -187,6 +185,9 @@ func (r *reconciler) count(ctx context.Context, w wanted) *model.RouteTraffic {
 		recent.traffic = &model.RouteTraffic{Problem: short(err.Error())}
 	} else {
 		recent.traffic = &model.RouteTraffic{Until: now.UnixMilli(), Counts: recent.add(now, totals)}
+		if target := recent.silent(state.Shares); target != "" && state.Undercounts {
+			recent.traffic.Problem = "no calls reach " + target + "; is it down? gRPC clients do not count calls that find no connection"
+		}
 	}
 	return recent.traffic
 }

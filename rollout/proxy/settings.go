@@ -72,6 +72,12 @@ func Parse(document []byte, kinds map[string]Kind) (*File, error) {
 		if err := p.check(); err != nil {
 			return nil, fmt.Errorf("proxy %s: %w", name, err)
 		}
+		shares := func(other Proxy) bool {
+			return p.Folder != "" && filepath.Clean(other.Folder) == filepath.Clean(p.Folder)
+		}
+		if at := slices.IndexFunc(*f, shares); at >= 0 {
+			return nil, fmt.Errorf("proxy %s: folder: proxy %s has it already; give each its own", name, (*f)[at].Name)
+		}
 		*f = append(*f, p)
 	}
 	return f, nil

@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
 
 	"github.com/hoistflags/hoist/rollout/webhook"
 )
@@ -42,7 +43,9 @@ func (h *hook) Write(ctx context.Context, split *Split) error {
 	if err := h.sent.Write(ctx, split); err != nil {
 		return err
 	}
-	if err := h.receiver.Post(ctx, fmt.Sprintf("%s-%d-%s", split.Epoch, split.Revision, split.Route), data); err != nil {
+	// Receivers drop an id that they know, and an edit of the route can give one revision two splits.
+	id := fmt.Sprintf("%s-%d-%s-%08x", split.Epoch, split.Revision, split.Route, crc32.ChecksumIEEE(data))
+	if err := h.receiver.Post(ctx, id, data); err != nil {
 		return fmt.Errorf("the webhook failed: %w", err)
 	}
 	h.accepted[split.Route] = split

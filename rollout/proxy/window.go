@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
@@ -45,4 +46,27 @@ func (w *window) add(now time.Time, totals map[string]Count) []model.RouteCount 
 		}
 	}
 	return counts
+}
+
+// surelyMissed is how many requests a target has to miss before chance is ruled out. Chance does it once in a billion times.
+const surelyMissed = 21
+
+// silent names a target whose count stands still, although the others got so many requests that its share is overdue; empty: there is none.
+func (w *window) silent(shares []model.RouteShare) string {
+	newest := w.samples[len(w.samples)-1].totals
+	for _, s := range shares {
+		t := slices.Index(w.targets, s.Target)
+		if t < 0 {
+			continue
+		}
+		since := slices.IndexFunc(w.samples, func(old sample) bool { return old.totals[t] == newest[t] })
+		others := 0.0
+		for i, total := range newest {
+			others += float64(total.Requests) - float64(w.samples[since].totals[i].Requests)
+		}
+		if s.Share < model.All && others*float64(s.Share) >= surelyMissed*float64(model.All) {
+			return s.Target
+		}
+	}
+	return ""
 }

@@ -77,6 +77,11 @@ func TestWeightsOfAnHTTPRoute(t *testing.T) {
 	gatewaySays(2, "True", "Accepted")
 	require.Equal(t, proxy.State{Split: split(5, tenth), Shares: split(5, tenth).Shares(), Keeps: model.KeepsShare}, state())
 
+	edit("add", "/spec/parentRefs/1", `{"name": "second"}`)
+	gatewaySays(3, "True", "Accepted")
+	require.ErrorContains(t, state().Problem, "gateway second has not accepted")
+	edit("replace", "/spec/parentRefs", `[{"name": "web"}]`)
+
 	edit("add", "/spec/rules/1/sessionPersistence", `{"type": "Cookie", "absoluteTimeout": "1h"}`)
 	require.False(t, state().Rewrite, "other fields are not hoist's")
 	edit("replace", "/spec/rules/1/backendRefs/1/weight", "90000")

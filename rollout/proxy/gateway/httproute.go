@@ -22,13 +22,19 @@ const (
 // httpRoute is what hoist reads of one. The API server has filled in the defaults.
 type httpRoute struct {
 	Metadata metav1.ObjectMeta
-	Spec     struct{ Rules []rule }
-	Status   struct {
-		Parents []struct {
-			ParentRef  struct{ Name string }
-			Conditions []metav1.Condition
-		}
+	Spec     struct {
+		ParentRefs []parentRef
+		Rules      []rule
 	}
+	Status struct{ Parents []parentStatus }
+}
+
+// parentRef names a gateway.
+type parentRef struct{ Namespace, Name string }
+
+type parentStatus struct {
+	ParentRef  parentRef
+	Conditions []metav1.Condition
 }
 
 type rule struct {
@@ -191,6 +197,11 @@ func (h *httpRoute) unaccepted() error {
 	if len(h.Status.Parents) == 0 {
 		return fmt.Errorf("no gateway has accepted HTTPRoute %s; check its parentRefs", h.Metadata.Name)
 	}
+	for _, ref := range h.Spec.ParentRefs {
+		if !slices.ContainsFunc(h.Status.Parents, func(s parentStatus) bool { return s.answers(ref, h.Metadata.Namespace) }) {
+			return fmt.Errorf("gateway %s has not accepted HTTPRoute %s; check that it exists, or remove it from parentRefs", ref.Name, h.Metadata.Name)
+		}
+	}
 	for _, parent := range h.Status.Parents {
 		for _, c := range parent.Conditions {
 			switch {
@@ -203,4 +214,10 @@ func (h *httpRoute) unaccepted() error {
 		}
 	}
 	return nil
+}
+
+// answers tells whether this is the verdict of a gateway. Some fill in the namespace, and some answer once for all their listeners.
+func (s parentStatus) answers(ref parentRef, namespace string) bool {
+	return s.ParentRef.Name == ref.Name && cmp.Or(s.ParentRef.Namespace, namespace) == cmp.Or(ref.Namespace, namespace) &&
+		slices.ContainsFunc(s.Conditions, func(c metav1.Condition) bool { return c.Type == "Accepted" })
 }

@@ -24,14 +24,14 @@ import (
 	"github.com/hoistflags/hoist/rollout/proxy"
 )
 
-func backend(t *testing.T) string {
+func backend(t *testing.T) (address string, stop func()) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s := grpc.NewServer()
 	healthv1.RegisterHealthServer(s, health.NewServer())
 	go s.Serve(listener)
 	t.Cleanup(s.Stop)
-	return listener.Addr().String()
+	return listener.Addr().String(), s.Stop
 }
 
 // dial connects as the example says.
@@ -49,7 +49,8 @@ func dial(t *testing.T, edge string) healthv1.HealthClient {
 func TestGRPCClientsFollowTheSplit(t *testing.T) {
 	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	v1, v2 := backend(t), backend(t)
+	v1, _ := backend(t)
+	v2, _ := backend(t)
 	s, err := open(proxy.Settings{Listen: free[0], Folder: t.TempDir(), Routes: []string{"shop"},
 		Targets: map[string][]string{"v1": {v1}, "v2": {strings.Replace(v2, "127.0.0.1", "localhost", 1)}, "own": {}}}, nil)
 	require.NoError(t, err)

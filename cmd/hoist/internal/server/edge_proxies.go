@@ -105,6 +105,9 @@ func exchangeRoutes(ctx context.Context, f transport.Followed, reports []fsm.Rou
 	var routes []proxy.Route
 	for _, m := range got.GetRoutes() {
 		route := &fsm.Route{RoutePlan: *wire.DecodeRoute(m), Revision: m.GetRevision()}
+		for _, o := range m.GetOutputs() {
+			route.Outputs = append(route.Outputs, fsm.RouteOutput{Name: o.GetName(), At: o.GetReportedAt().AsTime().UnixMilli()})
+		}
 		routes = append(routes, proxy.Route{Route: route, CountEvery: m.GetCountEvery().AsDuration()})
 	}
 	return routes, nil

@@ -1,0 +1,114 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// upstream is a server with the route shop, and room for one output.
+type upstream struct {
+	mu      sync.Mutex
+	route   fsm.Route
+	stored  []fsm.RouteOutput // all that were news
+	refusal error             // of reports
+}
+
+func (u *upstream) exchange(_ context.Context, reports []fsm.RouteReport) ([]Route, error) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, r := range reports {
+		if u.refusal != nil {
+			return nil, u.refusal
+		}
+		if len(u.stored) == 0 || !u.route.Outputs[0].Same(r.RouteOutput) {
+			r.At = int64(len(u.stored) + 1)
+			u.stored, u.route.Outputs = append(u.stored, r.RouteOutput), []fsm.RouteOutput{r.RouteOutput}
+		}
+	}
+	return []Route{{Route: new(u.route)}}, nil
+}
+
+// put gives the canary a target.
+func (u *upstream) put(revision uint64, canary string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.route.Revision, u.route.RoutePlan = revision, fsm.RoutePlan{Key: "shop", Flag: "checkout", User: "cookie:uid",
+		Targets: []fsm.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: canary}}}
+}
+
+// after lets time pass, and returns what was stored until then.
+func (u *upstream) after(d time.Duration) []fsm.RouteOutput {
+	time.Sleep(d) // of the bubble
+	synctest.Wait()
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Clone(u.stored)
+}
+
+// edge keeps a proxy called web-1 until the context ends.
+func (u *upstream) edge(ctx context.Context, live *evaluator.Live, at Output) {
+	k := &Keeper{Proxies: []Proxy{{Name: "web-1", output: at}}, Live: live, Current: func() bool { return true },
+		Logger: slog.New(slog.DiscardHandler), Exchange: u.exchange}
+	go k.Run(ctx)
+}
+
+// Flags reach an edge at once and routes when it asks. So a split can come of a new flag and an old route.
+func TestASplitOfAnOldRouteIsNotReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, live := &upstream{}, evaluator.NewLive(serving(t, "one", 3, "stable"))
+		u.put(2, "v2")
+		u.edge(t.Context(), live, &shelf{lines: map[string]string{}})
+		require.Len(t, u.after(askEvery/4), 1)
+		u.put(4, "v3")
+		live.Publish(serving(t, "one", 5, "canary"))
+		stored := u.after(time.Minute)
+		require.Equal(t, "v3 100%", sharesText(stored[1].Shares))
+		require.Empty(t, stored[1].Note, "nobody edited the proxy")
+		require.Len(t, stored, 2)
+	})
+}
+
+func TestRoutesArriveWhileReportsAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, at := &upstream{refusal: errors.New("no leader")}, &shelf{lines: map[string]string{}}
+		u.put(2, "v2")
+		u.edge(t.Context(), evaluator.NewLive(serving(t, "one", 3, "canary")), at)
+		u.after(time.Minute)
+		u.put(4, "v3")
+		u.after(time.Minute)
+		states, err := at.Read(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, "v3 100%", sharesText(states["shop"].Shares))
+	})
+}
+
+// One file of proxies was copied to two machines. The one that works must not speak for the one that fails.
+func TestTwoEdgesWithOneNameAreNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, live := &upstream{}, evaluator.NewLive(serving(t, "one", 3, "canary"))
+		u.put(2, "v2")
+		u.edge(t.Context(), live, &shelf{lines: map[string]string{}})
+		u.after(askEvery / 4)
+		second, stop := context.WithCancel(t.Context())
+		u.edge(second, live, &shelf{broken: errors.New("no backend v2")})
+		noticed := len(u.after(2 * askEvery))
+		later := u.after(10 * time.Minute)[noticed-1:]
+		for _, o := range later {
+			require.Contains(t, o.Problem, "another edge reports as web-1")
+		}
+		stop()
+		stored := u.after(10 * time.Minute)
+		require.Empty(t, stored[len(stored)-1].Problem)
+	})
+}

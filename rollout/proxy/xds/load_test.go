@@ -1,0 +1,75 @@
+package xds
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
+
+	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/rollout/proxy"
+)
+
+// halves is a snapshot in which half of all people get the canary.
+func halves(t *testing.T) *evaluator.Snapshot {
+	flag, err := evaluator.DecodeFlag([]byte(`{"key":"checkout","type":"string","enabled":true,
+		"variants":[{"key":"stable","value":"s"},{"key":"canary","value":"c"}],
+		"default":{"split":{"salt":"s","weights":[{"variant":"stable","weight":50000},{"variant":"canary","weight":50000}]}}}`))
+	require.NoError(t, err)
+	flag.Default.Split.Ranges = evaluator.Reallocate(nil, flag.Default.Split.Weights)
+	compiled, err := evaluator.Compile(flag)
+	require.NoError(t, err)
+	return evaluator.EmptySnapshot("one").With(evaluator.Changes{Revision: 3, Flags: []*evaluator.Compiled{compiled}})
+}
+
+// gRPC counts no call that finds no connection. So the counts of a canary that has crashed stay as good as they were.
+func TestATargetThatCallsNoLongerReachIsNamed(t *testing.T) {
+	free, err := freeport.Addresses(1)
+	require.NoError(t, err)
+	v1, _ := backend(t)
+	v2, crash := backend(t)
+	file, err := proxy.Parse(fmt.Appendf(nil, `web-1: {kind: xds, listen: %q, folder: %q, routes: [shop], targets: {v1: [%q], v2: [%q]}}`,
+		free[0], t.TempDir(), v1, v2), map[string]proxy.Kind{"xds": Kind(nil)})
+	require.NoError(t, err)
+	require.NoError(t, file.Open())
+	defer file.Close()
+
+	var traffic atomic.Pointer[model.RouteTraffic]
+	route := &fsm.Route{RoutePlan: fsm.RoutePlan{Key: "shop", Flag: "checkout", User: "X-User",
+		Targets: []fsm.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}}}
+	keeper := &proxy.Keeper{Proxies: *file, Live: evaluator.NewLive(halves(t)), Logger: slog.New(slog.DiscardHandler),
+		Exchange: func(_ context.Context, reports []fsm.RouteReport) ([]proxy.Route, error) {
+			for _, r := range reports {
+				traffic.Store(r.Traffic)
+			}
+			return []proxy.Route{{Route: route, CountEvery: time.Millisecond}}, nil
+		}}
+	ctx, cancel := context.WithCancel(t.Context())
+	var working sync.WaitGroup
+	defer working.Wait()
+	defer cancel()
+	working.Go(func() { keeper.Run(ctx) })
+
+	client := dial(t, free[0])
+	callUntil := func(holds func(*model.RouteTraffic) bool) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			_, _ = client.Check(ctx, &healthv1.HealthCheckRequest{}) // the counts say how it went
+			got := traffic.Load()
+			return got != nil && len(got.Counts) == 2 && holds(got)
+		}, time.Minute, time.Millisecond)
+	}
+	callUntil(func(got *model.RouteTraffic) bool { return got.Counts[1].Requests >= 20 && got.Problem == "" })
+	crash()
+	callUntil(func(got *model.RouteTraffic) bool { return got.Problem != "" })
+	require.Contains(t, traffic.Load().Problem, "no calls reach v2")
+}

@@ -2,10 +2,13 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
+	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,8 +26,14 @@ type raftLogger struct {
 // sameLineEvery is how often a line may be repeated. With another server down, raft repeats itself at every heartbeat.
 const sameLineEvery = 10 * time.Second
 
-// snapshotUnderWay is raft's warning whenever snapshots are listed while one is written. Those that a crash left are removed at the start.
-const snapshotUnderWay = "found temporary snapshot"
+// expected tells whether raft complains of something that this server does on purpose: it lists snapshots while one is written, and
+// closes connections that began with a key which was removed since.
+func expected(msg string, args []any) bool {
+	return msg == "found temporary snapshot" || msg == "failed to decode incoming command" && slices.ContainsFunc(args, func(a any) bool {
+		err, ok := a.(error)
+		return ok && errors.Is(err, net.ErrClosed)
+	})
+}
 
 // calls remembers when each line was last written.
 type calls struct {
@@ -73,7 +82,7 @@ func level(l hclog.Level) slog.Level {
 
 // Log implements hclog.Logger, like the methods below.
 func (l *raftLogger) Log(at hclog.Level, msg string, args ...any) {
-	if at < hclog.Warn || msg == snapshotUnderWay || l.calls.repeated(subject(msg, args)) {
+	if at < hclog.Warn || expected(msg, args) || l.calls.repeated(subject(msg, args)) {
 		return
 	}
 	for i, a := range args {

@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"bytes"
+	"io"
 	"log/slog"
+	"net"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -19,4 +21,13 @@ func TestASnapshotThatIsBeingWrittenIsNoWarning(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, sink.Cancel())
 	require.Empty(t, log.String())
+}
+
+func TestAConnectionThatThisServerClosedIsNoError(t *testing.T) {
+	var log bytes.Buffer
+	logger := newRaftLogger(slog.New(slog.NewTextHandler(&log, nil)))
+	logger.Error("failed to decode incoming command", "error", &net.OpError{Op: "read", Err: net.ErrClosed})
+	require.Empty(t, log.String())
+	logger.Error("failed to decode incoming command", "error", io.ErrUnexpectedEOF)
+	require.Contains(t, log.String(), "unexpected EOF")
 }

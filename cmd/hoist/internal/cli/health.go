@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -61,8 +62,14 @@ func askReady(ctx context.Context, n *remote.Node, path string) (string, error) 
 		return "", fmt.Errorf("reading the answer of %s: %w", n.Addr, err)
 	}
 	report := strings.TrimSpace(string(body))
-	if response.StatusCode != http.StatusOK {
-		return report, failure.New("hoist cluster status", "%s is not ready (HTTP %d)", n.Addr, response.StatusCode)
+	var refusal struct {
+		Message string `json:"message"`
 	}
-	return report, nil
+	switch {
+	case response.StatusCode == http.StatusOK:
+		return report, nil
+	case response.StatusCode == http.StatusBadRequest && json.Unmarshal(body, &refusal) == nil && refusal.Message != "":
+		return "", failure.New("", "%s: %s", n.Addr, refusal.Message) // such as a port with TLS, which says nothing about readiness
+	}
+	return report, failure.New("hoist cluster status", "%s is not ready (HTTP %d)", n.Addr, response.StatusCode)
 }

@@ -6,7 +6,10 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -144,6 +147,7 @@ func TestTheSDKReportsWhatItShowedAndWhatHappened(t *testing.T) {
 	for range 3 {
 		require.True(t, sdk.Bool("checkout", false, ann))
 	}
+	require.Equal(t, "default", sdk.String("checkout", "default", evaluator.NewContext("bob")), "bob is shown no variant")
 	sdk.Track("purchase", ann, 9.5)
 	sdk.Track("purchase", evaluator.NewContext("M\xfcller"), 1) // Latin-1, which no message can hold
 	sdk.Track("purchase", evaluator.NewContext(strings.Repeat("x", 1<<20)), 1)
@@ -157,4 +161,38 @@ func TestTheSDKReportsWhatItShowedAndWhatHappened(t *testing.T) {
 	require.Equal(t, map[string]string{"targetingKey": "ann"}, bought.GetUnits(), "nothing else of a person is sent")
 	require.Equal(t, 9.5, bought.GetValue())
 	require.NotEmpty(t, bought.GetId())
+}
+
+// chatty is a server during whose every answer the application has something more to report.
+type chatty struct {
+	eventCounter
+	sdk atomic.Pointer[client.Client]
+}
+
+func (c *chatty) Record(ctx context.Context, scope fsm.Scope, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+	if c.count() < 50 {
+		c.sdk.Load().Track("purchase", evaluator.NewContext("ann"), 1)
+	}
+	return c.eventCounter.Record(ctx, scope, r)
+}
+
+func (c *chatty) count() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.batches)
+}
+
+func TestSteadyEventsAreSentOnceASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, c := newNode(t), &chatty{}
+		web, _, stop := bubble(t, n, func(cfg *transport.Config) { cfg.Events = c })
+		defer stop()
+		sdk, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web})
+		require.NoError(t, err)
+		defer sdk.Close()
+		c.sdk.Store(sdk)
+		sdk.Track("purchase", evaluator.NewContext("ann"), 1)
+		time.Sleep(3500 * time.Millisecond)
+		require.Equal(t, 3, c.count())
+	})
 }

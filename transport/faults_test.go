@@ -132,6 +132,29 @@ func TestReplicaOutlastsASilentUpstream(t *testing.T) {
 	})
 }
 
+// Programs wait some ten seconds for their flags. One address that never answers must not use that up.
+func TestReplicaStartsBesideAnAddressThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web, _, stop := bubble(t, newNode(t))
+		defer stop()
+		carrier := web.Transport.(*http.Transport)
+		dial, dials := carrier.DialContext, atomic.Int32{}
+		carrier.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if dials.Add(1) == 1 {
+				<-t.Context().Done()
+				return nil, t.Context().Err()
+			}
+			return dial(ctx, network, address)
+		}
+		r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://one", "http://two"}, HTTPClient: web})
+		require.NoError(t, err)
+		defer r.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
+		defer cancel()
+		require.NoError(t, r.Ready(ctx))
+	})
+}
+
 // script is an upstream that answers Follow as a test tells it to.
 type script struct {
 	hoistv1connect.UnimplementedSyncServiceHandler

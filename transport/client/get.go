@@ -110,10 +110,13 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 	if about == nil {
 		about = &c.nobody
 	}
-	r, metadata, detail := c.answer(key, about)
+	r, flag, detail := c.answer(key, about)
 	d := Details[T]{
 		Key: key, Value: otherwise, Variant: r.Variant, Reason: r.Reason, RuleID: r.RuleID, Label: r.Label,
-		ErrorCode: r.ErrorCode, Detail: detail, Revision: r.Revision, Metadata: metadata,
+		ErrorCode: r.ErrorCode, Detail: detail, Revision: r.Revision,
+	}
+	if flag != nil {
+		d.Metadata = flag.Metadata()
 	}
 	if r.HasValue {
 		if value, ok := read(r.Value); ok {
@@ -122,6 +125,10 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 			d.Variant, d.Reason, d.ErrorCode, d.Detail = "", evaluator.ReasonError, evaluator.ErrorTypeMismatch, detailType
 			r.Value = evaluator.Value{}
 		}
+	}
+	// Without a label nothing but the flag itself decided. After an error the person was shown the caller's default, not a variant.
+	if r.Label != "" && d.ErrorCode == "" {
+		c.events.Exposed(flag, &r, about)
 	}
 	for _, hook := range c.hooks {
 		hook(Exposure{
@@ -132,8 +139,8 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 	return d
 }
 
-// answer evaluates, and gives an error code its sentence.
-func (c *Client) answer(key string, about *evaluator.Context) (r evaluator.Result, metadata []evaluator.Attribute, detail string) {
+// answer evaluates, and gives an error code its sentence. flag is nil when none was evaluated.
+func (c *Client) answer(key string, about *evaluator.Context) (r evaluator.Result, flag *evaluator.Compiled, detail string) {
 	s := c.live.Snapshot()
 	r = evaluator.Result{Reason: evaluator.ReasonError, Revision: s.Revision()}
 	if s.Epoch() == "" {
@@ -156,18 +163,15 @@ func (c *Client) answer(key string, about *evaluator.Context) (r evaluator.Resul
 	}
 	c.use.Named(flag)
 	r = s.EvaluateCompiled(flag, about)
-	if r.Label != "" { // without one nothing but the flag itself decided
-		c.events.Exposed(flag, &r, about)
-	}
 	switch r.ErrorCode {
 	case "":
-		return r, flag.Metadata(), ""
+		return r, flag, ""
 	case evaluator.ErrorFlagNotFound: // archived
 		return r, nil, detailNotFound
 	case evaluator.ErrorTargetingKeyMissing:
-		return r, flag.Metadata(), detailKey
+		return r, flag, detailKey
 	default:
-		return r, flag.Metadata(), detailContext
+		return r, flag, detailContext
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 
 const (
 	silence    = 15 * time.Second       // without a frame a connection counts as dead
-	firstWord  = 5 * time.Second        // the same for the next node after a go-away: data must not grow stale over one that is gone
+	firstWord  = 5 * time.Second        // the same after a go-away, and while other nodes are untried: one that is gone must not cost more
 	firstPause = 500 * time.Millisecond // before the second attempt, at most; it doubles with every failure
 	longest    = 30 * time.Second       // pause between two attempts
 	closeWait  = 5 * time.Second        // how long Close waits for the goroutines
@@ -227,7 +227,11 @@ func (r *Replica) run(ctx context.Context) {
 	a := r.served()
 	failures := 0
 	for node := rand.IntN(len(r.nodes)); ctx.Err() == nil; node = (node + 1) % len(r.nodes) {
-		progressed, pause, err := r.follow(ctx, r.nodes[node], a)
+		patience := silence
+		if r.Status().Connected || failures < len(r.nodes)-1 {
+			patience = firstWord
+		}
+		progressed, pause, err := r.follow(ctx, r.nodes[node], a, patience)
 		if progressed {
 			failures = 0
 		}
@@ -293,14 +297,11 @@ func Backoff(failures int) time.Duration {
 
 // follow reads one stream to its end. A nil error means that the node asked for it, or that another node should be tried; pause is
 // how long to wait before the next stream. An alarm cancels the stream when no frame comes: a connection whose other end is gone
-// can stay open for hours.
-func (r *Replica) follow(ctx context.Context, node *Services, a *assembly) (progressed bool, pause time.Duration, err error) {
+// can stay open for hours. patience is for the first frame.
+func (r *Replica) follow(ctx context.Context, node *Services, a *assembly, patience time.Duration) (progressed bool, pause time.Duration, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	began, patience := time.Now(), silence
-	if r.Status().Connected {
-		patience = firstWord
-	}
+	began := time.Now()
 	alarm := time.AfterFunc(patience, func() { cancel(errSilent) })
 	defer alarm.Stop()
 	r.upstream.Store(node)

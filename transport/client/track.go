@@ -196,11 +196,11 @@ func (p *Reporter) put(e *hoistv1.ExposureEvent, o *hoistv1.OutcomeEvent) {
 	}
 }
 
-// take removes a batch. Exposures go first: an outcome counts only after one.
-func (p *Reporter) take() *hoistv1.RecordEventsRequest {
+// take removes a batch, and tells whether more is left. Exposures go first: an outcome counts only after one.
+func (p *Reporter) take() (r *hoistv1.RecordEventsRequest, more bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := &hoistv1.RecordEventsRequest{}
+	r = &hoistv1.RecordEventsRequest{}
 	left, bytes := sendRoom, sendBytes
 	n := fitting(p.exposures, &left, &bytes)
 	r.Exposures, p.exposures = p.exposures[:n:n], p.exposures[n:]
@@ -210,7 +210,7 @@ func (p *Reporter) take() *hoistv1.RecordEventsRequest {
 		p.logger.Warn("events of experiments were dropped, because no server took them in time, or an id was too long", slog.Int("events", p.dropped))
 		p.dropped = 0
 	}
-	return r
+	return r, len(p.exposures)+len(p.outcomes) > 0
 }
 
 // run sends what is noted until ctx ends, and then what is left.
@@ -235,15 +235,16 @@ func (p *Reporter) run(ctx context.Context) {
 	}
 }
 
-// send sends all that is there. A batch that no server took stays for the next time: it has ids and times, so it counts once.
+// send sends all that is there. What comes during the last batch waits, or a busy program would send tiny ones back to back. A batch that
+// no server took stays for the next time: it has ids and times, so it counts once.
 func (p *Reporter) send(ctx context.Context) {
-	for {
+	for more := true; more; {
 		server := p.server()
 		if server == nil {
 			return
 		}
-		batch := p.take()
-		if len(batch.GetExposures())+len(batch.GetOutcomes()) == 0 {
+		var batch *hoistv1.RecordEventsRequest
+		if batch, more = p.take(); len(batch.GetExposures())+len(batch.GetOutcomes()) == 0 {
 			return
 		}
 		batch.SentAt = timestamppb.Now()

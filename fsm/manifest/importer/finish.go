@@ -39,7 +39,7 @@ func (b *Builder) finish() *Result {
 		g.add(s.Item, s.Def.Check, s.Def.References)
 		r.Items = append(r.Items, s.Item)
 	}
-	refuseTwins(r.Items)
+	b.refuseTwins(r.Items)
 	for _, name := range Sorted(g) {
 		g.judge(g[name])
 	}
@@ -57,7 +57,11 @@ func (b *Builder) finish() *Result {
 }
 
 // refuseTwins leaves out the items whose keys a server cannot tell apart.
-func refuseTwins(items []*Item) {
+func (b *Builder) refuseTwins(items []*Item) {
+	way := "rename one at the source"
+	if len(b.projects) > 1 && b.options.Project == "" {
+		way = "import each --project on its own, or " + way
+	}
 	seen := map[string]*Item{}
 	for _, it := range items {
 		name := string(it.Kind) + " " + strings.ToLower(it.Key)
@@ -69,8 +73,8 @@ func refuseTwins(items []*Item) {
 		if twin.Key != it.Key {
 			why = twin.Key + " and " + it.Key + " differ only in case"
 		}
-		twin.Refuse("%s; rename one at the source", why)
-		it.Refuse("%s; rename one at the source", why)
+		twin.Refuse("%s; %s", why, way)
+		it.Refuse("%s; %s", why, way)
 	}
 }
 

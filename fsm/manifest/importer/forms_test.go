@@ -36,6 +36,8 @@ func TestEveryFormOfAFileIsRead(t *testing.T) {
 	for name, c := range map[string]struct{ system, document string }{
 		"resource of flagd's operator": {"flagd", `{apiVersion: core.openfeature.dev/v1beta1, kind: FeatureFlag, spec: {flagSpec: ` + definitions + `}}`},
 		"list of one resource":         {"flagd", `{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: FeatureFlag, spec: {flagSpec: ` + definitions + `}}]}`},
+		"among other resources": {"flagd", "# shop\r\n---\r\n{apiVersion: v1, kind: ConfigMap, data: {a: b}}\r\n--- # flags\r\n" +
+			"{apiVersion: v1, kind: FeatureFlag, spec: {flagSpec: " + definitions + "}}\r\n---\r\n{apiVersion: v1, kind: Secret, data: {a: b}}\r\n---\r\n"},
 		"ConfigMap":                    {"goff", `{apiVersion: v1, kind: ConfigMap, data: {flags.yaml: "f: {variations: {a: 2}, defaultRule: {variation: a}}"}}`},
 		"flags called like a resource": {"goff", `{kind: &f {variations: {a: 2}, defaultRule: {variation: a}}, apiVersion: *f, f: *f}`},
 		"values of a file data source": {"launchdarkly", `flagValues: {f: 2}`},
@@ -50,8 +52,11 @@ func TestEveryFormOfAFileIsRead(t *testing.T) {
 	}
 	_, err := systems["goff"].Import([]byte(`{apiVersion: v1, kind: ConfigMap, data: {a.yaml: "", b.yaml: ""}}`), importer.Options{})
 	require.ErrorContains(t, err, "a.yaml, b.yaml")
-	_, err = systems["flagd"].Import([]byte(`{apiVersion: v1, kind: List, items: [{}, {}]}`), importer.Options{})
-	require.ErrorContains(t, err, "2 resources")
+	_, err = systems["flagd"].Import([]byte(`{apiVersion: v1, kind: List, items: [{kind: FeatureFlag, metadata: {name: shop}},
+  {kind: FeatureFlag, metadata: {name: blog}}]}`), importer.Options{})
+	require.ErrorContains(t, err, "shop, blog")
+	_, err = systems["flagd"].Import([]byte(definitions+"\n---\n"+definitions), importer.Options{})
+	require.ErrorContains(t, err, "single document")
 }
 
 func TestALargeFlagIsWrittenShorterRatherThanLeftOut(t *testing.T) {
@@ -142,5 +147,16 @@ func TestRarerConditions(t *testing.T) {
 		_, snapshot := imported(t, systems[c.system], []byte(c.document), importer.Options{})
 		require.EqualValues(t, 1, ask(t, systems[c.system], snapshot, c.key, c.outside).Value.AsNumber(), c.document)
 		require.EqualValues(t, 2, ask(t, systems[c.system], snapshot, c.key, c.inside).Value.AsNumber(), c.document)
+	}
+}
+
+func TestARolloutOfFlagdByTheClockStaysWhereItIs(t *testing.T) {
+	const now = 1_767_225_600 // that of imported
+	_, byClock := imported(t, systems["flagd"], []byte(flagdWith(fmt.Sprintf(
+		`{fractional: [[b, {"-": [{var: $flagd.timestamp}, %d]}], [a, {"-": [%d, {var: $flagd.timestamp}]}]]}`, now-300, now+700))), importer.Options{})
+	_, fixed := imported(t, systems["flagd"], []byte(flagdWith(`{fractional: [[b, 30], [a, 70]]}`)), importer.Options{})
+	for i := range 200 {
+		who := evaluator.NewContext(fmt.Sprint(i))
+		require.Equal(t, fixed.Evaluate("f", who).Variant, byClock.Evaluate("f", who).Variant)
 	}
 }

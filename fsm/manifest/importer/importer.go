@@ -97,11 +97,8 @@ func (s *System) Import(file []byte, o Options) (*Result, error) {
 	if o.Dialect == "" && len(s.Dialects) > 0 {
 		o.Dialect = s.Dialects[0]
 	}
-	document, err := asJSON(file)
+	document, err := documentIn(file)
 	if err != nil {
-		return nil, err
-	}
-	if document, err = unwrapped(document); err != nil {
 		return nil, err
 	}
 	b := &Builder{Now: o.Now, Dialect: o.Dialect, system: s, options: o, projects: map[string]bool{}, limits: slices.Clone(s.Limits)}

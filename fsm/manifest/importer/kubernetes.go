@@ -2,38 +2,85 @@ package importer
 
 import (
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/hoistflags/hoist/fsm/manifest"
 )
 
-// resource is an object of Kubernetes with flags in it. That is where flagd and GO Feature Flag mostly have their files.
+// resource is an object of Kubernetes. That is where flagd and GO Feature Flag mostly have their files.
 type resource struct {
-	APIVersion, Kind Value // a flag may have one of these names, and is an object then
-	Items            []Raw
-	Data             map[string]string
+	APIVersion, Kind string
+	Metadata         struct{ Name string }
+	Items            []resource        // of a list
+	Data             map[string]string // of a ConfigMap
 	Spec             struct{ FlagSpec Raw }
 }
 
-// unwrapped returns the document inside a resource, and any other document as it is.
-func unwrapped(document []byte) ([]byte, error) {
-	var r resource
-	if Decode(document, &r) != nil || r.APIVersion.AsString() == "" {
-		return document, nil //nolint:nilerr // no resource: the system's translator says what is wrong with it
+// documentIn returns the JSON that a system reads: the file, or what its one resource with flags holds.
+func documentIn(file []byte) ([]byte, error) {
+	all := resourcesIn(file)
+	if all == nil {
+		return asJSON(file)
 	}
-	switch kind, files := r.Kind.AsString(), Sorted(r.Data); {
+	ofKind := func(kind string) []resource {
+		return slices.DeleteFunc(slices.Clone(all), func(r resource) bool { return r.Kind != kind })
+	}
+	holders := ofKind("FeatureFlag")
+	if len(holders) == 0 {
+		holders = ofKind("ConfigMap")
+	}
+	var names []string
+	for _, r := range holders {
+		names = append(names, r.Metadata.Name)
+	}
+	switch len(holders) {
+	case 0:
+		return nil, &FormError{"none of its resources is a FeatureFlag or a ConfigMap"}
+	case 1:
+		return holders[0].document()
+	}
+	return nil, fmt.Errorf("it has several resources of the kind %s: %s; import one at a time", holders[0].Kind, strings.Join(names, ", "))
+}
+
+var (
+	betweenDocuments = regexp.MustCompile(`(?m)^---(?:[ \t].*)?\r?$`)
+	noComment        = regexp.MustCompile(`(?m)^[ \t]*[^#\s]`)
+)
+
+// resourcesIn is nil for a file that has anything else in it.
+func resourcesIn(file []byte) (all []resource) {
+	text := string(manifest.Text(file))
+	if !strings.Contains(text, "apiVersion") {
+		return nil
+	}
+	for _, part := range betweenDocuments.Split(text, -1) {
+		if !noComment.MatchString(part) {
+			continue
+		}
+		var r resource
+		if data, err := asJSON([]byte(part)); err != nil || Decode(data, &r) != nil || r.APIVersion == "" {
+			return nil
+		}
+		all = append(append(all, r), r.Items...)
+	}
+	return all
+}
+
+func (r resource) document() ([]byte, error) {
+	files := Sorted(r.Data)
+	switch {
 	case r.Spec.FlagSpec != nil:
 		return r.Spec.FlagSpec, nil
-	case strings.HasSuffix(kind, "List") && len(r.Items) == 1:
-		return unwrapped(r.Items[0])
-	case strings.HasSuffix(kind, "List"):
-		return nil, fmt.Errorf("it lists %d resources; import one at a time", len(r.Items))
-	case kind == "ConfigMap" && len(files) == 1:
-		inner, err := asJSON([]byte(r.Data[files[0]]))
-		if err != nil {
-			return nil, fmt.Errorf("%s in the ConfigMap: %w", files[0], err)
-		}
-		return inner, nil
-	case kind == "ConfigMap" && len(files) > 1:
-		return nil, fmt.Errorf("the ConfigMap has several files: %s; save one of them, and import that", strings.Join(files, ", "))
+	case len(files) == 0:
+		return nil, &FormError{"its " + r.Kind + " is empty"}
+	case len(files) > 1:
+		return nil, fmt.Errorf("its ConfigMap has several files: %s; save one of them, and import that", strings.Join(files, ", "))
+	}
+	document, err := asJSON([]byte(r.Data[files[0]]))
+	if err != nil {
+		return nil, fmt.Errorf("%s in its ConfigMap: %w", files[0], err)
 	}
 	return document, nil
 }

@@ -128,6 +128,8 @@ func (t *translator) fractional(args []importer.Value) cases {
 		}
 		results, weights = append(results, t.Cases(pair[0])), append(weights, pair[1])
 	}
+	defer func(outside bool) { t.InWeights = outside }(t.InWeights)
+	t.InWeights = true
 	return t.Apply(append(weights, hashed...), func(terms []jsonlogic.Term) cases {
 		buckets := t.buckets(results, terms[:len(results)])
 		switch {

@@ -76,6 +76,7 @@ type Translator struct {
 	Variables map[string]Term                      // that the system adds to every context
 	Operators map[string]func(args []value) []Case // of the system's own
 	Shared    map[string]value                     // the expressions that $ref names
+	InWeights bool                                 // what is translated is a weight, in which the clock may stand still
 
 	steps  int
 	depth  int

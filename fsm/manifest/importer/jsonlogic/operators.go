@@ -49,6 +49,13 @@ func (t *Translator) arithmetic(name string, terms []Term) []Case {
 		t.Refuse("the operator %s is unknown; correct it at the source", name)
 		return Constant(value{})
 	}
+	terms = slices.Clone(terms)
+	for i, term := range terms {
+		if term.Clock && t.InWeights {
+			t.Differs("its weights depend on the time, and stand still where they are now; import again, or go on with a schedule")
+			terms[i] = Term{Value: evaluator.Number(float64(t.Builder.Now.Unix()))}
+		}
+	}
 	if arithmetic[name] == nil || len(terms) < 2 || slices.ContainsFunc(terms, func(x Term) bool { return x.Value.Kind() != evaluator.KindNumber }) {
 		return t.Unsupported("this use of the operator " + name)
 	}

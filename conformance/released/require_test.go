@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -20,7 +21,7 @@ import (
 )
 
 func Start() error {
-	return openfeature.SetProvider(hoist.NewProvider(client.Config{Addr: "http://127.0.0.1:7700"}))
+	return openfeature.SetProvider(hoist.NewProvider(client.Config{Addr: "https://127.0.0.1:7700", TLS: client.TLSFiles{CA: "ca.pem"}}))
 }
 `
 
@@ -29,8 +30,12 @@ func Start() error {
 func TestTheProviderCanBeRequired(t *testing.T) {
 	top, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)
-	if exec.Command("git", "-C", top, "cat-file", "-e", "17a7bf1^{commit}").Run() != nil {
-		t.Skip("the release that the provider requires is not in the history of this checkout; fetch it with: git fetch --unshallow")
+	module, err := os.ReadFile(filepath.Join(top, "transport", "openfeature", "go.mod"))
+	require.NoError(t, err)
+	required := regexp.MustCompile(`hoistflags/hoist v0\.0\.0-\d{14}-(\w{12})`).FindSubmatch(module)
+	require.NotNil(t, required, "the provider must require a commit of hoist")
+	if exec.Command("git", "-C", top, "cat-file", "-e", string(required[1])+"^{commit}").Run() != nil {
+		t.Skip("the commit that the provider requires is not in the history of this checkout; fetch it with: git fetch --unshallow")
 	}
 	dir := t.TempDir()
 	environment := os.Environ()

@@ -3,7 +3,6 @@
 //
 // Invariant: an evaluation never waits for the network; values, variants, reasons, error codes and the flag's own metadata
 // are those that a server at the same revision answers over OFREP, but for PREREQUISITE_FAILED, which is DEFAULT there.
-// There is no Tracker: hoist takes no events yet.
 //
 //	provider := hoist.NewProvider(client.Config{Addr: "http://127.0.0.1:7700", CacheFile: "/var/lib/shop/flags"})
 //	if err := openfeature.SetProviderWithContextAndWait(ctx, provider); err != nil {

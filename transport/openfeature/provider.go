@@ -184,16 +184,10 @@ func (p *Provider) ObjectEvaluation(_ context.Context, flag string, otherwise an
 	return out
 }
 
-// tracker is a client that reports outcomes. That of the release which go.mod names does not yet.
-type tracker interface {
-	Track(event string, about *evaluator.Context, value float64)
-}
-
 // Track implements openfeature.Tracker: it reports an outcome for experiments, and returns at once. Only the value of the details is sent.
-// With a hoist module from before experiments nothing is.
 func (p *Provider) Track(_ context.Context, event string, about openfeature.EvaluationContext, details openfeature.TrackingEventDetails) {
-	c, ok := any(p.client.Load()).(tracker)
-	if !ok || p.client.Load() == nil {
+	c := p.client.Load()
+	if c == nil {
 		return
 	}
 	who := about.Attributes()

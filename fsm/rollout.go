@@ -164,6 +164,11 @@ func (f gateFacts) Dependency(g *model.RolloutGate) (*Rollout, string) {
 	if serve := model.ServeAt(flag, r.Seat); r.Phase == PhaseCompleted && (serve == nil || serve.Variant != r.Candidate) {
 		return nil, fmt.Sprintf("%s no longer serves %q, which rollout %s brought", name, r.Candidate, r.ID)
 	}
+	// The controller leaves a raise only when the proxies have it.
+	routed := slices.ContainsFunc(env.routes, func(route *Route) bool { return route.Flag == g.Flag })
+	if s := r.Current(); routed && r.Phase.Live() && s != nil && s.SetWeight != nil {
+		return nil, fmt.Sprintf("rollout %s waits until its proxies have taken %s", r.ID, r.Weight)
+	}
 	return r, ""
 }
 

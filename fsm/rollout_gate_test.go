@@ -104,6 +104,21 @@ func TestAGateFollowsAnotherRollout_S0_19(t *testing.T) {
 	require.True(t, history[len(history)-1].Override)
 }
 
+// The controller leaves a raise when the proxies have it. Until then no request has met that weight.
+func TestAGateWaitsForTheProxiesOfAnotherRollout(t *testing.T) {
+	n := newNode(t)
+	n.put(dark("f"), dark("api"))
+	n.do(fsm.PutRoute{Scope: dev, Plan: &fsm.RoutePlan{Key: "api", Flag: "api", User: "X-User",
+		Targets: []fsm.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}})
+	id := n.start(gated(t, `{"name":"half","rollout":{"flag":"api","weight":50}}`))
+	p := steps(t, `[{"setWeight":50},{"hold":"1h"}]`)
+	p.Flag = "api"
+	other := n.start(p)
+	require.Equal(t, "rollout "+other+" waits until its proxies have taken 50%", n.judgeGates(id)[0].Why)
+	n.drive(other, fsm.MoveAdvance)
+	require.True(t, n.judgeGates(id).Open())
+}
+
 func TestAGateThatCouldNeverOpenIsRefused(t *testing.T) {
 	n := newNode(t)
 	n.put(dark("f"), dark("api"))

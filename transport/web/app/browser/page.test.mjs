@@ -445,6 +445,8 @@ for (const [name, options] of Object.entries({
       "?env=dev&at=segments&segment=testers": "testers",
       "?env=dev&at=experiments": "Experiments",
       "?env=dev&compare=checkout": "New experiment",
+      "?env=dev&at=try": "Try",
+      "?env=dev&flag=odd": "odd",
       "?env=dev&at=audit": "Audit",
       "?env=dev&at=audit&everywhere=1": "Audit",
       "?env=dev&at=servers": "Servers",

@@ -73,8 +73,8 @@ test("a review says whom it touches, also through a segment, and a switch is no 
   assert.match(await page.getByRole("article", { name: "banner" }).innerText(), /Turned off/);
   assert.match(await page.getByRole("article", { name: "killed" }).innerText(), /no longer killed/);
   await page.locator("output", { hasText: /^1$/ }).waitFor();
-  await page.getByRole("row", { name: "search off → on 1" }).waitFor();
-  await page.getByRole("row", { name: "chat off → on 1" }).waitFor();
+  await page.getByRole("row", { name: "search by the rule beta off → on 1" }).waitFor();
+  await page.getByRole("row", { name: "chat by the rule beta off → on 1" }).waitFor();
   assert.equal(await own.served("search"), "off", "nothing is applied yet");
 
   const application = execFileSync(binary, ["token", "create", "--kind", "server", "-e", "staging", "--addr", own.url, "--token", own.admin], { encoding: "utf8" });

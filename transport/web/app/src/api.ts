@@ -1,6 +1,6 @@
 // Calls of the public API: Connect procedures with JSON, the same that the command line uses.
 import { signal } from "@preact/signals";
-import type { ListAuditRequestJson, ListAuditResponseJson } from "./api/hoist/v1/audit_pb";
+import type { ListAuditRequestJson, ListAuditResponseJson, VerifyAuditResponseJson } from "./api/hoist/v1/audit_pb";
 import type {
   GetChangeRequestJson,
   GetChangeResponseJson,
@@ -34,7 +34,7 @@ import type {
   PutExperimentRequestJson,
   PutMetricRequestJson,
 } from "./api/hoist/v1/experiment_pb";
-import type { ExplainRequestJson, ExplainResponseJson, PreviewRequestJson, PreviewResponseJson } from "./api/hoist/v1/evaluation_pb";
+import type { EvaluateAllRequestJson, EvaluateAllResponseJson, ExplainRequestJson, ExplainResponseJson, PreviewRequestJson, PreviewResponseJson } from "./api/hoist/v1/evaluation_pb";
 import type {
   FlagReceiptJson,
   GetFlagRequestJson,
@@ -81,6 +81,7 @@ import type {
   StartRolloutResponseJson,
   UnfreezeRequestJson,
 } from "./api/hoist/v1/rollout_pb";
+import type { ListRoutesRequestJson, ListRoutesResponseJson } from "./api/hoist/v1/route_pb";
 import type { CreateScheduleRequestJson, ListSchedulesRequestJson, ListSchedulesResponseJson, ScheduleReceiptJson, ScheduleRequestJson } from "./api/hoist/v1/schedule_pb";
 import type { GetSegmentRequestJson, GetSegmentResponseJson, ListSegmentsRequestJson, ListSegmentsResponseJson, PutSegmentRequestJson, SegmentReceiptJson } from "./api/hoist/v1/segment_pb";
 import type { CreateTokenRequestJson, ListTokensRequestJson, ListTokensResponseJson, RevokeTokenRequestJson, RevokeTokenResponseJson, SelfRequestJson, SelfResponseJson, TokenSecretJson } from "./api/hoist/v1/token_pb";
@@ -137,9 +138,12 @@ async function send<Response>(procedure: string, request: object, signal?: Abort
   throw new Refusal(error.message ?? `The server answers ${answer.status}.`, info?.code ?? error.code ?? String(answer.status), info?.problems, info?.hint);
 }
 
+/** requestId does without crypto.randomUUID, which browsers withhold from pages on plain HTTP. */
+const requestId = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+
 /** A write keeps its request id over repeats, so that it has one effect however often it is sent. */
 async function write<Request extends { write?: { requestId?: string } }, Response>(procedure: string, request: Request): Promise<Response> {
-  const once = { ...request, write: { ...request.write, requestId: crypto.randomUUID() } };
+  const once = { ...request, write: { ...request.write, requestId: requestId() } };
   for (let pause = 250; ; pause *= 2) {
     try {
       return await send<Response>(procedure, once);
@@ -157,11 +161,13 @@ export const api = {
   environments: (r: ListEnvironmentsRequestJson = {}) => send<ListEnvironmentsResponseJson>("EnvironmentService/List", r),
   status: (r: ClusterStatusRequestJson = {}) => send<ClusterStatusResponseJson>("ClusterService/Status", r),
   audit: (r: ListAuditRequestJson) => send<ListAuditResponseJson>("AuditService/List", r),
+  verify: () => send<VerifyAuditResponseJson>("AuditService/Verify", {}),
   flags: (r: ListFlagsRequestJson) => send<ListFlagsResponseJson>("FlagService/List", r),
   flag: (r: GetFlagRequestJson) => send<GetFlagResponseJson>("FlagService/Get", r),
   stale: (r: StaleRequestJson) => send<StaleResponseJson>("FlagService/Stale", r),
   history: (r: HistoryRequestJson) => send<HistoryResponseJson>("FlagService/History", r),
   explain: (r: ExplainRequestJson) => send<ExplainResponseJson>("EvaluationService/Explain", r),
+  evaluateAll: (r: EvaluateAllRequestJson) => send<EvaluateAllResponseJson>("EvaluationService/EvaluateAll", r),
   preview: (r: PreviewRequestJson, signal: AbortSignal) => send<PreviewResponseJson>("EvaluationService/Preview", r, signal),
   rollouts: (r: ListRolloutsRequestJson) => send<ListRolloutsResponseJson>("RolloutService/List", r),
   rollout: (r: GetRolloutRequestJson) => send<GetRolloutResponseJson>("RolloutService/Get", r),
@@ -171,11 +177,13 @@ export const api = {
   change: (r: GetChangeRequestJson) => send<GetChangeResponseJson>("ChangeService/Get", r),
   segments: (r: ListSegmentsRequestJson) => send<ListSegmentsResponseJson>("SegmentService/List", r),
   segment: (r: GetSegmentRequestJson) => send<GetSegmentResponseJson>("SegmentService/Get", r),
+  segmentHistory: (r: HistoryRequestJson) => send<HistoryResponseJson>("SegmentService/History", r),
   tokens: (r: ListTokensRequestJson) => send<ListTokensResponseJson>("TokenService/List", r),
   compare: (r: ComparePromotionRequestJson) => send<ComparePromotionResponseJson>("PromotionService/Compare", r),
   promotions: (r: ListPromotionsRequestJson) => send<ListPromotionsResponseJson>("PromotionService/List", r),
   promotion: (r: GetPromotionRequestJson) => send<GetPromotionResponseJson>("PromotionService/Get", r),
   schedules: (r: ListSchedulesRequestJson) => send<ListSchedulesResponseJson>("ScheduleService/List", r),
+  routes: (r: ListRoutesRequestJson) => send<ListRoutesResponseJson>("RouteService/List", r),
   experiments: (r: ListExperimentsRequestJson) => send<ListExperimentsResponseJson>("ExperimentService/List", r),
   experiment: (r: GetExperimentRequestJson) => send<GetExperimentResponseJson>("ExperimentService/Get", r),
   metrics: (r: ListMetricsRequestJson) => send<ListMetricsResponseJson>("ExperimentService/ListMetrics", r),

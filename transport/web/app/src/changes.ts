@@ -1,6 +1,7 @@
 // What somebody changed, in sentences, from two versions of a definition.
 import type { FlagJson } from "./api/hoist/v1/flag_pb";
-import { same } from "./draft";
+import type { SegmentJson } from "./api/hoist/v1/segment_pb";
+import { same, without } from "./draft";
 import { percent, ruleName, shares } from "./gets";
 
 /** definition reads a stored version of a flag; nothing when there was none. */
@@ -8,6 +9,9 @@ export const definition = (record: string | undefined): FlagJson | undefined =>
   record ? (JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(record), (c) => c.charCodeAt(0)))) as FlagJson) : undefined;
 
 function defaultShares(before: FlagJson, after: FlagJson): string {
+  if (before.default?.variant && after.default?.variant && before.default.variant !== after.default.variant) {
+    return `Everybody else: ${after.default.variant} instead of ${before.default.variant}`;
+  }
   const was = new Map(shares(before.default).map((s) => [s.variant, s.percent]));
   const is = new Map(shares(after.default).map((s) => [s.variant, s.percent]));
   const moved = [...new Set([...was.keys(), ...is.keys()])].filter((v) => was.get(v) !== is.get(v));
@@ -65,6 +69,18 @@ export function difference(before: FlagJson | undefined, after: FlagJson | undef
   return found.length > 0 ? found : ["Details changed"];
 }
 
+export function segmentDifference(before: SegmentJson, after: SegmentJson): string[] {
+  const say = (members: string[], words: string) => (members.length === 0 ? [] : [`${members.slice(0, 5).join(", ")}${members.length > 5 ? ` and ${members.length - 5} more` : ""} ${words}`]);
+  const found = [
+    ...say(without(after.include, before.include), "added"),
+    ...say(without(before.include, after.include), "removed"),
+    ...say(without(after.exclude, before.exclude), "never in"),
+    ...say(without(before.exclude, after.exclude), "no longer kept out"),
+    ...(same(before.rules, after.rules) ? [] : ["rules changed"]),
+  ];
+  return found.length > 0 ? found : ["details changed"];
+}
+
 const verbs: Record<string, string> = {
   "flag.put": "Changed",
   "flag.delete": "Deleted",
@@ -111,6 +127,7 @@ const verbs: Record<string, string> = {
   "change.rollback": "Change undone",
   "change.override": "Changed without approval",
   "promotion.open": "Promotion proposed",
+  "promotion.validate": "Promotion checked",
   "promotion.approve": "Promotion approved",
   "promotion.reject": "Promotion rejected",
   "promotion.execute": "Promoted",

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
+import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { shares } from "./gets";
 
 export interface Draft {
@@ -68,6 +69,19 @@ export function merge(base: FlagJson, mine: FlagJson, theirs: FlagJson): FlagJso
   const changed = [...new Set([...Object.keys(base), ...Object.keys(mine)])].filter((name) => name !== "rules" && !same(base[name as keyof FlagJson], mine[name as keyof FlagJson]));
   const merged = { ...theirs, ...Object.fromEntries(changed.map((name) => [name, mine[name as keyof FlagJson]])) };
   return { ...merged, rules: mergeRules(base.rules ?? [], mine.rules ?? [], theirs.rules ?? []) };
+}
+
+/** without lists those of one list that another does not have. */
+export function without(list: string[] = [], others: string[] = []): string[] {
+  const known = new Set(others);
+  return list.filter((member) => !known.has(member));
+}
+
+/** mergeSegment is merge for a segment. Its rules have no ids, so a rule that was changed counts as one removed and one added. */
+export function mergeSegment(base: SegmentJson, mine: SegmentJson, theirs: SegmentJson): SegmentJson {
+  const merged = (of: (s: SegmentJson) => string[] | undefined) => [...new Set([...without(of(theirs), without(of(base), of(mine))), ...without(of(mine), of(base))])];
+  const rules = merged((s) => s.rules?.map((r) => JSON.stringify(r))).map((text) => JSON.parse(text) as NonNullable<SegmentJson["rules"]>[number]);
+  return { ...theirs, include: merged((s) => s.include), exclude: merged((s) => s.exclude), rules };
 }
 
 /** Ids of rules that were not saved yet; no stored id has a colon. */
@@ -149,8 +163,8 @@ export function divided(serve: ServeJson | undefined, variants: string[], wanted
   const left = 100 - [...wanted.values()].reduce((sum, p) => sum + p, 0);
   const all = variants.map((v) => [v, v === rest ? left : (wanted.get(v) ?? 0)] as const).filter(([, p]) => p !== 0);
   const [only] = all;
-  // A split by the hash of another system stays one, so that the same people are in when the share changes again.
-  if (only?.[0] && all.length === 1 && !split.hash) {
+  // A split that says how it draws stays one, so that the same people are in when the share changes again.
+  if (only?.[0] && all.length === 1 && !split.hash && !split.by && !split.missing) {
     return { ...label, variant: only[0] };
   }
   return { ...label, split: { ...split, weights: all.map(([variant, p]) => ({ variant, weight: Math.round(p * 1000) })) } };

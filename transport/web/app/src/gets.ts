@@ -1,6 +1,7 @@
 // What people get from a flag, in words: "10 % on", "staff only", "killed by Ann". Not what a switch is set to.
 import type { FlagJson, FlagStateJson, RuleJson, ServeJson, VariantJson } from "./api/hoist/v1/flag_pb";
 import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
+import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 
 /** The picture beside the words: the share itself, "only those a rule names", a value, or a kill. */
 export type Shape = "none" | "all" | "share" | "some" | "value" | "killed";
@@ -30,6 +31,9 @@ export function shares(serve: ServeJson | undefined): Share[] {
   return serve?.variant ? [{ variant: serve.variant, percent: 100 }] : [];
 }
 
+/** valueText shows a text as it is, and everything else as JSON. */
+export const valueText = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value ?? null));
+
 const valueOf = (variant: VariantJson | undefined) => variant?.value ?? undefined;
 
 const variantOf = (flag: FlagJson, key: string) => flag.variants?.find((v) => v.key === key);
@@ -37,10 +41,11 @@ const variantOf = (flag: FlagJson, key: string) => flag.variants?.find((v) => v.
 /** isOn tells whether a variant of a boolean flag means yes. */
 const isOn = (flag: FlagJson, key: string) => valueOf(variantOf(flag, key)) === true;
 
-/** name is how people call a rule: the segments it asks for, or its id. */
+/** ruleName is how people call a rule: the segments it asks for, or its id. */
 export function ruleName(rule: RuleJson): string {
   const segments = (rule.if ?? []).filter((c) => c.operator === "segment" && !c.negate).flatMap((c) => (c.values ?? []).map(String));
-  return segments.length > 0 ? segments.join(", ") : rule.id || rule.description || "a rule";
+  const numbered = /^rule-?\d+$/.test(rule.id ?? ""); // as imports name them
+  return segments.length > 0 ? segments.join(", ") : (numbered && rule.description) || rule.id || rule.description || "a rule";
 }
 
 function boolean(flag: FlagJson, served: Share[]): Gets {
@@ -64,27 +69,56 @@ function several(served: Share[]): string {
   return rest.length === 0 ? first.variant : served.map((s) => `${s.variant} ${+s.percent.toFixed(3)}`).join(", ") + "\u00a0%";
 }
 
-/** gets says what the people of an environment get. A rollout of the default moves its share. */
-export function gets(state: FlagStateJson, rollout?: RolloutJson): Gets {
-  const flag = state.flag ?? {};
+/** raised gives a variant a share. The others keep their proportions. */
+function raised(flag: FlagJson, serve: ServeJson | undefined, variant: string, share: number): ServeJson {
+  const others = shares(serve).filter((s) => s.variant !== variant);
+  const rest = others.length > 0 ? others : [{ variant: flag.variants?.find((v) => v.key !== variant)?.key ?? "", percent: 100 }];
+  const sum = rest.reduce((all, s) => all + s.percent, 0);
+  return { split: { weights: [{ variant, weight: share * 1000 }, ...rest.map((s) => ({ variant: s.variant, weight: (s.percent * (100 - share) * 1000) / sum }))] } };
+}
+
+/** replaced changes what a rule serves, or without one the default. */
+const replaced = (flag: FlagJson, rule: string | undefined, next: (serve: ServeJson | undefined) => ServeJson): FlagJson =>
+  rule ? { ...flag, rules: flag.rules?.map((r) => (r.id === rule ? { ...r, then: next(r.then) } : r)) } : { ...flag, default: next(flag.default) };
+
+function scheduled(flag: FlagJson, s: ScheduleJson): FlagJson {
+  const variant = typeof s.targetValue === "string" ? s.targetValue : undefined;
+  switch (s.action) {
+    case "ENABLE":
+    case "DISABLE":
+      return { ...flag, enabled: s.action === "ENABLE" };
+    case "SET_PERCENTAGE":
+      return replaced(flag, s.rule, (serve) => raised(flag, serve, variant ?? flag.variants?.find((v) => v.key !== flag.off)?.key ?? "", Number(s.targetPercentage ?? 0)));
+    default:
+      return flag.kind === "config" ? { ...flag, value: s.targetValue } : replaced(flag, s.rule, () => ({ variant }));
+  }
+}
+
+/** inEffect is a flag as it is served: rollouts and active schedules stand beside its definition and never edit it. */
+export function inEffect(declared: FlagJson, running: RolloutJson[], active: ScheduleJson[]): FlagJson {
+  return running.reduce((flag, { seat, candidate = "", weight, rings }) => {
+    const moved = weight ? replaced(flag, /^rule:(.*)/.exec(seat ?? "")?.[1], (serve) => raised(flag, serve, candidate, Number(weight))) : flag;
+    return { ...moved, rules: [...(moved.rules ?? []), ...(rings ?? []).map((id) => ({ id, then: { variant: candidate } }))] };
+  }, active.reduce(scheduled, declared));
+}
+
+/** gets says what the people of an environment get. */
+export function gets(state: FlagStateJson, running: RolloutJson[] = [], active: ScheduleJson[] = []): Gets {
+  const flag = inEffect(state.flag ?? {}, running, active);
+  if (flag.archived) {
+    return { shape: "none", text: "archived" };
+  }
   if (state.killed) {
     const by = state.exposures?.find((e) => e.owner === "kill")?.by;
     return { shape: "killed", text: by?.id ? `killed by ${by.id}` : "killed" };
   }
   if (flag.kind === "config") {
-    return { shape: "value", text: typeof flag.value === "string" ? flag.value : JSON.stringify(flag.value ?? null) };
+    return { shape: "value", text: valueText(flag.value) };
   }
   if (!flag.enabled) {
     return flag.type === "boolean" ? { shape: "none", text: "off" } : { shape: "value", text: flag.off || "the value in your code" };
   }
-  let served = shares(flag.default);
-  if (rollout?.seat === "default" && rollout.candidate && rollout.weight !== undefined) {
-    const candidate = rollout.candidate;
-    const left = 100 - Number(rollout.weight);
-    const others = served.filter((s) => s.variant !== candidate);
-    const before = others.reduce((sum, s) => sum + s.percent, 0);
-    served = [{ variant: candidate, percent: Number(rollout.weight) }, ...others.map((s) => ({ ...s, percent: (s.percent * left) / before }))].filter((s) => s.percent > 0);
-  }
+  const served = shares(flag.default);
   const experiment = state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.replace("/", " ");
   if (experiment) {
     const before = flag.type === "boolean" ? boolean(flag, served).text : several(served);

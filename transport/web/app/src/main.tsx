@@ -19,6 +19,7 @@ import { Servers } from "./screens/servers";
 import { Settings } from "./screens/settings";
 import { SignIn } from "./screens/sign-in";
 import { Start } from "./screens/start";
+import { Try } from "./screens/try";
 import { start, state, trouble } from "./store";
 
 const screens: Record<string, () => preact.ComponentChild> = {
@@ -36,6 +37,7 @@ const screens: Record<string, () => preact.ComponentChild> = {
   pipeline: () => <Pipeline />,
   segments: () => <Segments />,
   segment: () => <Segment />,
+  try: () => <Try />,
   settings: () => <Settings />,
   more: () => <More />,
   audit: () => <Audit />,

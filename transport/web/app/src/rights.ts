@@ -47,6 +47,7 @@ export const roles = {
   "environment.unfreeze": "operator",
   "environment.policy": "admin",
   "environment.create": "admin",
+  "audit.read": "viewer",
   "token.create": "admin",
   "token.read": "admin",
   "token.revoke": "admin",

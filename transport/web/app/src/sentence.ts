@@ -1,5 +1,6 @@
 // Conditions of rules as sentences.
-import type { ClauseJson, RuleJson } from "./api/hoist/v1/flag_pb";
+import type { ClauseJson, RuleJson, SplitJson } from "./api/hoist/v1/flag_pb";
+import { valueText as text } from "./gets";
 
 /** A piece of a sentence: plain text, the name of an attribute, a value, or a segment or flag that can be opened. */
 export type Piece = string | { attribute: string } | { value: string } | { segment: string } | { flag: string };
@@ -32,8 +33,6 @@ const operators: Record<string, Words> = {
   cidr: { holds: "is an address in", not: "is no address in" },
 };
 
-const text = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
-
 function values(list: unknown[], wrap: (value: string) => Piece): Piece[] {
   const shown = list.slice(0, 5).flatMap((v, i) => (i === 0 ? [wrap(text(v))] : [" ", wrap(text(v))]));
   return list.length > 5 ? [...shown, ` and ${list.length - 5} more`] : shown;
@@ -42,7 +41,7 @@ function values(list: unknown[], wrap: (value: string) => Piece): Piece[] {
 const joined = (clauses: ClauseJson[] | undefined, word: string): Piece[] => (clauses ?? []).flatMap((c, i) => (i === 0 ? condition(c) : [word, ...condition(c)]));
 
 export function condition(clause: ClauseJson): Piece[] {
-  return [...(clause.as === "size" ? ["the number of "] : []), ...comparison(clause), ...(clause.ifMissing ? [" (or is missing)"] : [])];
+  return [...(clause.as === "size" ? ["the number of "] : []), ...comparison(clause), ...(clause.ignoreCase ? [" (in any case)"] : []), ...(clause.ifMissing ? [" (or is missing)"] : [])];
 }
 
 function comparison(clause: ClauseJson): Piece[] {
@@ -93,3 +92,41 @@ export const comparisons: { operator: string; negate: boolean; words: string }[]
 export function conditions(rule: RuleJson): Piece[] {
   return joined(rule.if, " and ");
 }
+
+const systems: Record<string, string> = { launchdarkly: "LaunchDarkly", unleash: "Unleash", flagd: "flagd", growthbook: "GrowthBook", flagsmith: "Flagsmith", goff: "GO Feature Flag" };
+
+/** drawn says what is special about how a split draws people; empty when nothing is. */
+export function drawn({ by, hash, missing }: SplitJson = {}): string {
+  const attribute = by && by !== "targetingKey" ? by : "";
+  const imported = hash && hash !== "murmur3-32";
+  return [
+    attribute && `People with the same ${attribute} stay together.`,
+    missing && `Those without ${attribute || "a key"} get ${missing}.`,
+    imported && `The same people as in ${systems[hash.split(/[-/]/)[0] ?? ""] ?? hash}.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+const compared = (clauses: ClauseJson[] | undefined): string[] => (clauses ?? []).flatMap((c) => [...(c.values ?? []).map(text), ...compared(c.clauses)]);
+
+/** valuesOnlyIn lists what one rule compares with and another does not. A sentence shows five values, so it may not tell. */
+export function valuesOnlyIn(rule: RuleJson, other: RuleJson): string[] {
+  const known = new Set(compared(other.if));
+  return [...new Set(compared(rule.if))].filter((v) => !known.has(v));
+}
+
+const readings: Record<string, string> = {
+  size: "Counts the items of the list.",
+  number: "Reads texts as numbers.",
+  text: "Compares as texts.",
+  "full-version": "Takes only versions with all three numbers.",
+  "tagged-version": "Takes versions such as v2.1 too.",
+  "padded-version": "Compares any text as a version, part by part.",
+};
+
+/** dialect says what a condition does that its fields do not show. */
+export const dialect = (c: ClauseJson) =>
+  [c.as && (readings[c.as] ?? `Reads it as ${c.as}.`), c.ignoreCase && "In any case.", c.scalar && "A list counts as missing.", c.ifMissing && "Holds too when it is missing.", drawn({ hash: c.hash })]
+    .filter(Boolean)
+    .join(" ");

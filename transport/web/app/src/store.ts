@@ -7,8 +7,10 @@ import type { ClusterStatusResponseJson } from "./api/hoist/v1/cluster_pb";
 import type { EnvironmentJson } from "./api/hoist/v1/environment_pb";
 import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
 import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
+import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
 import { query } from "./address";
+import { type Gets, gets } from "./gets";
 import { refusedSignOn, signInByLink } from "./session";
 
 type Load = "starting" | "sign-in" | "ready";
@@ -19,13 +21,21 @@ export const environments = signal<EnvironmentJson[]>([]);
 export const flags = signal<ReadonlyMap<string, ReadonlyMap<string, FlagStateJson>>>(new Map());
 /** The running rollouts, by environment. */
 export const rollouts = signal<ReadonlyMap<string, RolloutJson[]>>(new Map());
+/** The schedules that change what is served right now, by environment. */
+const schedules = signal<ReadonlyMap<string, ScheduleJson[]>>(new Map());
 export const cluster = signal<ClusterStatusResponseJson | undefined>(undefined);
-/** Changes that wait for somebody, in every environment. */
+/** Change requests and promotions that wait for somebody, in every environment. */
 export const reviews = signal<ChangeJson[]>([]);
 /** Who is signed in, and what they may do where. */
 export const self = signal<SelfResponseJson | undefined>(undefined);
 /** Why the page may be old; empty while it is current. */
 export const trouble = signal("");
+
+/** For how many seconds the server has not known that it is current; 0 while that is no matter. Every token may know this. */
+export const cutOff = signal(0);
+
+/** An election is over sooner; `hoist doctor` draws the line at the same age. */
+const staleAfter = 5;
 
 /** Where the page begins: the last environment of the pipeline that has flags, where the users are. It stays while others get flags. */
 const beginning = signal("");
@@ -37,6 +47,18 @@ export const environment = computed(() => {
 });
 
 export const here = () => environment.value?.key ?? "";
+
+export const rolloutsOf = (env: string, key: string | undefined) => rollouts.value.get(env)?.filter((r) => r.flag === key) ?? [];
+
+export const activeSchedulesOf = (env: string, key: string | undefined) => schedules.value.get(env)?.filter((s) => s.flag === key) ?? [];
+
+/** getsIn says what people get from a flag now, with everything that stands beside it. */
+export function getsIn(env: string, of: FlagStateJson): Gets {
+  const { key, off, type, prerequisites } = of.flag ?? {};
+  const own = gets(of, rolloutsOf(env, key), activeSchedulesOf(env, key));
+  const killed = prerequisites?.find((p) => flags.value.get(env)?.get(p.flag ?? "")?.killed);
+  return killed && own.shape !== "killed" && own.shape !== "none" ? { shape: type === "boolean" ? "none" : "value", text: `${off || "the value in your code"}: ${killed.flag} is killed` } : own;
+}
 
 let epoch = "";
 let seen = 0; // sequence number of the newest audit row that was taken in
@@ -57,24 +79,25 @@ async function loadFlags(env: string): Promise<void> {
   flags.value = new Map(flags.value).set(env, all);
 }
 
-async function loadRollouts(env: string): Promise<void> {
-  const { rollouts: running } = await api.rollouts({ environment: env, live: true });
+/** loadOverrides fetches what changes answers without changing a flag. */
+async function loadOverrides(env: string): Promise<void> {
+  const [{ rollouts: running }, { schedules: planned }] = await Promise.all([api.rollouts({ environment: env, live: true }), api.schedules({ environment: env })]);
+  schedules.value = new Map(schedules.value).set(env, planned?.filter((s) => s.status === "active") ?? []);
   rollouts.value = new Map(rollouts.value).set(env, running ?? []);
 }
 
 /** refresh fetches one flag again, after a write of ours or somebody else's. */
 export async function refresh(env: string, key: string): Promise<void> {
-  const all = new Map(flags.value.get(env));
   try {
-    const { state: now } = await api.flag({ environment: env, key });
-    all.set(key, now ?? {});
+    take(env, (await api.flag({ environment: env, key })).state);
   } catch (e) {
     if (!(e instanceof Refusal) || !e.code.endsWith("NOT_FOUND")) {
       throw e;
     }
+    const all = new Map(flags.value.get(env)); // only now: other flags were fetched meanwhile
     all.delete(key);
+    flags.value = new Map(flags.value).set(env, all);
   }
-  flags.value = new Map(flags.value).set(env, all);
 }
 
 /** take shows the answer of a write at once. */
@@ -85,8 +108,12 @@ export function take(env: string, now: FlagStateJson | undefined): void {
 }
 
 export async function loadReviews(): Promise<void> {
-  const { changes } = await api.changes({ open: true });
-  reviews.value = changes ?? [];
+  const [{ changes }, ...waiting] = await Promise.all([api.changes({ open: true }), ...["VALIDATED", "APPROVED"].map((status) => api.promotions({ status }))] as const);
+  const promotions = waiting
+    .flatMap((answer) => answer.promotions ?? [])
+    .filter((p) => p.requiredApprovals)
+    .map(({ id, status, revision, createdAt, ...p }) => ({ id, status, revision, createdAt, kind: "promotion", title: p.notes || `Promotion from ${p.sourceEnvironment}`, environment: p.targetEnvironment, author: p.createdBy }));
+  reviews.value = [...(changes ?? []), ...promotions].sort((a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""));
 }
 
 async function news(): Promise<AuditRowJson[]> {
@@ -104,7 +131,7 @@ const newest = () =>
 
 /** loadAll begins with the chosen environment, and shows it while the others are on their way. */
 async function loadAll(): Promise<void> {
-  const load = (env: string) => [loadFlags(env), loadRollouts(env)];
+  const load = (env: string) => [loadFlags(env), loadOverrides(env)];
   const others = environments.value.map((e) => e.key ?? "").filter((env) => env !== here());
   await Promise.all([loadReviews(), ...load(here())]);
   state.value = "ready";
@@ -121,13 +148,15 @@ async function follow(before: EnvironmentJson[], now: EnvironmentJson[]): Promis
     return;
   }
   const rows = followsAudit ? await news() : [];
+  // Rows are read once. Those that are newer than the revisions count now too, or never.
+  const touched = now.map((e) => e.key ?? "").filter((env) => moved.includes(env) || rows.some((r) => r.environment === env));
   await Promise.all([
     loadReviews(),
-    ...moved.map(async (env) => {
+    ...touched.map(async (env) => {
       const about = rows.filter((r) => r.environment === env);
       const keys = new Set(about.map((r) => /^flag\/(.*)$/.exec(r.target ?? "")?.[1] ?? ""));
       const named = followsAudit && about.length > 0 && !keys.has("") && keys.size <= few;
-      await Promise.all([loadRollouts(env), ...(named ? [...keys].map((key) => refresh(env, key)) : [loadFlags(env)])]);
+      await Promise.all([loadOverrides(env), ...(named ? [...keys].map((key) => refresh(env, key)) : [loadFlags(env)])]);
     }),
   ]);
 }
@@ -141,6 +170,8 @@ export async function look(): Promise<void> {
     const answer = await api.environments();
     const before = environments.value;
     environments.value = answer.environments ?? [];
+    const age = Math.floor(Number(answer.position?.ageMs ?? 0) / 1000);
+    cutOff.value = age >= staleAfter ? age : 0;
     beginning.value ||= environments.value.filter((e) => e.flags).at(-1)?.key ?? "";
     const restored = answer.position?.epoch !== epoch; // another history: nothing that is known counts
     epoch = answer.position?.epoch ?? "";
@@ -152,7 +183,10 @@ export async function look(): Promise<void> {
     if (me || before.map((e) => e.key).join() !== environments.value.map((e) => e.key).join()) {
       self.value = await (me ?? rights());
     }
-    await (restored ? loadAll() : follow(before, environments.value));
+    await (restored ? loadAll() : follow(before, environments.value)).catch((e: unknown) => {
+      epoch = ""; // the revisions are known and their changes are not: the next look loads everything
+      throw e;
+    });
     trouble.value = "";
     state.value = "ready";
   } catch (e) {

@@ -1,5 +1,6 @@
 // Experiments in words and numbers, as the page shows them.
 import type { ExperimentJson, ExperimentMetricJson, ExperimentMeasuredJson, MetricJson } from "./api/hoist/v1/experiment_pb";
+import { duration } from "./plain";
 
 export const named = (x: { key?: string; name?: string } | undefined) => x?.name || x?.key || "";
 
@@ -34,7 +35,7 @@ const counts: Record<string, (m: MetricJson) => string> = {
 
 /** counted says what a metric counts of each person. */
 export function counted(m: MetricJson): string {
-  const what = m.prometheus ? `In Prometheus, ${m.prometheus.events} of ${m.prometheus.total}` : `${counts[m.kind ?? ""]?.(m) ?? m.event} within ${m.window}`;
+  const what = m.prometheus ? `In Prometheus, ${m.prometheus.events} of ${m.prometheus.total}` : `${counts[m.kind ?? ""]?.(m) ?? m.event} within ${duration(m.window ?? "")}`;
   return `${what}; ${m.good === "down" ? "less" : "more"} is better`;
 }
 

@@ -3,7 +3,8 @@ import { test } from "node:test";
 import type { FlagStateJson } from "../src/api/hoist/v1/flag_pb";
 import { difference } from "../src/changes";
 import { gets } from "../src/gets";
-import { condition } from "../src/sentence";
+import { duration, readable } from "../src/plain";
+import { condition, drawn } from "../src/sentence";
 
 const boolean: FlagStateJson = {
   flag: { key: "f", type: "boolean", enabled: true, off: "off", variants: [{ key: "on", value: true }, { key: "off", value: false }], default: { variant: "off" } },
@@ -25,7 +26,7 @@ test("what people get", () => {
     experiment: gets(change({}, { exposures: [{ owner: "experiment/faster" }] })).text,
     config: gets(change({ kind: "config", value: 99 })).text,
     colours: gets(change({ type: "string", variants: [{ key: "blue" }, { key: "red" }], default: split(["blue", 50_000], ["red", 50_000]) })).text,
-    rollout: gets(boolean, { seat: "default", candidate: "on", weight: 25 }).text,
+    rollout: gets(boolean, [{ seat: "default", candidate: "on", weight: 25 }]).text,
   };
   assert.deepEqual(texts, {
     off: "off",
@@ -41,6 +42,22 @@ test("what people get", () => {
     colours: "blue 50, red 50\u00a0%",
     rollout: "25\u00a0% on",
   });
+});
+
+test("what stands beside a flag counts", () => {
+  const beta = change({ rules: [{ id: "beta", then: { variant: "off" } }] });
+  assert.equal(gets(beta, [{ seat: "rule:beta", candidate: "on", weight: 25 }]).text, "beta only");
+  assert.equal(gets(boolean, [{ seat: "default", candidate: "on", rings: ["staff"] }]).text, "staff only");
+  assert.equal(gets(boolean, [], [{ action: "SET_PERCENTAGE", targetPercentage: 5 }]).text, "5\u00a0% on");
+  assert.equal(gets(change({ default: { variant: "on" } }), [], [{ action: "DISABLE" }]).text, "off");
+  assert.equal(gets(change({ kind: "config", value: 1 }), [], [{ action: "SET_VALUE", targetValue: 2 }]).text, "2");
+});
+
+test("what servers write is made readable", () => {
+  assert.deepEqual(["1h0m0s", "1h30m0s", "1.5s", "7d"].map(duration), ["1\u00a0h", "1\u00a0h 30\u00a0min", "1.5\u00a0s", "7d"]);
+  assert.equal(readable("it measured 0.060564480032239465 against result > 0.0300001"), "it measured 0.0606 against result > 0.0300001");
+  assert.equal(drawn({ by: "org", hash: "growthbook-v2" }), "People with the same org stay together. The same people as in GrowthBook.");
+  assert.equal(drawn({ by: "targetingKey", hash: "murmur3-32" }), "");
 });
 
 test("conditions are sentences", () => {
@@ -65,5 +82,6 @@ test("differences are sentences", () => {
   assert.deepEqual(difference(flag, change({ default: split(["on", 5000], ["off", 95_000]) }).flag), ["Everybody else: off from 100 to 95\u00a0%, on from 0 to 5\u00a0%"]);
   assert.deepEqual(difference(flag, change({ rules: [{ id: "staff" }] }).flag), ["New rule: staff"]);
   assert.deepEqual(difference(change({ rules: [{ id: "r" }] }).flag, flag), ["Rule removed: r"]);
+  assert.deepEqual(difference(flag, change({ default: { variant: "on" } }).flag), ["Everybody else: on instead of off"]);
   assert.deepEqual(difference(flag, change({ owner: "ann" }).flag), ["Owner changed"]);
 });

@@ -27,6 +27,7 @@ const paths = {
   skip: "M4 3.5 9.5 8 4 12.5zM12.5 3.5v9",
   plus: "M8 3v10M3 8h10",
   grip: "M6 4h.1M10 4h.1M6 8h.1M10 8h.1M6 12h.1M10 12h.1",
+  person: "M5.25 5a2.75 2.75 0 1 0 5.5 0a2.75 2.75 0 1 0-5.5 0M3 14c.4-2.7 2.4-4.2 5-4.2s4.6 1.5 5 4.2",
   link: "M6.8 9.2a2.6 2.6 0 0 0 3.7 0l2.2-2.2a2.6 2.6 0 0 0-3.7-3.7l-.8.8M9.2 6.8a2.6 2.6 0 0 0-3.7 0L3.3 9a2.6 2.6 0 0 0 3.7 3.7l.8-.8",
 };
 
@@ -72,9 +73,9 @@ export interface Piece extends Share {
   from: number;
 }
 
-/** tone gives "off" the grey one, the others their own; after four they begin again. */
+/** tone gives the grey one to "off" and to what goes on to the next rule, the others their own; after four they begin again. */
 export const tone = (variant: string, others: string[], off: string | undefined) =>
-  variant === off ? "v0" : `v${(Math.max(0, others.filter((v) => v !== off).indexOf(variant)) % 4) + 1}`;
+  variant === off || variant === "" ? "v0" : `v${(Math.max(0, others.filter((v) => v !== off && v !== "").indexOf(variant)) % 4) + 1}`;
 
 /** Patterns are the stripes of the third and fourth variant, once for all bars. */
 export const Patterns = () => (

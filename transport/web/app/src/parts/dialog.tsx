@@ -34,6 +34,9 @@ export const ask = (question: Question) => {
 
 export const toast = signal<{ text: string; harm?: boolean } | undefined>(undefined);
 
+// A toast is about the last thing that somebody did, so it leaves with the next one. No timer: people read at their own pace.
+addEventListener("click", () => (toast.value = undefined), { capture: true });
+
 /** reason is what the API says, with the way out where it knows one. */
 export function reason(e: unknown): string {
   if (!(e instanceof Refusal)) {
@@ -106,7 +109,7 @@ export function Questions() {
         <div class={toast.value.harm ? "toast harm" : "toast"} role="status">
           <Icon name={toast.value.harm ? "warn" : "check"} />
           <span>{toast.value.text}</span>
-          <button class="btn quiet" onClick={() => (toast.value = undefined)}>
+          <button class="btn quiet" type="button">
             Hide
           </button>
         </div>

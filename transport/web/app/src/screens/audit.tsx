@@ -1,11 +1,11 @@
 // Audit: who did what.
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
-import { href, query, screen } from "../address";
+import { go, href, query, screen } from "../address";
 import { words } from "../changes";
-import { person, When } from "../parts/basics";
-import { reason } from "../parts/dialog";
+import { Icon, person, When } from "../parts/basics";
+import { reason, toast } from "../parts/dialog";
 import { lacking } from "../rights";
 import { cluster, environment, here, reviews } from "../store";
 
@@ -15,11 +15,32 @@ const pageSize = 100;
 function Target({ row, tokens }: { row: AuditRowJson; tokens: ReadonlyMap<string, string> }) {
   const [, kind = "", key = ""] = /^([^/]*)\/(.*)$/.exec(row.target ?? "") ?? [];
   const env = row.environment || undefined;
-  const to = { flag: { env, flag: key }, segment: { env, at: "segments", segment: key }, rollout: { env, rollout: key }, change: { review: key } }[kind];
+  const to = { flag: { env, flag: key }, segment: { env, at: "segments", segment: key }, rollout: { env, rollout: key }, experiment: { env, experiment: key }, change: { review: key } }[kind];
   if (to) {
     return <a href={screen(to)}>{kind === "change" ? (reviews.value.find((c) => c.id === key)?.title ?? "a proposal") : key}</a>;
   }
   return <>{kind === "token" ? (tokens.get(key) ?? "a token") : (row.target ?? "").replace("/", " ")}</>;
+}
+
+function Filter({ name, label, icon, id }: { name: string; label: string; icon: "search" | "person"; id?: string }) {
+  return (
+    <div class="find">
+      <Icon name={icon} />
+      <input id={id} type="search" aria-label={label} placeholder={label} value={query.value.get(name) ?? ""} onInput={(e) => go(href({ [name]: e.currentTarget.value || undefined }), true)} />
+    </div>
+  );
+}
+
+/** verify lets the server follow the hashes from its first row to its last. */
+async function verify(): Promise<void> {
+  try {
+    const { rows, findings } = await api.verify();
+    toast.value = findings?.length
+      ? { text: `The log is damaged: ${findings[0]?.why}. hoist audit verify lists every finding.`, harm: true }
+      : { text: `All ${Number(rows ?? 0).toLocaleString("en")} entries of this server follow each other unchanged.` };
+  } catch (e) {
+    toast.value = { text: reason(e), harm: true };
+  }
 }
 
 export function Audit() {
@@ -39,9 +60,16 @@ export function Audit() {
         .catch(() => undefined); // the rows stay readable without
     }
   }, [unnamed]);
+  const [key, user] = [query.value.get("of") ?? "", query.value.get("who") ?? ""];
+  const asked = useRef(0);
   const load = async (before?: string) => {
+    const turn = ++asked.current;
     try {
-      const answer = await api.audit({ newest: !before, before, limit: pageSize, filter: everywhere ? {} : { environment: env } });
+      const filter = { environment: everywhere ? undefined : env, keyPattern: key.trim() && `*${key.trim()}*`, user: user.trim() };
+      const answer = await api.audit({ newest: !before, before, limit: pageSize, filter });
+      if (turn !== asked.current) {
+        return; // somebody has typed on
+      }
       const page = [...(answer.rows ?? [])].reverse();
       setRows((known) => (before ? [...known, ...page] : page));
       setMore(page.length === pageSize);
@@ -50,7 +78,7 @@ export function Audit() {
       setError(reason(e));
     }
   };
-  useEffect(() => void load(), [env, everywhere, revision]);
+  useEffect(() => void load(), [env, everywhere, key, user, revision]);
   return (
     <>
       <div class="title">
@@ -66,6 +94,13 @@ export function Audit() {
             Everywhere
           </a>
         </nav>
+      </div>
+      <div class="filters">
+        <Filter name="of" label="Flag, segment or rollout" icon="search" id="filter" />
+        <Filter name="who" label="Who, by whole name" icon="person" />
+        <button class="btn end" type="button" onClick={() => void verify()}>
+          Check for tampering
+        </button>
       </div>
       {error && <p class="note">{error}</p>}
       <div class="scroll" role="region" tabIndex={0} aria-label="Changes">
@@ -104,13 +139,14 @@ export function Audit() {
                   </td>
                   {everywhere && <td class="who">{r.environment}</td>}
                   <td class="who">{person(r.actor)}</td>
-                  <td class="who muted">{r.reason}</td>
+                  <td class="who muted why">{r.reason}</td>
                 </tr>
               );
             })}
           </tbody>
         </table>
       </div>
+      {rows.length === 0 && (key || user) && <p class="muted">No change fits.</p>}
       {more && (
         <button class="btn" onClick={() => void load(rows.at(-1)?.seq)}>
           Older

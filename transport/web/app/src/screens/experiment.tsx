@@ -10,6 +10,7 @@ import { ask, toast } from "../parts/dialog";
 import { usePolled } from "../polled";
 import { accepted, answer, counted, csv, judged, named, span, treatments, unit, value } from "../trial";
 import { here } from "../store";
+import { IfWrong } from "./kill";
 import { OverTime } from "./over-time";
 import { proposed, write } from "./planned";
 
@@ -396,6 +397,7 @@ export function Experiment() {
         <div class="halves">
           <Fair x={x} />
           <WhatNext x={x} />
+          {(x.state === "RUNNING" || x.state === "PAUSED") && <IfWrong env={env} flag={x.flag ?? ""} />}
         </div>
       </div>
     </>

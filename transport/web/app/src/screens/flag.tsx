@@ -4,14 +4,16 @@ import { api } from "../api";
 import type { FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { query, screen } from "../address";
 import { draftOf } from "../draft";
-import { gets, percent } from "../gets";
+import { percent } from "../gets";
 import { Act } from "../parts/act";
-import { Fact, Icon, WhatPeopleGet } from "../parts/basics";
-import { reason, toast } from "../parts/dialog";
-import { environment, environments, flags, here, rollouts, take } from "../store";
+import { Fact, Icon, person, WhatPeopleGet, When } from "../parts/basics";
+import { ask, reason, toast } from "../parts/dialog";
+import { activeSchedulesOf, environment, environments, flags, getsIn, here, rollouts, rolloutsOf, take } from "../store";
 import { kill, unkill } from "../switch";
+import { ConfigValue, editDetails, Variants } from "./definition";
 import { History } from "./history";
-import { Planned } from "./planned";
+import { action, Planned, proposed, write } from "./planned";
+import { Routes } from "./routes";
 import { Rules } from "./rules";
 import { TrySomebody, useExplanation } from "./try";
 import { save, Unsaved } from "./unsaved";
@@ -76,16 +78,19 @@ function Heading({ flag, state, env }: { flag: FlagJson; state: FlagStateJson; e
       <div>
         <h1>{flag.key}</h1>
         <p>
-          {flag.description || flag.name} {flag.owner && <span class="owned">Owner: {flag.owner}</span>}{" "}
+          {(flag.description || flag.name) && <span class="about">{flag.description || flag.name}</span>} {flag.owner && <span class="owned">Owner: {flag.owner}</span>}{" "}
           {flag.tags?.map((t) => (
             <span key={t} class="tag">
               {t}
             </span>
           ))}
+          <Act verb="flag.put" env={env} class="btn quiet inside" label="Edit name, owner and tags" onClick={() => editDetails(env, state)}>
+            Edit
+          </Act>
         </p>
       </div>
-      {flag.kind !== "config" && (
-        <div class="btns">
+      {flag.kind !== "config" && !flag.archived && (
+        <div class="btns thumb">
           {!state.killed && flag.enabled && (flag.variants?.length ?? 0) > 1 && !rollouts.value.get(env)?.some((r) => r.flag === flag.key) && (
             <Act verb="rollout.start" env={env} href={screen({ start: flag.key })}>
               Roll out
@@ -117,12 +122,81 @@ function Heading({ flag, state, env }: { flag: FlagJson; state: FlagStateJson; e
   );
 }
 
+function bringBack(env: string, key: string): void {
+  ask({
+    title: `Bring back ${key}?`,
+    text: `People in ${env} get again what the flag says.`,
+    action: write(env, "").write ? "Propose" : "Bring back",
+    act: async () => {
+      const { state, receipt } = await api.setArchived({ environment: env, key, archived: false, ...write(env, `Bring back ${key}`) });
+      take(env, state);
+      toast.value = proposed(receipt, `${key} is back.`);
+    },
+  });
+}
+
+/** Overrides says why people do not get what the rules below say. */
+function Overrides({ env, state }: { env: string; state: FlagStateJson }) {
+  const { key = "", off, archived } = state.flag ?? {};
+  const killed = state.exposures?.find((e) => e.owner === "kill");
+  const experiment = experimentOf(state);
+  if (archived) {
+    return (
+      <div class="note">
+        <Icon name="minus" />
+        <div>It is archived: applications use the value in their code.</div>
+        <Act verb="flag.archive" env={env} onClick={() => bringBack(env, key)}>
+          Bring back
+        </Act>
+      </div>
+    );
+  }
+  return (
+    <>
+      {killed && (
+        <p class="note harm">
+          <Icon name="stop" />
+          <span>
+            <b>Everybody gets {off || "the value in your code"}.</b> {person(killed.by)} killed it at <When at={killed.at} />
+            {killed.reason ? <>: “<bdi>{killed.reason}</bdi>”</> : "."}
+          </span>
+        </p>
+      )}
+      {rolloutsOf(env, key).map((r) => (
+        <p class="note" key={r.id}>
+          <Icon name="rollout" />
+          <span>
+            A rollout gives people {r.candidate}: {percent(Number(r.weight ?? 0))} {r.seat?.startsWith("rule:") ? `of those in the rule ${r.seat.slice("rule:".length)} ` : ""}now.{" "}
+            <a href={screen({ rollout: r.id })}>See how it goes</a>
+          </span>
+        </p>
+      ))}
+      {activeSchedulesOf(env, key).map((s) => (
+        <p class="note" key={s.id}>
+          <Icon name="clock" />
+          <span>
+            <b>{action(s)}</b> for now, as planned by {person(s.createdBy)}.{s.end && <> That ends at <When at={s.end} />.</>}
+          </span>
+        </p>
+      ))}
+      {experiment && (
+        <p class="note">
+          <Icon name="experiment" />
+          <span>
+            An experiment compares its variants. <a href={screen({ experiment })}>See what it found out</a>
+          </span>
+        </p>
+      )}
+    </>
+  );
+}
+
 export function Flag() {
   const key = query.value.get("flag") ?? "";
   const env = here();
   const state = flags.value.get(env)?.get(key);
   const flag = state?.flag ?? {};
-  const { answer, error } = useExplanation(key, flag, state?.revision);
+  const tried = useExplanation(key, state);
   const draft = draftOf(env, key);
   const [why, setWhy] = useState("");
   const [refused, setRefused] = useState("");
@@ -154,9 +228,7 @@ export function Flag() {
       </div>
     );
   }
-  const steps = answer?.steps ?? [];
-  const rollout = rollouts.value.get(env)?.find((r) => r.flag === key);
-  const experiment = experimentOf(state);
+  const steps = tried.answer?.steps ?? [];
   return (
     <>
       <Heading flag={flag} state={state} env={env} />
@@ -167,41 +239,24 @@ export function Flag() {
             <div key={e.key} class={e.key === env ? "here" : undefined}>
               <dt>{e.key}</dt>
               <dd>
-                {there ? <WhatPeopleGet gets={gets(there, rollouts.value.get(e.key ?? "")?.find((r) => r.flag === key && r.seat === "default"))} /> : <span class="muted">not there</span>}
+                {there ? <WhatPeopleGet gets={getsIn(e.key ?? "", there)} /> : <span class="muted">not there</span>}
               </dd>
             </div>
           );
         })}
       </dl>
-      {rollout && (
-        <p class="note">
-          <Icon name="rollout" />
-          <span>
-            A rollout gives people {rollout.candidate}: {percent(Number(rollout.weight ?? 0))} now. <a href={screen({ rollout: rollout.id })}>See how it goes</a>
-          </span>
-        </p>
-      )}
-      {experiment && (
-        <p class="note">
-          <Icon name="experiment" />
-          <span>
-            An experiment compares its variants. <a href={screen({ experiment })}>See what it found out</a>
-          </span>
-        </p>
-      )}
+      <Overrides env={env} state={state} />
       <div class="split">
         {flag.kind === "config" ? (
-          <section class="stack" aria-labelledby="who">
-            <h2 id="who">Everybody gets</h2>
-            <pre>{JSON.stringify(flag.value, null, 2)}</pre>
-          </section>
+          <ConfigValue env={env} state={state} />
         ) : (
           <Rules key={`${env}/${key}`} env={env} state={state} steps={steps} save={() => void submit()} />
         )}
         <aside class="stack sticky" aria-label="Changes and people">
           {draft && <Unsaved env={env} state={state} draft={draft} why={why} setWhy={setWhy} error={refused} busy={busy} save={() => void submit()} />}
-          {flag.kind !== "config" && <TrySomebody flag={flag} answer={answer} error={error} />}
+          {flag.kind !== "config" && <TrySomebody flag={flag} tried={tried} />}
           <Connected flag={flag} />
+          <Routes env={env} flag={key} />
           <Code flag={flag} />
           <details>
             <summary>As JSON</summary>
@@ -211,6 +266,7 @@ export function Flag() {
           </details>
         </aside>
         <div class="stack wide">
+          {flag.kind !== "config" && <Variants env={env} state={state} />}
           {flag.kind !== "config" && <Planned env={env} flag={flag} />}
           <History env={env} flag={key} revision={state.revision} />
         </div>

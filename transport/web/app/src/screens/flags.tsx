@@ -2,11 +2,12 @@
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { go, href, query, screen } from "../address";
-import { type Gets, gets } from "../gets";
+import type { Gets } from "../gets";
 import { Act } from "../parts/act";
 import { Ago, Icon, WhatPeopleGet } from "../parts/basics";
 import { kill, unkill } from "../switch";
-import { environments, flags, here, rollouts } from "../store";
+import { environments, flags, getsIn, here, rollouts } from "../store";
+import { newFlag } from "./definition";
 import { ArchiveButton, choose, chosen, stale, useStale } from "./stale";
 
 interface Row {
@@ -18,7 +19,15 @@ interface Row {
   text: string;
 }
 
+/** columnsOf are the environments that the list has room for: the chosen one and its neighbours in the pipeline. */
+function columnsOf() {
+  const all = environments.value;
+  const first = Math.max(0, all.findIndex((e) => e.key === here()) - 2);
+  return all.length <= 4 ? all : all.slice(first, first + 3);
+}
+
 function rowsOf(): Row[] {
+  const columns = new Set(columnsOf().map((e) => e.key));
   const names = environments.value.map((e) => e.key ?? "");
   const keys = new Set(names.flatMap((env) => [...(flags.value.get(env)?.keys() ?? [])]));
   return [...keys].sort().flatMap((key) => {
@@ -29,17 +38,28 @@ function rowsOf(): Row[] {
     let before: string | undefined;
     const inEnvironments = names.map((env) => {
       const there = flags.value.get(env)?.get(key);
-      const served = there && gets(there, rollouts.value.get(env)?.find((r) => r.flag === key && r.seat === "default"));
+      const served = there && getsIn(env, there);
       const differs = before !== undefined && served !== undefined && served.text !== before;
       before = served?.text ?? before;
       return { env, gets: served, differs };
-    });
+    }).filter((e) => columns.has(e.env));
     const { name, description } = state.flag ?? {};
     return [{ key, state, inEnvironments, text: `${key} ${name ?? ""} ${description ?? ""}`.toLowerCase() }];
   });
 }
 
 const current = (row: Row) => row.inEnvironments.find((e) => e.env === here());
+
+/** Progress says that a rollout moves the share beside it, and whether it waits for a person. */
+function Progress({ flag }: { flag: string }) {
+  const r = rollouts.value.get(here())?.find((x) => x.flag === flag);
+  return r ? (
+    <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })}>
+      <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
+      {r.phase === "paused" ? "waits" : "rollout"}
+    </a>
+  ) : null;
+}
 
 const filters: Record<string, { words: string; fits: (row: Row) => boolean }> = {
   rolling: { words: "Rolling out", fits: (r) => rollouts.value.get(here())?.some((x) => x.flag === r.key) ?? false },
@@ -106,10 +126,11 @@ function useVisible(lines: Line[]) {
   return { body, first, shown: lines.slice(first, first + at.count), above: first * at.height, below: Math.max(0, lines.length - first - at.count) * at.height };
 }
 
-const Gap = ({ height, columns }: { height: number; columns: number }) =>
+// No cell spans columns: narrow screens hide some, and a span over those would take their width from the keys.
+const Gap = ({ height }: { height: number }) =>
   height > 0 ? (
     <tr class="gap" aria-hidden="true">
-      <td colSpan={columns}>
+      <td>
         <svg width="1" height={height} />
       </td>
     </tr>
@@ -138,6 +159,7 @@ function FlagRow({ row, pick }: { row: Row; pick: boolean }) {
               {e.differs && <span class="hide">differs: </span>}
             </span>
             {e.gets ? <WhatPeopleGet gets={e.gets} /> : <span class="muted">{flags.value.has(e.env) ? "not there" : "…"}</span>}
+            {e.env === here() && <Progress flag={row.key} />}
           </span>
         </td>
       ))}
@@ -178,11 +200,15 @@ export function Flags() {
   const picked = pick ? rows.map((r) => r.key).filter((key) => chosen.value.has(key)) : [];
   const lines = linesOf(rows, text !== "" || only !== undefined);
   const { body, shown, first, above, below } = useVisible(lines);
-  const columns = environments.value.length + 4;
+  const columns = columnsOf();
   return (
     <>
       <div class="title">
         <h1>Flags</h1>
+        <Act verb="flag.put" env={here()} class="btn primary" onClick={() => newFlag(here())}>
+          <Icon name="plus" />
+          New flag
+        </Act>
       </div>
       <div class="filters">
         <form class="find" role="search" aria-label="Flags" onSubmit={(e) => e.preventDefault()}>
@@ -226,7 +252,7 @@ export function Flags() {
           <caption class="hide">Flags and what people get in each environment</caption>
           <colgroup>
             <col />
-            {environments.value.map((e) => (
+            {columns.map((e) => (
               <col key={e.key} class={e.key === here() ? "c-here" : "c-env"} />
             ))}
             <col class="c-owner" />
@@ -245,7 +271,7 @@ export function Flags() {
                   "Flag"
                 )}
               </th>
-              {environments.value.map((e) => (
+              {columns.map((e) => (
                 <th key={e.key} scope="col" class={e.key === here() ? "env here" : "env"} aria-current={e.key === here() ? "true" : undefined}>
                   <span class="col">{e.key}</span>
                 </th>
@@ -262,11 +288,11 @@ export function Flags() {
             </tr>
           </thead>
           <tbody ref={body}>
-            <Gap height={above} columns={columns} />
+            <Gap height={above} />
             {shown.map((line, i) =>
               "group" in line ? (
                 <tr class="group" key={`group ${line.group}`}>
-                  <th colSpan={columns} scope="rowgroup">
+                  <th scope="rowgroup">
                     <b>{line.group}</b> {line.count.toLocaleString("en")}
                   </th>
                 </tr>
@@ -274,7 +300,7 @@ export function Flags() {
                 <FlagRow key={first + i} row={line} pick={pick} />
               ),
             )}
-            <Gap height={below} columns={columns} />
+            <Gap height={below} />
           </tbody>
         </table>
       )}

@@ -5,7 +5,7 @@ import { go, href, query, screen } from "../address";
 import { token } from "../api";
 import { Icon, type IconName, person, span } from "../parts/basics";
 import { signOut } from "../session";
-import { cluster, environment, environments, flags, here, look, reviews, rollouts, self, trouble } from "../store";
+import { cluster, cutOff, environment, environments, flags, here, look, reviews, rollouts, self, trouble } from "../store";
 
 export function Logo() {
   return (
@@ -71,10 +71,21 @@ function GoTo() {
   );
 }
 
+function HealthLink({ fine, text }: { fine: boolean; text: string }) {
+  return (
+    <a class="health" href={screen({ at: "servers" })} aria-label={text}>
+      <Icon name={fine ? "check" : "warn"} />
+      <span>{text}</span>
+    </a>
+  );
+}
+
 function Health() {
   const status = cluster.value;
   if (!status) {
-    return null;
+    // Not every token may ask about the cluster, but each answer says how old it is.
+    const fine = !trouble.value && !cutOff.value;
+    return <HealthLink fine={fine} text={fine ? "Up to date" : "Not up to date"} />;
   }
   const servers = (status.members ?? []).filter((m) => m.role !== "gossip-only");
   const bad = servers.filter((m) => m.health !== "alive");
@@ -85,12 +96,7 @@ function Health() {
       : servers.length === 1
         ? "The server is fine"
         : `All ${servers.length}\u00a0servers are fine`;
-  return (
-    <a class="health" href={screen({ at: "servers" })} aria-label={text}>
-      <Icon name={status.leader && bad.length === 0 ? "check" : "warn"} />
-      <span>{text}</span>
-    </a>
-  );
+  return <HealthLink fine={Boolean(status.leader) && bad.length === 0} text={text} />;
 }
 
 /** Forms are part of the list that they add to. */
@@ -132,8 +138,8 @@ function Me() {
 
 /** Banner says what everybody must know before they trust what they see. */
 function Banner() {
-  const age = Number(cluster.value?.position?.ageMs ?? 0) / 1000;
-  const text = trouble.value || (cluster.value && !cluster.value.leader ? `Most servers do not answer. You see how it was ${span(age)} ago.` : "");
+  const age = cutOff.value || Number(cluster.value?.position?.ageMs ?? 0) / 1000;
+  const text = trouble.value || (cutOff.value || (cluster.value && !cluster.value.leader) ? `Most servers do not answer. You see how it was ${span(age)} ago.` : "");
   return text ? (
     <div class="note loud" role="status">
       <Icon name="warn" />
@@ -188,6 +194,9 @@ export function Frame({ children }: { children: ComponentChildren }) {
           <Screen name="segments" icon="people">
             Segments
           </Screen>
+          <Screen name="try" icon="person">
+            Try
+          </Screen>
         </ul>
         <ul>
           <Screen name="audit" icon="audit">
@@ -215,6 +224,7 @@ export function More() {
     ["pipeline", "pipeline", "Pipeline", "What one environment has and the next does not"],
     ["experiments", "experiment", "Experiments", "Which variant is better for people"],
     ["segments", "people", "Segments", "Groups of people"],
+    ["try", "person", "Try", "What one person gets"],
     ["audit", "audit", "Audit", "Who did what"],
     ["servers", "servers", "Servers", "Whether all are fine"],
     ["settings", "settings", "Settings", "Environments and tokens"],

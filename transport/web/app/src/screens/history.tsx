@@ -7,7 +7,9 @@ import { definition, difference, words } from "../changes";
 import { Act } from "../parts/act";
 import { person, When } from "../parts/basics";
 import { ask, toast } from "../parts/dialog";
+import { reasonOf } from "../plain";
 import { take } from "../store";
+import { proposed, write } from "./planned";
 
 interface Entry {
   revision: string;
@@ -34,7 +36,7 @@ function entries(versions: VersionJson[], rows: AuditRowJson[]): Entry[] {
   const known = new Set(all.map((e) => e.revision));
   const others = rows
     .filter((r) => !known.has(r.revision ?? ""))
-    .map((r): Entry => ({ revision: r.revision ?? "", at: r.at, who: person(r.actor), what: words(r.verb) + (r.reason ? `: ${r.reason}` : ""), killed: r.verb === "flag.kill", version: false }));
+    .map((r): Entry => ({ revision: r.revision ?? "", at: r.at, who: person(r.actor), what: words(r.verb) + (reasonOf(r) && `: ${reasonOf(r)}`), killed: r.verb === "flag.kill", version: false }));
   return [...all, ...others].sort((a, b) => Number(b.revision) - Number(a.revision));
 }
 
@@ -50,15 +52,16 @@ export function History({ env, flag, revision }: { env: string; flag: string; re
       stale = true;
     };
   }, [env, flag, revision]);
+  const title = write(env, `${flag}: restore an older version`).write;
   const restore = (entry: Entry) =>
     ask({
       title: `Restore this version of ${flag}?`,
       text: `People in ${env} get what they got after “${entry.what}”. It becomes a new version.`,
-      action: "Restore",
+      action: title ? "Propose" : "Restore",
       act: async () => {
-        const { state } = await api.restore({ environment: env, key: flag, revision: entry.revision, write: { expectedRevision: revision } });
+        const { state, receipt } = await api.restore({ environment: env, key: flag, revision: entry.revision, write: { expectedRevision: revision, ...title } });
         take(env, state);
-        toast.value = { text: `${flag} is as it was.` };
+        toast.value = proposed(receipt, `${flag} is as it was.`);
       },
     });
   return (
@@ -85,7 +88,7 @@ export function History({ env, flag, revision }: { env: string; flag: string; re
                   <When at={e.at} />
                 </td>
                 <td class="who">{e.who}</td>
-                <td class={e.killed ? "killed" : undefined}>
+                <td class={e.killed ? "killed why" : "why"}>
                   {e.what}
                   <span class="by muted">{e.who}</span>
                 </td>

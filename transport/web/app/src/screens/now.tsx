@@ -7,11 +7,14 @@ import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { screen } from "../address";
 import { words } from "../changes";
-import { gets, percent } from "../gets";
+import { clausesOf } from "../context";
+import { percent } from "../gets";
 import { Act } from "../parts/act";
 import { Icon, person, span, When } from "../parts/basics";
 import { reason, toast } from "../parts/dialog";
-import { environment, flags, here, rollouts } from "../store";
+import { reasonOf } from "../plain";
+import { environment, flags, getsIn, here, rollouts } from "../store";
+import { lacking } from "../rights";
 import { kill, unkill } from "../switch";
 import { FreezeButton, Frozen, useFreezes } from "./freeze";
 import { action, proposed, write } from "./planned";
@@ -32,8 +35,9 @@ const hours = 12;
 /** most entries on each side; the audit log has the others. */
 const most = 8;
 
-function useChanges(env: string): { rows: AuditRowJson[]; plans: ScheduleJson[] } {
-  const [rows, setRows] = useState<AuditRowJson[]>([]);
+/** rows is undefined while the audit log has not answered, and for a token that may not read it. */
+function useChanges(env: string): { rows: AuditRowJson[] | undefined; plans: ScheduleJson[] } {
+  const [rows, setRows] = useState<AuditRowJson[] | undefined>();
   const [plans, setPlans] = useState<ScheduleJson[]>([]);
   const revision = environment.value?.revision;
   useEffect(() => {
@@ -41,7 +45,7 @@ function useChanges(env: string): { rows: AuditRowJson[]; plans: ScheduleJson[] 
     void api
       .audit({ newest: true, limit: 200, filter: { environment: env } })
       .then((answer) => !stale && setRows(answer.rows ?? []))
-      .catch(() => undefined); // not everybody may read it
+      .catch(() => !stale && setRows(undefined));
     void api
       .schedules({ environment: env })
       .then((answer) => !stale && setPlans(answer.schedules ?? []))
@@ -53,39 +57,72 @@ function useChanges(env: string): { rows: AuditRowJson[]; plans: ScheduleJson[] 
   return { rows, plans };
 }
 
-/** changed joins what people did with what rollouts did: one entry per flag, the newest first. */
-function changed(env: string, rows: AuditRowJson[], running: RolloutJson[]): Entry[] {
-  const known = flags.value.get(env);
-  const since = Date.now() - hours * 3_600_000;
-  const found = new Map<string, Entry>();
-  for (const row of [...rows].sort((a, b) => Number(b.seq) - Number(a.seq))) {
-    const [, kind, id = ""] = /^(flag|rollout)\/(.*)$/.exec(row.target ?? "") ?? [];
-    const rollout = kind === "rollout" ? running.find((r) => r.id === id) : undefined;
-    const flag = kind === "flag" ? id : (rollout?.flag ?? id.replace(/-\d+$/, "")); // a rollout is named after its flag
-    const state = known?.get(flag);
-    if (!kind || !state || found.has(flag) || Date.parse(row.at ?? "") < since) {
-      continue;
-    }
-    const now = gets(state, running.find((r) => r.flag === flag && r.seat === "default")).text;
-    found.set(flag, {
-      id: `past-${flag}`,
-      flag,
-      at: row.at ?? "",
-      what: state.killed ? (
-        <b class="killed">{now}</b>
-      ) : (
-        <>
-          {words(row.verb)}. Now: <b>{now}</b>
-        </>
-      ),
-      about: `${span((Date.now() - Date.parse(row.at ?? "")) / 1000)} ago, ${kind === "rollout" && row.actor?.kind === "system" ? "by its rollout" : person(row.actor)}${row.reason && kind === "flag" ? `: ${row.reason}` : ""}`,
-      pause: rollout && rollout.phase !== "paused" ? () => move(rollout, "pause", () => undefined) : undefined,
+/** remembered is what flags and rollouts say of themselves. It needs no audit log, and does not end with its newest 200 rows. */
+function remembered(env: string, running: RolloutJson[]): AuditRowJson[] {
+  const ofFlags = [...(flags.value.get(env)?.values() ?? [])].flatMap(({ flag, updatedAt, exposures }): AuditRowJson[] => {
+    const target = `flag/${flag?.key}`;
+    const beside = (exposures ?? []).flatMap(({ owner = "", at, by, reason }) => {
+      const verb = owner === "kill" ? "flag.kill" : owner.startsWith("experiment/") ? "experiment.put" : "";
+      return verb ? [{ target, verb, at, actor: by, reason }] : [];
     });
-  }
-  return [...found.values()].slice(0, most);
+    return [{ target, verb: "flag.put", at: updatedAt }, ...beside];
+  });
+  return [...ofFlags, ...running.map((r) => ({ target: `rollout/${r.id}`, verb: r.phase === "paused" ? "rollout.pause" : "rollout.advance", at: r.since }))];
 }
 
-const until = (at: string) => `in ${span((Date.parse(at) - Date.now()) / 1000)}`;
+/** flagsOf names the flags whose answers a row is about. */
+function flagsOf(env: string, row: AuditRowJson, running: RolloutJson[]): string[] {
+  const [, kind, id = ""] = /^([a-z]+)\/(.*)$/.exec(row.target ?? "") ?? [];
+  switch (kind) {
+    case "flag":
+      return [id];
+    case "rollout":
+      return [running.find((r) => r.id === id)?.flag ?? id.replace(/-\d+$/, "")]; // a rollout is named after its flag
+    case "segment":
+      return [...(flags.value.get(env) ?? [])].filter(([, s]) => clausesOf(s.flag ?? {}, []).some((c) => c.operator === "segment" && c.values?.includes(id))).map(([key]) => key);
+  }
+  return [];
+}
+
+/** changed joins what people did with what rollouts did: one entry per flag, the newest first. */
+function changed(env: string, rows: AuditRowJson[], running: RolloutJson[]): Entry[] {
+  const since = Date.now() - hours * 3_600_000;
+  const time = (row: AuditRowJson) => Date.parse(row.at ?? "");
+  const recent = [...rows, ...remembered(env, running)].filter((row) => time(row) >= since).sort((a, b) => time(b) - time(a) || Number(b.seq ?? 0) - Number(a.seq ?? 0));
+  const found = new Map<string, Entry>();
+  for (const row of recent) {
+    for (const flag of flagsOf(env, row, running)) {
+      const state = flags.value.get(env)?.get(flag);
+      if (!state || found.has(flag)) {
+        continue;
+      }
+      const [kind, id] = (row.target ?? "").split("/");
+      const rollout = running.find((r) => r.flag === flag);
+      const now = getsIn(env, state).text;
+      const who = !row.actor ? "" : row.actor.kind !== "system" ? `, ${person(row.actor)}` : kind === "rollout" ? ", by its rollout" : ", automatically";
+      found.set(flag, {
+        id: `past-${flag}`,
+        flag,
+        at: row.at ?? "",
+        what: state.killed ? (
+          <b class="killed">{now}</b>
+        ) : (
+          <>
+            {kind === "segment" ? `Its segment ${id} changed` : words(row.verb)}. Now: <b>{now}</b>
+          </>
+        ),
+        about: `${span((Date.now() - time(row)) / 1000)} ago${who}${reasonOf(row) && kind !== "rollout" ? `: ${reasonOf(row)}` : ""}`,
+        pause: rollout && rollout.phase !== "paused" ? () => move(rollout, "pause", () => undefined) : undefined,
+      });
+    }
+  }
+  return [...found.values()];
+}
+
+function until(at: string): string {
+  const left = (Date.parse(at) - Date.now()) / 1000;
+  return `in ${span(left)}${left > 3600 && left < 86_400 && left % 3600 >= 60 ? ` ${span(left % 3600)}` : ""}`;
+}
 
 function coming(env: string, running: RolloutJson[], plans: ScheduleJson[], then: () => void): Entry[] {
   const steps = running
@@ -178,7 +215,8 @@ export function Now() {
   const freezes = useFreezes(env);
   const [chosen, setChosen] = useState("");
   const running = rollouts.value.get(env) ?? [];
-  const past = changed(env, rows, running);
+  const moved = changed(env, rows ?? [], running);
+  const past = moved.slice(0, most);
   const next = coming(env, running, plans, () => undefined);
   const all = [...past, ...next];
   const current = all.some((e) => e.id === chosen) ? chosen : (all[0]?.id ?? "");
@@ -188,7 +226,7 @@ export function Now() {
         <div>
           <h1>Now in {env}</h1>
           <p>
-            {past.length} {past.length === 1 ? "flag" : "flags"} changed in the last {hours}&nbsp;h, {next.length} on {next.length === 1 ? "its" : "their"} way.
+            {moved.length.toLocaleString("en")} {moved.length === 1 ? "flag" : "flags"} changed in the last {hours}&nbsp;h, {next.length} on {next.length === 1 ? "its" : "their"} way.
           </p>
         </div>
         <div class="btns all">
@@ -199,7 +237,9 @@ export function Now() {
       <div class="halves">
         <section class="stack" aria-labelledby="changed">
           <h2 id="changed">Changed in the last hours</h2>
-          {past.length > 0 ? <Events env={env} entries={past} chosen={current} choose={setChosen} /> : <p class="muted">Nothing. Whatever is wrong, it is no flag of {env}.</p>}
+          {past.length > 0 ? <Events env={env} entries={past} chosen={current} choose={setChosen} /> : <p class="muted">No flag of {env}.</p>}
+          {rows && moved.length > most && <a href={screen({ at: "audit" })}>All changes</a>}
+          {lacking("audit.read") && <p class="small muted">Changes of segments and schedules are missing: only a token for all environments may read the audit log.</p>}
         </section>
         <section class="stack" aria-labelledby="coming">
           <h2 id="coming">On its way</h2>

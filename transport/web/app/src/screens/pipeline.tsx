@@ -9,7 +9,7 @@ import { gets } from "../gets";
 import { Act } from "../parts/act";
 import { Icon, person, WhatPeopleGet, When } from "../parts/basics";
 import { reason, toast } from "../parts/dialog";
-import { environments, flags, here, rollouts } from "../store";
+import { environments, flags, here, rollouts, rolloutsOf } from "../store";
 
 type Compared = ReadonlyMap<string, ChangedItemJson[]>;
 
@@ -114,8 +114,10 @@ function Promotions({ target, source }: { target: string; source: string }) {
         <tbody>
           {list.map((p) => (
             <tr key={p.id}>
-              <th scope="row">{named(p)}</th>
-              <td class="who">
+              <th scope="row" class="why">
+                <a href={screen({ review: p.id })}>{named(p)}</a>
+              </th>
+              <td class="who why">
                 {person(p.createdBy)}{" "}
                 <span class="muted">
                   <When at={p.executedAt ?? p.createdAt} />
@@ -148,7 +150,7 @@ function Served({ env, item, record }: { env: string; item: ChangedItemJson; rec
   if (!flag) {
     return <span class="muted">not there</span>;
   }
-  return <WhatPeopleGet gets={gets({ flag }, rollouts.value.get(env)?.find((r) => r.flag === item.key && r.seat === "default"))} />;
+  return <WhatPeopleGet gets={gets({ flag }, rolloutsOf(env, item.key))} />;
 }
 
 /** blocked says why a flag cannot be promoted now; empty when it can. */

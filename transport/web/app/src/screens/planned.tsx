@@ -4,13 +4,11 @@ import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
-import { percent, shares } from "../gets";
+import { percent, shares, valueText as text } from "../gets";
 import { Act } from "../parts/act";
 import { person, When } from "../parts/basics";
 import { ask, reason, toast } from "../parts/dialog";
 import { environment, environments } from "../store";
-
-const text = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
 
 /** action says what people get once its time has come. */
 export function action(s: ScheduleJson): string {

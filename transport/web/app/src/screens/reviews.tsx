@@ -1,18 +1,22 @@
 // Reviews: agree to what others ask for, after reading what people will notice.
 import { useEffect, useState } from "preact/hooks";
 import { api, Refusal } from "../api";
-import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
+import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import { query, screen } from "../address";
-import { definition, difference } from "../changes";
-import { gets } from "../gets";
 import { Act } from "../parts/act";
-import { Fact, Icon, person, WhatPeopleGet, When } from "../parts/basics";
+import { Fact, Icon, person, When } from "../parts/basics";
 import { reason, toast } from "../parts/dialog";
 import { loadReviews, reviews } from "../store";
+import { Differences } from "./differences";
 import { Touched, useTouched } from "./touched";
 
 const statuses: Record<string, string> = {
   PENDING: "Waits for approval",
+  DRAFT: "Not checked",
+  VALIDATED: "Waits for approval",
+  INVALID: "Cannot go on",
+  COMPLETED: "Done",
+  ROLLED_BACK: "Undone",
   CHANGES_REQUESTED: "Sent back to its author",
   APPROVED: "Approved, not applied yet",
   SCHEDULED: "Planned",
@@ -23,42 +27,6 @@ const statuses: Record<string, string> = {
 };
 
 const status = (c: ChangeJson) => statuses[c.status ?? ""] ?? c.status;
-
-function Item({ item }: { item: ChangedItemJson }) {
-  const flag = item.kind === "flag" || item.kind === "config";
-  const [before, after] = [definition(item.before), definition(item.after)];
-  // A kill or its end leaves the definition alone, so it comes without one. That is no deletion.
-  const sides = flag && (after !== undefined || item.change === "removed");
-  const lines = item.change === "removed" ? ["Deleted"] : item.lines;
-  return (
-    <article class="change" aria-label={item.key}>
-      <header>
-        <h3>{flag ? <a href={screen({ flag: item.key })}>{item.key}</a> : item.key}</h3>
-        <span class="muted small">{(sides ? difference(before, after) : lines)?.join("; ")}</span>
-      </header>
-      {sides && (
-        <div class="sides">
-          <div>
-            <p class="label">Today</p>
-            {before ? <WhatPeopleGet gets={gets({ flag: before })} /> : <p>It does not exist.</p>}
-          </div>
-          <div>
-            <p class="label">Afterwards</p>
-            {after ? <WhatPeopleGet gets={gets({ flag: after })} /> : <p>It is deleted.</p>}
-          </div>
-        </div>
-      )}
-      {sides && (
-        <details>
-          <summary>Every line that changes</summary>
-          <pre tabIndex={0} role="region" aria-label={`Lines of ${item.key}`}>
-            {item.lines?.join("\n")}
-          </pre>
-        </details>
-      )}
-    </article>
-  );
-}
 
 function Who({ change }: { change: ChangeJson }) {
   const answer = useTouched(change.environment ?? "", { changeId: change.id ?? "" }, change.kind !== "review" && Boolean(change.allowed?.includes("cancel")));
@@ -77,7 +45,7 @@ function Decide({ change, then }: { change: ChangeJson; then: (c: ChangeJson | u
   const [comment, setComment] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
-  const allowed = new Set(change.allowed);
+  const allowed = new Set(change.allowed?.map((name) => (name === "execute" ? "apply" : name))); // promotions list it by their own name
   const left = (change.requiredApprovals ?? 0) - (change.approvals?.length ?? 0);
   const move = async (name: string) => {
     setBusy(name);
@@ -102,7 +70,7 @@ function Decide({ change, then }: { change: ChangeJson; then: (c: ChangeJson | u
   return (
     <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>
       <div class="head">
-        <h2 id="decide">{allowed.has("approve") ? "Do you agree?" : status(change)}</h2>
+        <h2 id="decide">{allowed.has("approve") && !allowed.has("apply") ? "Do you agree?" : status(change)}</h2>
         {Boolean(change.requiredApprovals) && (
           <span class="end small muted">
             {change.approvals?.length ?? 0} of {change.requiredApprovals} agreed
@@ -116,6 +84,14 @@ function Decide({ change, then }: { change: ChangeJson; then: (c: ChangeJson | u
             {a.comment && <>: “{a.comment}”</>}
           </Fact>
         ))}
+        {change.events
+          ?.filter((e) => e.move === "request-changes" || e.move === "reject")
+          .map((e) => (
+            <Fact key={e.revision} icon="back">
+              <b>{person(e.actor)}</b> {e.move === "reject" ? "rejected it" : "asked for changes"} at <When at={e.at} />
+              {e.comment && <>: “{e.comment}”</>}
+            </Fact>
+          ))}
         {left > 0 && allowed.has("approve") && <Fact icon="clock">{left === 1 ? "One more is needed." : `${left} more are needed.`} Not the author.</Fact>}
         {change.cause && <Fact icon="warn">{change.cause}</Fact>}
       </ul>
@@ -131,8 +107,12 @@ function Decide({ change, then }: { change: ChangeJson; then: (c: ChangeJson | u
           <span>{error}</span>
         </p>
       )}
-      {button("approve", "Approve", "btn primary")}
-      {button("apply", "Make it happen", allowed.has("approve") ? "btn" : "btn primary")}
+      {(allowed.has("approve") || allowed.has("apply")) && (
+        <div class="btns pair thumb">
+          {button("approve", "Approve", allowed.has("apply") && left <= 0 ? "btn" : "btn primary")}
+          {button("apply", "Make it happen", allowed.has("approve") && left > 0 ? "btn" : "btn primary")}
+        </div>
+      )}
       <div class="btns pair">
         {button("request-changes", "Ask for changes")}
         {button("reject", "Reject")}
@@ -168,23 +148,24 @@ export function Review() {
     ) : null;
   }
   const items = change.items ?? [];
+  const promotion = change.kind === "promotion";
   return (
     <>
       <div class="title">
         <div>
-          <h1>{change.title || change.id}</h1>
+          <h1>{promotion ? change.notes || `Promotion to ${change.environment}` : change.title || change.id}</h1>
           <p>
             {person(change.author)} {change.kind === "review" ? "did this in an emergency" : "asks to change"} {items.length} {items.length === 1 ? "thing" : "things"} in {change.environment}.{" "}
-            {change.notes && <>“{change.notes}”</>}
+            {change.notes && !promotion && <>“{change.notes}”</>}
           </p>
         </div>
-        <span class="badge">{status(change)}</span>
+        <span class={status(change) === statuses.PENDING ? "badge wait" : "badge"}>{status(change)}</span>
       </div>
       <div class="split">
         <section class="stack" aria-labelledby="what">
           <h2 id="what">What people will notice</h2>
           {items.map((item) => (
-            <Item key={`${item.kind} ${item.key}`} item={item} />
+            <Differences key={`${item.kind} ${item.key}`} item={item} env={change.environment} />
           ))}
           <Who key={change.diffHash} change={change} />
         </section>

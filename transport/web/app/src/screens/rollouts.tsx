@@ -1,13 +1,17 @@
 // Rollouts: what is on its way, what waits for somebody, and one rollout from its first step to its last.
 import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
-import type { RolloutJson, RolloutStepJson } from "../api/hoist/v1/rollout_pb";
+import type { RolloutEventJson, RolloutJson, RolloutStepJson } from "../api/hoist/v1/rollout_pb";
 import { query, screen } from "../address";
 import { percent } from "../gets";
+import { duration, readable } from "../plain";
 import { Act } from "../parts/act";
 import { Fact, Icon, person, When } from "../parts/basics";
 import { ask, toast } from "../parts/dialog";
 import { usePolled } from "../polled";
+import { Frozen } from "./freeze";
+import { IfWrong } from "./kill";
+import { Routes } from "./routes";
 import { Metric, useMeasurements } from "./metric";
 import { here, rollouts } from "../store";
 
@@ -38,7 +42,7 @@ function status(r: RolloutJson): string {
     case "superseded":
       return "Replaced by another rollout";
     case "paused":
-      return `${share} get it, paused`;
+      return r.weight || r.rings?.length ? `${share} get it, paused` : "Nobody gets it yet";
     default:
       return `${share} get it`;
   }
@@ -47,7 +51,7 @@ function status(r: RolloutJson): string {
 /** coming says what a step does. */
 function coming(step: RolloutStepJson): string {
   const share = Number(step.weight ?? 0);
-  return /^setWeight/.test(step.text ?? "") ? (share >= 100 ? "everybody" : percent(share)) : (step.text ?? "");
+  return /^setWeight/.test(step.text ?? "") ? (share >= 100 ? "everybody" : percent(share)) : plain(step.text ?? "");
 }
 
 /** countdown is what is left, to the second while it is short. */
@@ -56,7 +60,7 @@ function countdown(left: number): string {
   return left >= 3600 ? `${Math.floor(left / 3600)}\u00a0h ${minutes % 60}\u00a0min` : `${minutes}:${String(seconds).padStart(2, "0")}\u00a0min`;
 }
 
-const why = (r: RolloutJson) => r.cause || (r.phase === "paused" ? (r.waits?.find((w) => w.why)?.why ?? waits[r.reason ?? ""] ?? r.reason ?? "") : "");
+const why = (r: RolloutJson) => readable(r.cause || (r.phase === "paused" ? (r.waits?.find((w) => w.why)?.why ?? waits[r.reason ?? ""] ?? r.reason ?? "") : ""));
 
 type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry";
 
@@ -105,14 +109,36 @@ function Actions({ rollout: r, then }: { rollout: RolloutJson; then: (r: Rollout
   );
 }
 
+/** plain says a step that waits in the words of the page. */
+const plain = (text: string) => (text === "hold until promoted" ? "until somebody goes on" : text.startsWith("hold ") ? duration(text.slice("hold ".length)) : text.replace(/^setRing /, "first "));
+
+/** waitsAt says what a rollout waits for while it stays at one share. */
+const waitsAt = (steps: RolloutStepJson[]) => steps.flatMap(({ text = "" }) => (text.startsWith("setWeight") ? [] : [plain(text)])).join(", ");
+
+const happenings: Record<string, string> = {
+  paused: "Paused",
+  resumed: "Went on",
+  approved: "Approved",
+  aborted: "Taken back",
+  rolled_back: "Taken back",
+  completed: "Everybody gets it",
+  superseded: "Replaced by another rollout",
+  stalled: "No progress",
+  caught_up: "The freeze ended",
+  dismissed: "Closed",
+};
+
+const happened = (e: RolloutEventJson) => (e.kind === "step" ? `${percent(Number(e.weight ?? 0))} get it` : (happenings[e.kind ?? ""] ?? e.kind));
+
 /** Ladder draws the steps that change who gets it, as high as their share. */
 function Ladder({ rollout: r }: { rollout: RolloutJson }) {
-  const steps = (r.steps ?? []).map((s, index) => ({ ...s, index })).filter((s, i, all) => i === 0 || s.weight !== all[i - 1]?.weight);
+  const all = r.steps ?? [];
+  const steps = all.map((s, index) => ({ ...s, index })).filter((s, i) => i === 0 || s.weight !== all[i - 1]?.weight);
   const now = steps.filter((s) => s.index <= (r.step ?? 0)).at(-1);
   const stopped = r.phase === "aborted" || r.phase === "rolled_back";
   return (
     <ol class="ladder" aria-label="Steps">
-      {steps.map((s) => {
+      {steps.map((s, i) => {
         const share = Number(s.weight ?? 0);
         const past = r.phase === "completed" || s.index < (now?.index ?? 0);
         const at = !past && s === now;
@@ -123,6 +149,7 @@ function Ladder({ rollout: r }: { rollout: RolloutJson }) {
             </svg>
             <b>{share >= 100 ? "All" : percent(share)}</b>
             <span class="state">{past ? "done" : at ? (stopped ? "taken back" : r.phase === "paused" ? "paused" : "now") : stopped ? "not reached" : "planned"}</span>
+            <span class="muted long">{waitsAt(all.slice(s.index, steps[i + 1]?.index))}</span>
           </li>
         );
       })}
@@ -172,6 +199,7 @@ export function Rollout() {
   }
   const metrics = r.runs?.at(-1)?.metrics ?? [];
   const raises = (r.events ?? []).filter((e) => e.kind === "step").map((e) => Date.parse(e.at ?? "") / 1000);
+  const live = !ended.has(r.phase ?? "");
   const next = r.steps?.[(r.step ?? 0) + 1];
   const left = r.holdEnd ? (Date.parse(r.holdEnd) - Date.now()) / 1000 : 0;
   return (
@@ -182,11 +210,20 @@ export function Rollout() {
             <a href={screen({ flag: r.flag })}>{r.flag}</a>: from {r.stable || "what people had"} to {r.candidate}
           </h1>
           <p>
-            {r.id} in {env}, started by {person(r.by)} at <When at={r.createdAt} />
+            Rollout {r.id} in {env}, started by {person(r.by)} at <When at={r.createdAt} />
           </p>
         </div>
         <Actions rollout={r} then={(now) => now && put({ ...r, ...now })} />
       </div>
+      {live && r.freeze && <Frozen env={env} freezes={[r.freeze]} />}
+      {live && r.proxies && (
+        <p class="note">
+          <Icon name="warn" />
+          <span>
+            <b>It waits for proxies:</b> {r.proxies}
+          </span>
+        </p>
+      )}
       <div class="stack wide">
         <section aria-labelledby="where">
           <div class="status">
@@ -194,7 +231,7 @@ export function Rollout() {
               <h2 id="where" class="big">
                 {status(r)}
               </h2>
-              <p>{why(r) || (r.evidenceMissing?.length && left <= 0 && !ended.has(r.phase ?? "") ? `Waits for numbers: ${r.evidenceMissing.join(", ")}` : "") || (left > 0 && next ? `Next: ${coming(next)}, in ${countdown(left)}` : next && !ended.has(r.phase ?? "") ? `Next: ${coming(next)}` : "")}</p>
+              <p>{why(r) || (r.evidenceMissing?.length && left <= 0 && live ? `Waits for numbers: ${r.evidenceMissing.join(", ")}` : "") || (left > 0 && next ? `Next: ${coming(next)}, in ${countdown(left)}` : next && live ? `Next: ${coming(next)}` : "")}</p>
             </div>
           </div>
           <Ladder rollout={r} />
@@ -210,24 +247,37 @@ export function Rollout() {
             </div>
           </section>
         )}
-        <section class="stack" aria-labelledby="events">
-          <h2 id="events">What happened</h2>
-          <ol class="log" reversed>
-            {[...(r.events ?? [])]
-              .filter((e) => e.kind !== "holding") // it follows each step by itself
-              .reverse()
-              .map((e) => (
-              <li key={e.seq}>
-                <When at={e.at} />
-                <span>
-                  <b>{e.kind === "step" ? `${percent(Number(e.weight ?? 0))} get it` : (e.kind ?? "").replace(/_/g, " ")}</b>
-                  {e.actor && e.actor.kind !== "system" ? `, by ${person(e.actor)}` : ""}
-                  {e.why ? `: ${e.why}` : ""}
-                </span>
-              </li>
-            ))}
-          </ol>
-        </section>
+        <div class="split">
+          <aside class="stack wide" aria-label="Ways out and proxies">
+            {live && (
+              <IfWrong env={env} flag={r.flag ?? ""}>
+                <div>
+                  <dt>Take back</dt>
+                  <dd>Those who have it by this rollout get {r.stable || "what they had"} again.</dd>
+                </div>
+              </IfWrong>
+            )}
+            <Routes env={env} flag={r.flag ?? ""} />
+          </aside>
+          <section class="stack" aria-labelledby="events">
+            <h2 id="events">What happened</h2>
+            <ol class="log" reversed>
+              {[...(r.events ?? [])]
+                .filter((e) => e.kind !== "holding") // it follows each step by itself
+                .reverse()
+                .map((e) => (
+                  <li key={e.seq}>
+                    <When at={e.at} />
+                    <span>
+                      <b>{happened(e)}</b>
+                      {e.actor && e.actor.kind !== "system" ? `, by ${person(e.actor)}` : ""}
+                      {e.why ? `: ${readable(e.why)}` : ""}
+                    </span>
+                  </li>
+                ))}
+            </ol>
+          </section>
+        </div>
       </div>
     </>
   );
@@ -289,8 +339,10 @@ export function Rollouts() {
                 <th scope="row">
                   <a href={screen({ rollout: r.id })}>{r.flag}</a>
                 </th>
-                <td class={r.phase === "rolled_back" || r.phase === "aborted" ? "killed" : undefined}>{status(r)}</td>
-                <td class="who muted">{why(r)}</td>
+                <td class={r.phase === "rolled_back" || r.phase === "aborted" ? "killed" : undefined}>
+                  {status(r)} {r.needsHuman && !ended.has(r.phase ?? "") && <span class="badge wait">waits for a person</span>}
+                </td>
+                <td class="who muted why">{why(r)}</td>
                 <td class="who">
                   <When at={r.createdAt} /> <span class="muted">{person(r.by)}</span>
                 </td>
@@ -299,7 +351,6 @@ export function Rollouts() {
           </tbody>
         </table>
       </div>
-      <ul class="facts">{(running ?? []).some((r) => r.needsHuman) && <Fact icon="warn">Some wait for a person.</Fact>}</ul>
     </>
   );
 }

@@ -3,10 +3,10 @@ import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import { divided, restOf, withValue, wrongShares } from "../draft";
-import { percent, shareName, shares } from "../gets";
+import { percent, shareName, shares, valueText as text } from "../gets";
 import { Icon, tone } from "../parts/basics";
 import { Chips } from "../parts/chips";
-import { comparisons } from "../sentence";
+import { comparisons, dialect, drawn } from "../sentence";
 
 export function Fault({ id, problems }: { id?: string; problems: ProblemJson[] }) {
   return problems.length > 0 ? (
@@ -29,8 +29,6 @@ interface ConditionProps {
   change: (clause: ClauseJson) => void;
   remove?: () => void;
 }
-
-const text = (value: unknown) => (typeof value === "string" ? value : JSON.stringify(value));
 
 export const Condition = (props: ConditionProps) => (props.clause.clauses ? <Group {...props} /> : <Comparison {...props} />);
 
@@ -75,6 +73,14 @@ function Group({ clause, word, before, problems, change, remove }: ConditionProp
   );
 }
 
+/** Operators that files and imports bring, and that the page offers only where they are already. */
+const others: Record<string, [holds: string, not: string]> = {
+  share: ["is in the share", "is not in the share"],
+  prerequisite: ["gives them", "does not give them"],
+  type: ["is of type", "is not of type"],
+  modulo: ["divided by … leaves", "divided by … does not leave"],
+};
+
 function Comparison({ clause, word, before, fresh, problems, change, remove }: ConditionProps) {
   const chosen = comparisons.findIndex((c) => c.operator === clause.operator && c.negate === Boolean(clause.negate));
   const segment = clause.operator === "segment";
@@ -102,7 +108,7 @@ function Comparison({ clause, word, before, fresh, problems, change, remove }: C
           <input aria-label="What is compared" list="known-attributes" autocomplete="off" value={clause.attribute ?? ""} onChange={(e) => change({ ...clause, attribute: e.currentTarget.value.trim() })} />
         )}
         <select aria-label="How it is compared" value={String(chosen)} onChange={(e) => compare(Number(e.currentTarget.value))}>
-          {chosen < 0 && <option value="-1">{clause.negate && "not "}{clause.operator}</option>}
+          {chosen < 0 && <option value="-1">{others[clause.operator ?? ""]?.[clause.negate ? 1 : 0] ?? `${clause.negate ? "not " : ""}${clause.operator}`}</option>}
           {comparisons.map((c, i) => (
             <option key={c.words} value={String(i)}>
               {c.words}
@@ -130,6 +136,7 @@ function Comparison({ clause, word, before, fresh, problems, change, remove }: C
           </button>
         )}
       </div>
+      {dialect(clause) && <p class="small muted dialect">{dialect(clause)}</p>}
       <Fault id={id} problems={problems} />
     </>
   );
@@ -162,7 +169,8 @@ export function Split({ flag, serve, before, change, focus }: SplitProps) {
   const type = (variant: string, value: string) => {
     const next = { ...texts, [variant]: value };
     setTexts(next);
-    change(divided(serve, variants, new Map(typed.map((v) => [v, next[v]?.trim() ? Number(next[v].replace(",", ".")) : 0])), rest));
+    // On the way to another number the field is empty, and the draft no split: how it draws comes from what is saved.
+    change(divided(serve?.split || !before?.split ? serve : before, variants, new Map(typed.map((v) => [v, next[v]?.trim() ? Number(next[v].replace(",", ".")) : 0])), rest));
   };
   const wrong = wrongShares(serve);
   return (
@@ -211,6 +219,7 @@ export function Split({ flag, serve, before, change, focus }: SplitProps) {
           ))}
         </tbody>
       </table>
+      {drawn(serve?.split) && <p class="small muted">{drawn(serve?.split)}</p>}
       <Fault problems={wrong ? [{ message: wrong }] : []} />
     </>
   );

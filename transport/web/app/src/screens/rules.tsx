@@ -5,11 +5,11 @@ import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
 import type { FlagJson, FlagStateJson, RuleJson, ServeJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../address";
 import { addRule, draftOf, keep, moveRule, same } from "../draft";
-import { shareName, shares } from "../gets";
+import { inEffect, shareName, shares } from "../gets";
 import { Act } from "../parts/act";
 import { Bar, Icon, type Piece } from "../parts/basics";
-import { conditions, type Piece as Words } from "../sentence";
-import { flags } from "../store";
+import { conditions, drawn, type Piece as Words } from "../sentence";
+import { activeSchedulesOf, flags, rolloutsOf } from "../store";
 import { at, Fault, RuleFields, Split } from "./rule-editor";
 import { verdict } from "./try";
 
@@ -40,7 +40,7 @@ function piecesOf(serve: ServeJson | undefined): Piece[] {
   });
 }
 
-function served(serve: ServeJson | undefined, who: string): ComponentChildren {
+export function served(serve: ServeJson | undefined, who: string): ComponentChildren {
   const [first, ...rest] = shares(serve);
   if (rest.length > 0) {
     return `${who === "they" ? "they are" : `${who} is`} split.`;
@@ -52,10 +52,36 @@ function served(serve: ServeJson | undefined, who: string): ComponentChildren {
   );
 }
 
+/** Says is a rule as one sentence. */
+export function Says({ rule }: { rule: RuleJson }) {
+  return (
+    <>
+      {rule.if?.length ? "If " : "Everybody: "}
+      <Sentence pieces={conditions(rule)} />
+      {rule.if?.length ? ", " : ""}
+      {served(rule.then, "they")}
+    </>
+  );
+}
+
+/** Shares draws a split, and says how it draws people; at is where somebody stands in it. */
+export function Shares({ serve, off, at }: { serve: ServeJson | undefined; off?: string; at?: number }) {
+  return (
+    <>
+      {shares(serve).length > 1 && <Bar pieces={piecesOf(serve)} off={off} at={at} />}
+      {drawn(serve?.split) && <p class="small muted">{drawn(serve?.split)}</p>}
+    </>
+  );
+}
+
 interface RowProps {
   n?: number;
   says: ComponentChildren;
+  /** What its author wrote about it. */
+  about?: string;
   serve?: ServeJson;
+  /** What a rollout or a schedule serves here for now. */
+  instead?: ServeJson;
   off?: string;
   step?: ExplainStepJson;
   /** Fields in place of the sentence, while it is edited. */
@@ -64,7 +90,7 @@ interface RowProps {
   action?: ComponentChildren;
 }
 
-function Row({ n, says, serve, off, step, fields, changed, action }: RowProps) {
+function Row({ n, says, about, serve, instead, off, step, fields, changed, action }: RowProps) {
   const found = verdict(step);
   const hash = step?.bucket?.hash;
   return (
@@ -75,7 +101,10 @@ function Row({ n, says, serve, off, step, fields, changed, action }: RowProps) {
       ) : (
         <div class="body">
           <p class="says">{changed ? <ins>{says}</ins> : says}</p>
-          {shares(serve).length > 1 && <Bar pieces={piecesOf(serve)} off={off} at={found?.decides && hash !== undefined ? (100 * hash) / 2 ** 32 : undefined} />}
+          {about && <p class="small muted">{about}</p>}
+          <Shares serve={serve} off={off} at={found?.decides && hash !== undefined && !instead ? (100 * hash) / 2 ** 32 : undefined} />
+          {instead && <p class="says">But for now {served(instead, "they")}</p>}
+          {instead && <Shares serve={{ split: { weights: instead.split?.weights } }} off={off} />}
           {found && (
             <p class="verdict">
               <Icon name={found.decides ? "check" : "minus"} />
@@ -132,6 +161,8 @@ export function Rules({ env, state, steps, save }: RulesProps) {
     focused.current = null;
   });
   const problems = draft?.problems ?? [];
+  const now = state.killed ? flag : inEffect(flag, rolloutsOf(env, key), activeSchedulesOf(env, key));
+  const instead = (declared: ServeJson | undefined, serve: ServeJson | undefined) => (same(declared, serve) ? undefined : serve);
   const change = (next: FlagJson) => keep(env, key, { flag: next, base: draft?.base ?? state, problems: [] });
   const toggle = (id: string) => {
     const next = new Set(open);
@@ -182,16 +213,11 @@ export function Rules({ env, state, steps, save }: RulesProps) {
           n={i + 1}
           off={flag.off}
           serve={rule.then}
+          instead={instead(rule.then, now.rules?.[i]?.then)}
           step={step}
           changed={!same(was, rule)}
-          says={
-            <>
-              {rule.if?.length ? "If " : "Everybody: "}
-              <Sentence pieces={conditions(rule)} />
-              {rule.if?.length ? ", " : ""}
-              {served(rule.then, "they")}
-            </>
-          }
+          says={<Says rule={rule} />}
+          about={rule.description}
           fields={
             editing && (
               <RuleFields
@@ -222,12 +248,12 @@ export function Rules({ env, state, steps, save }: RulesProps) {
     );
   };
   const everybody = rules.length > 0 ? "Everybody else" : "Everybody";
-  const byDefault = draft ? undefined : steps.find((s) => s.kind === "default");
+  const byDefault = draft || state.killed ? undefined : steps.find((s) => s.kind === "default");
   return (
     <section class="stack" aria-labelledby="who">
       <div class="head">
         <h2 id="who">Who gets what</h2>
-        <span class="muted small">{flag.enabled ? "The first rule that fits decides" : `The flag is off: everybody gets ${flag.off || "the value in your code"}`}</span>
+        <span class={now.enabled && !state.killed ? "muted small long" : "muted small"}>{state.killed ? "These rules count again after Unkill" : now.enabled ? "The first rule that fits decides" : `The flag is off: everybody gets ${flag.off || "the value in your code"}`}</span>
         <div class="btns">
           <Act verb="flag.put" env={env} onClick={add}>
             <Icon name="plus" />
@@ -249,6 +275,7 @@ export function Rules({ env, state, steps, save }: RulesProps) {
             <Row
               off={flag.off}
               serve={flag.default}
+              instead={instead(flag.default, now.default)}
               step={byDefault}
               changed={!same(before.default, flag.default)}
               says={served(flag.default, everybody)}

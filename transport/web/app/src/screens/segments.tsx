@@ -2,10 +2,12 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, Refusal } from "../api";
 import type { SegmentJson, SegmentStateJson, SegmentSummaryJson } from "../api/hoist/v1/segment_pb";
-import { query, screen } from "../address";
+import { go, query, screen } from "../address";
+import { segmentDifference } from "../changes";
+import { mergeSegment } from "../draft";
 import { Act } from "../parts/act";
-import { Icon } from "../parts/basics";
-import { reason, toast } from "../parts/dialog";
+import { Icon, person } from "../parts/basics";
+import { ask, reason, toast } from "../parts/dialog";
 import { environment, here } from "../store";
 import { proposed, write } from "./planned";
 import { Condition } from "./rule-editor";
@@ -53,11 +55,17 @@ export function Segment() {
   const [missing, setMissing] = useState("");
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
+  /** The fields keep their own text, with its blank lines: they are made anew when the lists change by other means than typing. */
+  const [filled, setFilled] = useState(0);
+  const fill = (now: SegmentStateJson | undefined, next: SegmentJson) => {
+    setState(now);
+    setDraft(next);
+    setFilled((n) => n + 1);
+  };
   const load = async () => {
     try {
       const answer = await api.segment({ environment: env, key });
-      setState(answer.state);
-      setDraft(answer.state?.segment ?? {});
+      fill(answer.state, answer.state?.segment ?? {});
       setMissing("");
     } catch (e) {
       setMissing(reason(e));
@@ -85,6 +93,14 @@ export function Segment() {
   const rules = draft.rules ?? [];
   const setRules = (next: SegmentJson["rules"]) => setDraft({ ...draft, rules: next });
   const large = (saved.include?.length ?? 0) + (saved.exclude?.length ?? 0) > longest;
+  /** addToTheirs puts what was typed on top of what somebody saved meanwhile, and says what that was. */
+  const addToTheirs = async () => {
+    const [{ state: now }, { versions }] = await Promise.all([api.segment({ environment: env, key }), api.segmentHistory({ environment: env, key, limit: 20 })]);
+    const theirs = now?.segment ?? {};
+    const who = [...new Set(versions?.filter((v) => Number(v.revision) > Number(state.revision)).map((v) => person(v.actor)))].join(" and ");
+    fill(now, mergeSegment(saved, draft, theirs));
+    return `${who || "Somebody"} changed ${key} while you were writing: ${segmentDifference(saved, theirs).join("; ")}. Yours is added to it. Read it, and save again.`;
+  };
   const submit = async (e: Event) => {
     e.preventDefault();
     if (busy || !changed) {
@@ -97,7 +113,7 @@ export function Segment() {
       toast.value = proposed(receipt, `Saved: ${key}`);
       await load();
     } catch (refused) {
-      setError(refused instanceof Refusal && refused.code === "CONFLICT" ? `Somebody changed ${key} meanwhile. What you typed is still here: copy it, load the page again, and add it.` : reason(refused));
+      setError(refused instanceof Refusal && refused.code === "CONFLICT" ? await addToTheirs().catch(reason) : reason(refused));
     }
     setBusy(false);
   };
@@ -119,7 +135,7 @@ export function Segment() {
                 {(saved.include?.length ?? 0).toLocaleString("en")} are in and {(saved.exclude?.length ?? 0).toLocaleString("en")} are out. Lists of this length change on the command line: <code>hoist segment add</code>.
               </p>
             ) : (
-              <div class="cols" key={state.revision}>
+              <div class="cols" key={filled}>
                 <Members id="include" label={`Always in, by ${saved.by || "targetingKey"}`} list={draft.include ?? []} change={(include) => setDraft({ ...draft, include })} />
                 <Members id="exclude" label="Never in" list={draft.exclude ?? []} change={(exclude) => setDraft({ ...draft, exclude })} />
               </div>
@@ -201,6 +217,24 @@ export function Segment() {
   );
 }
 
+function newSegment(env: string): void {
+  ask({
+    title: `New segment in ${env}`,
+    text: "Nobody is in it at first.",
+    field: { label: "Key, such as beta-testers", required: true },
+    action: write(env, "").write ? "Propose" : "Create",
+    act: async (key) => {
+      try {
+        const { receipt } = await api.putSegment({ environment: env, segment: { key }, write: { expectedRevision: "0", ...write(env, `New segment ${key}`).write } });
+        go(screen(receipt?.changeId ? { review: receipt.changeId } : { at: "segments", segment: key }));
+        toast.value = proposed(receipt, `Created: ${key}`);
+      } catch (e) {
+        throw e instanceof Refusal && e.code === "EXISTS" ? new Error(`${env} has a segment ${key} already. Choose another key.`) : e;
+      }
+    },
+  });
+}
+
 export function Segments() {
   const env = here();
   const revision = environment.value?.revision;
@@ -232,6 +266,10 @@ export function Segments() {
           <h1>Segments</h1>
           <p>Groups of people that rules ask for.</p>
         </div>
+        <Act verb="segment.put" env={env} class="btn primary" onClick={() => newSegment(env)}>
+          <Icon name="plus" />
+          New segment
+        </Act>
       </div>
       {list?.length === 0 && (
         <div class="empty">

@@ -1,6 +1,6 @@
 // Servers: how many may fail, and which one needs a hand.
 import { Icon, span } from "../parts/basics";
-import { cluster } from "../store";
+import { cluster, cutOff, trouble } from "../store";
 
 const roles: Record<string, string> = { leader: "leads", voter: "votes", "non-voter": "copies", "gossip-only": "left" };
 
@@ -12,7 +12,8 @@ export function Servers() {
     return (
       <div class="empty">
         <h1>Servers</h1>
-        <p class="muted">The server does not say, or your token may not ask: that needs the whole cluster.</p>
+        <p>{trouble.value || (cutOff.value ? `The server that answers you has not heard from most others for ${span(cutOff.value)}.` : "The server that answers you is up to date.")}</p>
+        <p class="muted">To see every server, sign in with a token for the whole cluster.</p>
         <code class="small">hoist cluster status</code>
       </div>
     );

@@ -74,7 +74,10 @@ export function Touched({ flag, answer }: { flag?: FlagJson; answer: PreviewResp
           <tbody>
             {groups.slice(0, 6).map((g) => (
               <tr key={`${g.flag} ${g.ruleId} ${g.before} ${g.after}`}>
-                <th scope="row">{flag ? who(g.ruleId) : g.flag}</th>
+                <th scope="row" class="why">
+                  {flag ? who(g.ruleId) : g.flag}
+                  {!flag && g.ruleId && <span class="muted what"> by the rule {g.ruleId}</span>}
+                </th>
                 <td>
                   {g.before === g.after ? <b>another value</b> : <>{variant(g.before)} → <b>{variant(g.after)}</b></>}
                 </td>

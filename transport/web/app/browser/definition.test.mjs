@@ -1,0 +1,130 @@
+// Making flags and segments, and changing what they are, without a terminal.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { launch, serve, visit } from "./hoist.mjs";
+
+const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off" };
+const byShop = { by: "shop_id", missing: "off", salt: "shops", weights: [{ variant: "on", weight: 5000 }, { variant: "off", weight: 95_000 }] };
+let hoist, browser;
+
+before(async () => {
+  hoist = await serve({
+    segments: [{ key: "testers", include: ["user-1", "user-2"] }],
+    flags: [
+      { ...boolean, key: "by-shop", default: { split: byShop } },
+      { ...boolean, key: "by-salt", default: { split: { salt: "shared", weights: byShop.weights } } },
+      { ...boolean, key: "old", archived: true, default: { variant: "on" } },
+      { key: "max-items", kind: "config", type: "number", value: 99, tags: ["a, b"], annotations: { from: "file" } },
+    ],
+  });
+  browser = await launch();
+});
+
+after(async () => {
+  await browser?.close();
+  hoist?.stop();
+});
+
+const open = (t, address) => visit(t, browser, hoist.url, hoist.admin, address);
+const stored = async (key, environment = "dev") => (await hoist.call("FlagService/Get", { environment, key })).state.flag;
+
+test("a flag is made, gets a second variant, and one customer gets that", async (t) => {
+  const { page } = await open(t, "?env=dev");
+  await page.getByRole("button", { name: "New flag" }).click();
+  await page.getByLabel("Key, as your code").fill("by-shop");
+  await page.getByLabel("People get").selectOption("a text");
+  await page.getByLabel("Value that everybody").fill("Welcome");
+  await page.getByRole("button", { name: "Create" }).click();
+  await page.getByRole("alert").getByText("dev has a flag by-shop already").waitFor();
+  await page.getByLabel("Key, as your code").fill("greeting");
+  await page.getByRole("button", { name: "Create" }).click();
+  await page.getByRole("button", { name: "Add a variant" }).click();
+  await page.getByLabel("Key, such as").fill("winter");
+  await page.getByLabel("Value", { exact: true }).fill("Winter sale");
+  await page.getByRole("button", { name: "Done" }).click();
+  await page.getByRole("button", { name: "Add a rule" }).click();
+  await page.getByLabel("Add to Values of targetingKey").fill("acme");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Saved: greeting").waitFor();
+  assert.deepEqual([await hoist.served("greeting"), await hoist.served("greeting", { targetingKey: "acme" })], ["standard", "winter"]);
+  assert.deepEqual((await stored("greeting")).variants.map((v) => v.value), ["Welcome", "Winter sale"]);
+});
+
+test("the value and the owner of a config change, and nothing else", async (t) => {
+  const was = await stored("max-items");
+  const { page } = await open(t, "?env=dev&flag=max-items");
+  await page.getByRole("button", { name: "Edit the value" }).click();
+  await page.getByLabel("Value", { exact: true }).fill("20 items");
+  await page.getByRole("button", { name: "Done" }).click();
+  await page.getByRole("alert").getByText("The value is no number").waitFor();
+  await page.getByLabel("Value", { exact: true }).fill("0");
+  await page.getByRole("button", { name: "Done" }).click();
+  await page.getByRole("button", { name: "Edit name, owner and tags" }).click();
+  await page.getByLabel("Owner", { exact: true }).fill("growth");
+  await page.getByRole("button", { name: "Done" }).click();
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Saved: max-items").waitFor();
+  assert.deepEqual(await stored("max-items"), { ...was, value: 0, owner: "growth" });
+});
+
+test("a split still draws the same way when its field was empty on the way to another share", async (t) => {
+  for (const key of ["by-shop", "by-salt"]) {
+    const was = (await stored(key)).default.split;
+    const { page } = await open(t, `?env=dev&flag=${key}`);
+    await page.getByRole("button", { name: "Edit the shares" }).click();
+    await page.getByLabel("Share of on").fill("");
+    await page.getByLabel("Share of on").fill("20");
+    await page.getByRole("button", { name: "Save" }).click();
+    await page.getByText(`Saved: ${key}`).waitFor();
+    const is = (await stored(key)).default.split;
+    assert.deepEqual([is.by, is.missing, is.salt, is.weights[0].weight], [was.by, was.missing, was.salt, 20_000]);
+  }
+});
+
+test("an archived flag says so, and comes back", async (t) => {
+  const { page } = await open(t, "?env=dev&flag=old");
+  await page.getByRole("button", { name: "Bring back" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Bring back" }).click();
+  await page.getByText("old is back.").waitFor();
+  assert.equal(await hoist.served("old"), "on");
+});
+
+test("an older version is proposed where colleagues agree", async (t) => {
+  const policy = (guarded) => hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { protected: guarded }, fields: ["protected"] });
+  for (const variant of ["off", "on"]) {
+    await hoist.call("FlagService/Put", { environment: "staging", flag: { ...boolean, key: "guarded", default: { variant } } });
+  }
+  await policy(true);
+  const { page } = await open(t, "?env=staging&flag=guarded");
+  await page.getByRole("button", { name: "Restore" }).click();
+  await page.keyboard.press("Enter");
+  await page.getByRole("status").getByText("Proposed.").waitFor();
+  assert.equal((await stored("guarded", "staging")).default.variant, "on");
+});
+
+test("a segment is made", async (t) => {
+  const { page } = await open(t, "?env=dev&at=segments");
+  await page.getByRole("button", { name: "New segment" }).click();
+  await page.getByLabel("Key, such as").fill("staff");
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { level: 1, name: "staff" }).waitFor();
+});
+
+test("Discard empties the fields of a segment too", async (t) => {
+  const { page } = await open(t, "?env=dev&at=segments&segment=testers");
+  await page.getByLabel("Never in").fill("user-9");
+  await page.getByRole("button", { name: "Discard" }).click();
+  await page.getByLabel("Never in (0)").waitFor();
+  assert.equal(await page.getByLabel("Never in").inputValue(), "");
+});
+
+test("two people change one segment, and both changes stay", async (t) => {
+  const { page } = await open(t, "?env=dev&at=segments&segment=testers");
+  await page.getByLabel("Always in").fill("user-1\nmine");
+  await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", add: ["theirs"] });
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("admin changed testers while you were writing: theirs added").waitFor();
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Saved: testers").waitFor();
+  assert.deepEqual((await hoist.call("SegmentService/Get", { environment: "dev", key: "testers" })).state.segment.include.sort(), ["mine", "theirs", "user-1"]);
+});

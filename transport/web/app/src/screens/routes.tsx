@@ -1,0 +1,47 @@
+// Routes: where proxies send people by a flag, and whether they do.
+import { api } from "../api";
+import type { RouteJson, RouteShareJson } from "../api/hoist/v1/route_pb";
+import { percent } from "../gets";
+import { Fact } from "../parts/basics";
+import { usePolled } from "../polled";
+
+const divided = (shares: RouteShareJson[] | undefined) => (shares ?? []).map((s) => `${s.target} ${percent(Number(s.percent ?? 0))}`).join(", ");
+
+function Route({ route }: { route: RouteJson }) {
+  return (
+    <ul class="facts">
+      <Fact icon={route.problem ? "warn" : "pipeline"}>
+        <b>{route.key}</b>: {route.problem || divided(route.wanted)}
+      </Fact>
+      {route.matches?.map((m) => (
+        <Fact key={`${m.on} ${m.value}`} icon="link">
+          Requests with {m.on} <code>{m.value}</code> get {m.variant}.
+        </Fact>
+      ))}
+      {route.outputs?.map((o) => {
+        const behind = Number(o.revision ?? 0) < Number(route.wantedSince ?? 0);
+        return (
+          <Fact key={o.name} icon={o.problem ? "warn" : behind ? "clock" : "check"}>
+            {o.name} {o.problem ? <b>does not follow: {o.problem}</b> : behind ? `has not followed yet, and sends ${divided(o.applied)}` : "follows"}
+            {o.note && `; ${o.note}`}
+          </Fact>
+        );
+      })}
+      {!route.outputs?.length && <Fact icon="clock">No proxy has reported yet.</Fact>}
+    </ul>
+  );
+}
+
+export function Routes({ env, flag }: { env: string; flag: string }) {
+  // Reports of proxies move no revision. Without an answer there is no section: a server of an older release has no routes.
+  const { known } = usePolled(async () => (await api.routes({ environment: env })).routes, env);
+  const routes = known?.filter((r) => r.flag === flag) ?? [];
+  return routes.length > 0 ? (
+    <section class="stack" aria-labelledby="routes">
+      <h2 id="routes">Where proxies send people</h2>
+      {routes.map((r) => (
+        <Route key={r.key} route={r} />
+      ))}
+    </section>
+  ) : null;
+}

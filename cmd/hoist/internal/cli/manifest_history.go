@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // historyApply is "hoist apply --history". How far it has come is kept in the audit log alone, so any machine can go on.
@@ -136,6 +137,11 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 		request.Write = o
 		return h.node.Manifest.Apply(ctx, request)
 	})
+	if client.Info(err).GetCode() == "ENV_PROTECTED" { // the usual way out, --change, is for one write
+		refusal := failure.From(err)
+		refusal.Try = "hoist env policy " + h.node.Environment + " --protected=false for this run, or --change TITLE instead of --history"
+		return refusal
+	}
 	if err != nil {
 		return err
 	}

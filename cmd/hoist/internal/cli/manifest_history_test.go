@@ -56,6 +56,7 @@ func TestGitHistoryBecomesTheAuditLog(t *testing.T) {
 	staging := append(apply, "-e", "staging", "--from-env", "Dev")
 	refuses(t, failure.ExitFailed, "has flags already", staging...)
 	require.Equal(t, 1, strings.Count(does(t, append(staging, "--since", "HEAD~1")...), "commit "))
+	refuses(t, failure.ExitConflict, "--protected=false", append(apply, "-e", "production", "--from-env", "Dev")...)
 	git("reset", "--hard", "HEAD~1")
 	refuses(t, failure.ExitFailed, "is not in the history", apply...)
 	refuses(t, failure.ExitFailed, "does not write", "export", "-f", repository, "--format", "cloudbees")

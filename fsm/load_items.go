@@ -232,7 +232,7 @@ func (l *loader) override(r *reader, x Override) error {
 	x.Revision, x.At, x.By, x.Reason = r.Uvarint(), r.Varint(), r.Actor(), r.Text()
 	it, n := l.last, len(l.parts.Flags)-1
 	if n < 0 || it.Key != x.Flag || l.parts.Flags[n].Key() != x.Flag {
-		return fmt.Errorf("an exposure of flag %q does not follow it", x.Flag)
+		return fmt.Errorf("an override of flag %q is not stored right after that flag", x.Flag)
 	}
 	list := append(slices.Clone(l.env.Overrides(x.Flag)), x)
 	l.env.overrides = l.env.overrides.With(x.Flag, list, x.Revision)
@@ -240,7 +240,7 @@ func (l *loader) override(r *reader, x Override) error {
 	l.state.rest.add(overrideStampLeaf(l.env, x))
 	compiled, err := evaluator.Compile(model.Effective(it.Flag(), list))
 	if err != nil {
-		return fmt.Errorf("flag %q with its exposures: %w", x.Flag, err)
+		return fmt.Errorf("flag %q with its overrides: %w", x.Flag, err)
 	}
 	l.parts.Flags[n] = compiled
 	return nil

@@ -55,7 +55,7 @@ func overrideStampLeaf(e *Environment, x Override) sum {
 func (l *loader) effect(r *reader) error {
 	x := Override{Flag: r.Text(), Owner: r.Text(), Seat: r.Text(), Effect: &Effect{}}
 	if err := json.Unmarshal(r.Bytes(), x.Effect, json.RejectUnknownMembers(true)); err != nil {
-		return fmt.Errorf("an exposure of flag %q: %w", x.Flag, err)
+		return fmt.Errorf("an override of flag %q: %w", x.Flag, err)
 	}
 	return l.override(r, x)
 }
@@ -119,10 +119,10 @@ func (l *loader) standing(r *reader) error {
 	flag, from := r.Text(), r.Uvarint()
 	var overrides []Override
 	if err := json.Unmarshal(r.Bytes(), &overrides, json.RejectUnknownMembers(true)); err != nil {
-		return fmt.Errorf("what stood beside flag %q: %w", flag, err)
+		return fmt.Errorf("the earlier overrides of flag %q: %w", flag, err)
 	}
 	if l.last == nil || l.last.Key != flag {
-		return fmt.Errorf("what stood beside flag %q does not follow it", flag)
+		return fmt.Errorf("the earlier overrides of flag %q are not stored right after that flag", flag)
 	}
 	s := newStanding(from, overrides)
 	past, _ := l.env.past.Get(flag)
@@ -265,10 +265,10 @@ func (p *past) standing(key string) ([]Override, error) {
 		}
 	}
 	if it, ok := p.env.item(ObjectFlag, key); !ok || it.Created > p.revision {
-		return nil, p.missing(ObjectFlag, key, "it was deleted since, and what stood beside it is not held")
+		return nil, p.missing(ObjectFlag, key, "it was deleted since, and its kills, rollouts and schedules are no longer kept")
 	}
 	if len(past) > 0 {
-		return nil, p.missing(ObjectFlag, key, fmt.Sprintf("what stood beside it is held from revision %d", past[0].from))
+		return nil, p.missing(ObjectFlag, key, fmt.Sprintf("its kills, rollouts and schedules are kept from revision %d", past[0].from))
 	}
 	return nil, nil
 }

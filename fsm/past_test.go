@@ -61,7 +61,7 @@ func TestPastIsBoundedAndSaysSo(t *testing.T) {
 		n.do(fsm.Unkill{Scope: dev, Key: "checkout"})
 	}
 	_, err := n.env().Past("checkout", early)
-	require.ErrorContains(t, err, "what stood beside it is held from revision")
+	require.ErrorContains(t, err, "its kills, rollouts and schedules are kept from revision")
 	require.Equal(t, "off", n.answerAt("checkout", n.index()-1))
 }
 

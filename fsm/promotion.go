@@ -403,7 +403,7 @@ func (p *passage) compiled(s *stepItem) worked {
 	return w
 }
 
-// overridden lists the items that something drives in the target.
+// overridden lists the items that a rollout or an experiment controls in the target.
 func (p *passage) overridden() (keys []string) {
 	for i := range p.steps {
 		s := &p.steps[i]

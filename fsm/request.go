@@ -365,6 +365,7 @@ func (c Refuse) refusal() *Error {
 //
 // The row is part of the Full hash, and so are these words. A refusal that apply makes therefore keeps its text in every release,
 // old words such as seat included: under another text, servers of two releases would seem to have different states.
+// Reword has the words that people read.
 func tell(e *Error) string {
 	b := appendString(nil, clip(e.Op, maxName))
 	b = appendString(b, clip(e.Target, maxName))

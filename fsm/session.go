@@ -186,7 +186,7 @@ func (c SignIn) check() evaluator.Problems {
 	problems = append(problems, checkText("/issuer", c.Issuer, maxName)...)
 	problems = append(problems, checkText("/subject", c.Subject, maxName)...)
 	if c.Kind != TokenAdmin || c.Everywhere || c.ActAs || c.Issuer == "" || c.Subject == "" {
-		problems = append(problems, problem("/kind", "person.grant", "a person acts for themselves, with a token of kind adm in one tenant")...)
+		problems = append(problems, problem("/kind", "person.grant", "a person acts for themselves, with a token of kind admin in one tenant")...)
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Roles)) {
 		if problems = append(problems, checkKey("/roles", key)...); !slices.Contains(Roles(), c.Roles[key]) {

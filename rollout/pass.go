@@ -215,12 +215,12 @@ func (s *session) move(now time.Time, at place, r *fsm.Rollout, d Decision) time
 		if s.controller.Meters != nil {
 			s.controller.Meters.Decided(d.Move)
 		}
-		s.controller.Logger.Info("rollout moved", "rollout", r.ID, "flag", r.Flag, "move", string(d.Move), "rule", d.Rule, "why", d.Why)
+		s.controller.Logger.Info("rollout moved", "rollout", r.ID, "flag", r.Flag, "move", d.Move.Text(), "rule", d.Rule, "why", d.Why)
 		return now // the next step may be due already
 	}
 	span.SetStatus(codes.Error, err.Error())
 	if !expectedRefusal(err) {
-		s.controller.Logger.Warn("a move could not be proposed and will be decided again", "rollout", r.ID, "move", string(d.Move), "error", err)
+		s.controller.Logger.Warn("a move could not be proposed and will be decided again", "rollout", r.ID, "move", d.Move.Text(), "error", err)
 	}
 	return now.Add(retryAfter)
 }

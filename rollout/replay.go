@@ -90,7 +90,7 @@ func (x *Replayed) decide(r *fsm.Rollout) {
 	d := Decide(time.UnixMilli(e.At), r, gatesOf(e))
 	x.Again = &d
 	if d.Move != e.Move || d.Rule != e.Rule || d.Pause != pausedBy(e) {
-		x.doubt("the controller would decide %s by rule %s, but it moved with %s by rule %s", orNothing(d.Move), d.Rule, e.Move, e.Rule)
+		x.doubt("the controller would decide %s by rule %s, but it moved with %s by rule %s", orNothing(d.Move), d.Rule, e.Move.Text(), e.Rule)
 	}
 }
 
@@ -106,7 +106,7 @@ func orNothing(m fsm.Move) string {
 	if m == "" {
 		return "nothing"
 	}
-	return string(m)
+	return m.Text()
 }
 
 // gatesOf is what stood around the rollout when the event's move was decided.

@@ -2,9 +2,9 @@ package rollout
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 )
 
 // Plans are stored with the names of their first release. People may write these instead.
@@ -44,19 +44,8 @@ func writtenNames(problems evaluator.Problems) evaluator.Problems {
 			problems[i].Field = "/" + controls
 		case "/rollbackWindow/landings":
 			problems[i].Field = "/rollbackWindow/" + rollouts
-			if p.Code == "plan.window" {
-				problems[i].Message = "from 1 to 100 rollouts"
-			}
 		}
-		switch p.Code {
-		case "plan.seat":
-			value, _, _ := strings.Cut(p.Message, " is no seat")
-			problems[i].Message = value + " is no part of a flag: write default or rule:ID"
-		case "plan.step": // the log keeps refusals with the words that they had before there were steps of gates
-			problems[i].Message = strings.Replace(p.Message, "approval and analysis", "approval, analysis and gates", 1)
-		case "plan.gates":
-			problems[i].Message = strings.Replace(p.Message, "no gates", "no metrics", 1)
-		}
+		problems[i].Message = fsm.Reword(p.Message)
 	}
 	return problems
 }

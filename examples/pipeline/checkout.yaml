@@ -8,7 +8,7 @@ steps:
   - setWeight: 50
   - hold: 30m
   - setWeight: 100
-  - hold: 15m                      # then it lands
+  - hold: 15m                      # then the rollout completes
 analysis:
   background:
     startingStep: 1

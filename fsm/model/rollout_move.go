@@ -23,6 +23,14 @@ const (
 	MoveStall    Move = "stall"    // note that the deadline passed
 )
 
+// Text is the move as people read it. The log, the API and metrics keep the name that it is stored by.
+func (m Move) Text() string {
+	if m == MoveComplete {
+		return "complete"
+	}
+	return string(m)
+}
+
 // ByController tells whether only the controller makes the move.
 func (m Move) ByController() bool {
 	switch m {

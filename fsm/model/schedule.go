@@ -79,7 +79,7 @@ func DecodeSchedule(record []byte) (*Schedule, error) {
 	return s, nil
 }
 
-// Seat is the place of the flag that the schedule drives.
+// Seat is the place of the flag that the schedule controls.
 func (s *Schedule) Seat() string {
 	switch {
 	case s.Action == ActionEnable, s.Action == ActionDisable:

@@ -38,7 +38,7 @@ func inWords(n *fsm.Notice) (told, error) {
 			return t, fmt.Errorf("notice %s: %w", n.ID, err)
 		}
 	}
-	reason := cmp.Or(data.Why, data.Reason)
+	reason := cmp.Or(fsm.Reword(data.Why), data.Reason)
 	if data.Flag != "" {
 		t.lines = append(t.lines, fmt.Sprintf("Flag %s, now at %s %%", data.Flag, data.Weight))
 	}

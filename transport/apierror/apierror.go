@@ -189,7 +189,7 @@ func Connect(err error, epoch string, revision uint64) *connect.Error {
 
 // sentence is the error as one line for people: what was attempted, on what, and why not.
 func sentence(e *fsm.Error, f failure) string {
-	text := e.Detail
+	text := fsm.Reword(e.Detail)
 	if text == "" {
 		text = f.title
 	}
@@ -289,7 +289,7 @@ func appendProblems(body []byte, problems evaluator.Problems) []byte {
 		body = append(body, `,"code":`...)
 		body = evaluator.String(p.Code).AppendJSON(body)
 		body = append(body, `,"message":`...)
-		body = append(evaluator.String(p.Text()).AppendJSON(body), '}')
+		body = append(evaluator.String(fsm.Reword(p.Text())).AppendJSON(body), '}')
 	}
 	if len(problems) > 0 {
 		body = append(body, ']')

@@ -11,7 +11,7 @@ import (
 )
 
 // Cohorts counts evaluations of flags on a live rollout, by what was served: the numbers that an analysis of the canary
-// needs to know whether it had any traffic. Flags that nothing drives are not counted, so flag keys never become labels
+// needs to know whether it had any traffic. Flags that nothing controls are not counted, so flag keys never become labels
 // on their own.
 type Cohorts struct {
 	total *prometheus.CounterVec

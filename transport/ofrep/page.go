@@ -48,7 +48,7 @@ func newBulkPage(s *evaluator.Snapshot, v caller) *bulkPage {
 		if !v.Sees(flag) {
 			continue
 		}
-		if fixed := flag.Constant(); fixed != nil && fixed.Label == "" { // one with a label is counted by who drives it
+		if fixed := flag.Constant(); fixed != nil && fixed.Label == "" { // one with a label is counted by what controls it
 			text = appendBulkItem(text, first, flag, fixed, s, v)
 			p.fixed[metrics.Counted(fixed.Reason, fixed.ErrorCode)]++
 		} else {

@@ -69,7 +69,7 @@ func changeBodyOf(env *fsm.Environment, c *fsm.Change) changeBody {
 	b := changeBody{ID: c.ID, RequesterID: c.Author.ID, RequesterEmail: c.Author.Email, Environment: env.Key(), Status: c.Status,
 		Title: c.Title, Justification: c.Notes, Targets: []string{}, Approvals: consents(c.Approvals), RequiredApprovals: c.Required,
 		BaseRevision: c.Base, DiffHash: c.Hash, ScheduledAt: instantOrNull(c.NotBefore), CreatedAt: instant(c.CreatedAt),
-		AppliedAt: instantOrNull(c.ExecutedAt), Reason: c.Cause, CorrelationID: c.Correlation, ObjectRevision: c.Revision,
+		AppliedAt: instantOrNull(c.ExecutedAt), Reason: fsm.Reword(c.Cause), CorrelationID: c.Correlation, ObjectRevision: c.Revision,
 		CurrentValue: jsontext.Value("null"), ProposedValue: jsontext.Value("null"), ChangeType: strings.ToUpper(string(c.Kind))}
 	commands := c.Commands()
 	for _, command := range commands {

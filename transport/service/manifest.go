@@ -288,7 +288,7 @@ func restored(env *fsm.Environment, c fsm.Restore) []byte {
 	return nil
 }
 
-// scheduleKey names a schedule by what it drives.
+// scheduleKey names a schedule by what it controls.
 func scheduleKey(flag, rule string) string {
 	if rule == "" {
 		return flag

@@ -126,7 +126,7 @@ func promotionBodyOf(state *fsm.State, env *fsm.Environment, c *fsm.Change) prom
 		ConfigIDs: p.ConfigIDs, FlagIDs: p.FlagIDs, KeyPatterns: p.KeyPatterns, Notes: c.Notes, Items: []itemBody{},
 		Approvals: consents(c.Approvals), RequiredApprovals: c.Required, ScheduledAt: instantOrNull(c.NotBefore), Timezone: c.Zone,
 		CreatedBy: person(c.Author), CreatedAt: instant(c.CreatedAt), ExecutedAt: instantOrNull(c.ExecutedAt), CorrelationID: c.Correlation,
-		Warnings: []string{}, Stale: state.Stale(env, c), Reason: c.Cause, Revision: c.Revision}
+		Warnings: []string{}, Stale: state.Stale(env, c), Reason: fsm.Reword(c.Cause), Revision: c.Revision}
 	if len(c.Undo) > 0 {
 		b.RollbackRequests = consents(c.Undo)
 	}
@@ -138,6 +138,9 @@ func promotionBodyOf(state *fsm.State, env *fsm.Environment, c *fsm.Change) prom
 	}
 	if v := p.Validation; v != nil {
 		b.Validation = &validationBody{v.Valid, instant(v.At), v.SourceRevision, v.TargetRevision, v.Hash, append([]fsm.Finding{}, v.Findings...)}
+		for i, f := range v.Findings {
+			b.Validation.Findings[i].Message = fsm.Reword(f.Message)
+		}
 	}
 	return b
 }

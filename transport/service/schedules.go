@@ -127,7 +127,7 @@ type scheduleForm struct {
 	Flag        string            `json:"flagId"`
 	Environment string            `json:"environment"`
 	Name        string            `json:"name"`
-	Rule        string            `json:"rule"` // the rule that it drives; empty: the default
+	Rule        string            `json:"rule"` // the rule that it controls; empty: the default
 	Action      string            `json:"action"`
 	Value       *evaluator.Value  `json:"targetValue"`
 	Percentage  *float64          `json:"targetPercentage"`

@@ -11,7 +11,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		Id: c.ID, Kind: string(c.Kind), Status: string(c.Status), Environment: env.Key(), Title: c.Title, Notes: c.Notes,
 		Author: EncodeActor(c.Author), Approvals: encodeConsents(c.Approvals), RequiredApprovals: int32(c.Required),
 		BaseRevision: c.Base, DiffHash: c.Hash, CreatedAt: millis(c.CreatedAt), ScheduledAt: later(c.NotBefore), Timezone: c.Zone,
-		ExecutedAt: later(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: c.Cause, CorrelationId: c.Correlation,
+		ExecutedAt: later(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: fsm.Reword(c.Cause), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.Moves(),
 	}
 	if detail {
@@ -28,14 +28,14 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		ConfigIds: p.ConfigIDs, FlagIds: p.FlagIDs, KeyPatterns: p.KeyPatterns, Notes: c.Notes, Approvals: encodeConsents(c.Approvals),
 		RequiredApprovals: int32(c.Required), ScheduledAt: later(c.NotBefore), Timezone: c.Zone, CreatedBy: EncodeActor(c.Author),
 		CreatedAt: millis(c.CreatedAt), ExecutedAt: later(c.ExecutedAt), ExecutedRevision: c.Executed, CorrelationId: c.Correlation,
-		Revision: c.Revision, Stale: state.Stale(env, c), Cause: c.Cause, Allowed: c.Moves(), RollbackRequests: encodeConsents(c.Undo),
+		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause), Allowed: c.Moves(), RollbackRequests: encodeConsents(c.Undo),
 	}
 	if v := p.Validation; v != nil {
 		m.Validation = &hoistv1.PromotionValidation{Valid: v.Valid, At: millis(v.At), SourceRevision: v.SourceRevision,
 			TargetRevision: v.TargetRevision, DiffHash: v.Hash}
 		for _, f := range v.Findings {
 			m.Validation.Findings = append(m.Validation.Findings, &hoistv1.PromotionFinding{
-				Severity: f.Severity, Code: f.Code, Kind: string(f.Kind), Key: f.Key, Message: f.Message})
+				Severity: f.Severity, Code: f.Code, Kind: string(f.Kind), Key: f.Key, Message: fsm.Reword(f.Message)})
 		}
 	}
 	if detail {

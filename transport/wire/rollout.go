@@ -20,7 +20,7 @@ import (
 func EncodeRollout(env *fsm.Environment, r *fsm.Rollout, detail bool) (*hoistv1.Rollout, error) {
 	m := &hoistv1.Rollout{
 		Id: r.ID, Name: r.Name, Environment: env.Key(), Flag: r.Flag, Seat: r.Seat, Candidate: r.Candidate, Stable: r.Stable,
-		Phase: string(r.Phase), Reason: string(r.Reason), Cause: r.Cause, NeedsHuman: r.NeedsHuman(), Attempt: int32(r.Attempt),
+		Phase: string(r.Phase), Reason: string(r.Reason), Cause: fsm.Reword(r.Cause), NeedsHuman: r.NeedsHuman(), Attempt: int32(r.Attempt),
 		Step: int32(r.Step), Weight: percent(r.Weight), Rings: r.Rings, CreatedAt: millis(r.CreatedAt), Since: millis(r.Since),
 		HoldEnd: later(r.HoldEnd), EndedAt: later(r.EndedAt), By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
 		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: steps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
@@ -175,7 +175,7 @@ func encodeMetric(by *fsm.Metric, s *fsm.MetricState) *hoistv1.RolloutMetric {
 func encodeEvent(r *fsm.Rollout, e *fsm.Event) *hoistv1.RolloutEvent {
 	m := &hoistv1.RolloutEvent{Seq: e.Seq, Revision: e.Revision, At: millis(e.At), Kind: e.Kind, Move: string(e.Move),
 		Actor: EncodeActor(e.Actor), Attempt: int32(e.Attempt), From: int32(e.From), Step: int32(e.Step), Weight: percent(e.Weight),
-		Phase: string(e.Phase), Reason: string(cmp.Or(e.Added, e.Pause)), Rule: e.Rule, Why: e.Why, Override: e.Override}
+		Phase: string(e.Phase), Reason: string(cmp.Or(e.Added, e.Pause)), Rule: e.Rule, Why: fsm.Reword(e.Why), Override: e.Override}
 	if e.Was != nil && e.Step != e.From {
 		m.Gates = encodeGates(e.Was.Gates)
 	}

@@ -25,7 +25,7 @@ func EncodeSchedule(environment string, x fsm.Override) *hoistv1.Schedule {
 		m.TargetValue = structpb.NewStringValue(s.Variant)
 	}
 	for _, run := range x.Progress.Runs {
-		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{Due: instant(run.At), At: millis(run.Time), Revision: run.Revision, Skipped: int32(run.Skipped), Why: run.Why})
+		m.Runs = append(m.Runs, &hoistv1.ScheduleRun{Due: instant(run.At), At: millis(run.Time), Revision: run.Revision, Skipped: int32(run.Skipped), Why: fsm.Reword(run.Why)})
 	}
 	return m
 }

@@ -70,7 +70,7 @@ func showRolloutLog(ctx context.Context, a *command.App, n *remote.Node, id stri
 		case x == nil:
 			line(row.GetRow().GetVerb(), "", "", "the record is not kept on this server")
 		case x.Event != nil:
-			line(x.Event.Kind, fmt.Sprint(x.Event.Step), x.Event.Weight.String(), x.Event.Why)
+			line(x.Event.Kind, fmt.Sprint(x.Event.Step), x.Event.Weight.String(), fsm.Reword(x.Event.Why))
 		default:
 			for _, m := range x.Measured {
 				line("measured", fmt.Sprint(m.Step), m.Weight.String(), fmt.Sprintf("run %d, %s: %s %s", m.Run, m.Metric, shownAnswer(&m.Measurement), m.Measurement.Verdict))
@@ -148,7 +148,7 @@ func (x *account) event(record *fsm.RolloutRecord) {
 		fmt.Fprintf(x.out, ", rule %s", e.Rule)
 	}
 	if e.Why != "" {
-		fmt.Fprintf(x.out, ": %s", e.Why)
+		fmt.Fprintf(x.out, ": %s", fsm.Reword(e.Why))
 	}
 	fmt.Fprintln(x.out)
 	if x.verifier == nil {
@@ -160,7 +160,7 @@ func (x *account) event(record *fsm.RolloutRecord) {
 	for _, again := range rollout.Replay(x.verifier.Plan, nil, []*fsm.Event{e}) {
 		if again.Again != nil && len(again.Doubts) == 0 {
 			x.moves++
-			fmt.Fprintf(x.out, "    decided again: %s by rule %s\n", again.Again.Move, again.Again.Rule)
+			fmt.Fprintf(x.out, "    decided again: %s by rule %s\n", again.Again.Move.Text(), again.Again.Rule)
 		}
 		for _, doubt := range again.Doubts {
 			x.doubt("%s", doubt)

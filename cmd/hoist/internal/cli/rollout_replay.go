@@ -100,7 +100,7 @@ func showReplayed(a *command.App, x *rollout.Replayed) {
 	a.Print("%s  %-11s step %d at %s", time.UnixMilli(e.At).Local().Format(time.DateTime), e.Kind, e.Step, e.Weight)
 	switch {
 	case x.Again != nil && len(x.Doubts) == 0:
-		a.Print("  again %s by %s", x.Again.Move, x.Again.Rule)
+		a.Print("  decided again: %s by rule %s", x.Again.Move.Text(), x.Again.Rule)
 	case e.Rule == "":
 		a.Print("  %s", by(&hoistv1.Actor{Kind: string(e.Actor.Kind), Id: e.Actor.ID}))
 	}
@@ -111,11 +111,11 @@ func showReplayed(a *command.App, x *rollout.Replayed) {
 	if x.Other == nil || x.Again != nil && x.Other.Move == x.Again.Move && x.Other.Pause == x.Again.Pause || x.Again == nil && x.Other.Move == "" {
 		return
 	}
-	move := string(x.Other.Move)
+	move := x.Other.Move.Text()
 	if move == "" {
 		move = "nothing"
 	}
-	a.Print("    by the other plan: %s by %s: %s\n", move, x.Other.Rule, x.Other.Why)
+	a.Print("    by the other plan: %s by rule %s: %s\n", move, x.Other.Rule, x.Other.Why)
 	if len(x.Notes) > 0 {
 		a.Print("      (%s)\n", strings.Join(x.Notes, "; "))
 	}

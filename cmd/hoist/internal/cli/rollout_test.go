@@ -30,7 +30,7 @@ func TestPipelineCodesOfARollout(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))
 	require.Equal(t, "paused", r.Verdict)
 	require.InDelta(t, 10, r.Weight, 0)
-	refuses(t, failure.ExitConflict, "belongs to rollout/"+r.Rollout, "rollout", "start", "-f", quick)
+	refuses(t, failure.ExitConflict, "rollout/"+r.Rollout+" controls the default", "rollout", "start", "-f", quick)
 	require.Contains(t, does(t, "rollout", "abort", r.Rollout, "--reason", "test"), "aborted at revision")
 	require.Contains(t, does(t, "rollout", "abort", r.Rollout), "already so")
 	refuses(t, failure.ExitRolledBack, "was aborted: test", "rollout", "status", r.Rollout, "--wait")
@@ -122,10 +122,10 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondit
 	var r record
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &r))
 	told := does(t, "rollout", "replay", r.Rollout)
-	require.Contains(t, told, "again rollback by D2")
+	require.Contains(t, told, "decided again: rollback by rule D2")
 	require.Contains(t, told, "the chain of the records is whole")
 	require.NotContains(t, told, "doubt")
-	require.Contains(t, does(t, "rollout", "replay", r.Rollout, "--policy", plan("0.5")), "by the other plan: nothing by D7")
+	require.Contains(t, does(t, "rollout", "replay", r.Rollout, "--policy", plan("0.5")), "by the other plan: nothing by rule D7")
 	refuses(t, failure.ExitFailed, "it has 1 steps", "rollout", "replay", r.Rollout, "--policy", planFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
 	refuses(t, failure.ExitNotFound, "no such rollout", "rollout", "replay", "none")
 }

@@ -99,7 +99,7 @@ func newEventMeter(registry *prometheus.Registry) (collector.Meters, error) {
 		return nil, nil //nolint:nilnil // nothing is measured
 	}
 	m := eventMeter{prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "hoist_events_total", Help: "Exposures and outcomes that this node took, by what became of them."}, []string{"result"})}
+		Name: "hoist_events_total", Help: "Exposures and outcomes that this server took, by what became of them."}, []string{"result"})}
 	for _, r := range collector.Results() { // a series that appears late looks like a jump
 		m.WithLabelValues(string(r))
 	}

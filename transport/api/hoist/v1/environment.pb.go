@@ -134,7 +134,7 @@ type EnvironmentPolicy struct {
 	Approvers []string `protobuf:"bytes,2,rep,name=approvers,proto3" json:"approvers,omitempty"`
 	// Environments that may be promoted here.
 	AllowFrom []string `protobuf:"bytes,3,rep,name=allow_from,json=allowFrom,proto3" json:"allow_from,omitempty"`
-	// Declarations change through a Change only.
+	// Flags and segments change only through change requests and promotions.
 	Protected bool `protobuf:"varint,4,opt,name=protected,proto3" json:"protected,omitempty"`
 	// Most that the share of a variant may rise in one move, in percent.
 	MaxStep float64 `protobuf:"fixed64,5,opt,name=max_step,json=maxStep,proto3" json:"max_step,omitempty"`

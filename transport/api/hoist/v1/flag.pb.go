@@ -476,7 +476,7 @@ type Split struct {
 	Hash string `protobuf:"bytes,3,opt,name=hash,proto3" json:"hash,omitempty"`
 	// The variant for contexts without a bucketing key.
 	Missing string `protobuf:"bytes,4,opt,name=missing,proto3" json:"missing,omitempty"`
-	// Thousandths of a percent; they sum to 100000.
+	// Thousandths of a percent: 50000 is 50 %. They add up to 100 %.
 	Weights []*Weight `protobuf:"bytes,5,rep,name=weights,proto3" json:"weights,omitempty"`
 	// Written by the server: which pieces of the hash space each variant owns.
 	Ranges        []*Range `protobuf:"bytes,6,rep,name=ranges,proto3" json:"ranges,omitempty"`
@@ -827,9 +827,9 @@ type FlagState struct {
 	Revision        uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	CreatedRevision uint64                 `protobuf:"varint,3,opt,name=created_revision,json=createdRevision,proto3" json:"created_revision,omitempty"`
 	UpdatedAt       *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
-	// What sits beside the declaration, a kill switch for example.
+	// Overrides of the flag: its kill switch, rollouts, experiments and schedules.
 	Exposures []*Exposure `protobuf:"bytes,5,rep,name=exposures,proto3" json:"exposures,omitempty"`
-	// True when an exposure of the kill switch is among them.
+	// True when the kill switch is among them.
 	Killed bool `protobuf:"varint,6,opt,name=killed,proto3" json:"killed,omitempty"`
 	// Worth a look, never refused.
 	Findings      []*Problem `protobuf:"bytes,7,rep,name=findings,proto3" json:"findings,omitempty"`
@@ -916,10 +916,10 @@ func (x *FlagState) GetFindings() []*Problem {
 	return nil
 }
 
-// Exposure is what a kill switch puts beside a declared flag.
+// Exposure is an override: it changes what a flag serves without editing the flag. It is no ExposureEvent.
 type Exposure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Who owns it: kill.
+	// What made it: kill, or a rollout, experiment or schedule, such as rollout/checkout-42.
 	Owner         string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"`
 	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
 	At            *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`

@@ -23,14 +23,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Rollout is one change on its way.
+// Rollout gives a variant to a growing share of users, step by step.
 type Rollout struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Id          string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Environment string                 `protobuf:"bytes,3,opt,name=environment,proto3" json:"environment,omitempty"`
 	Flag        string                 `protobuf:"bytes,4,opt,name=flag,proto3" json:"flag,omitempty"`
-	// "default" or "rule:ID".
+	// What of the flag it controls: "default" or "rule:ID".
 	Seat      string `protobuf:"bytes,5,opt,name=seat,proto3" json:"seat,omitempty"`
 	Candidate string `protobuf:"bytes,6,opt,name=candidate,proto3" json:"candidate,omitempty"`
 	Stable    string `protobuf:"bytes,7,opt,name=stable,proto3" json:"stable,omitempty"`
@@ -45,7 +45,7 @@ type Rollout struct {
 	Attempt    int32  `protobuf:"varint,12,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// Index in steps; their number when the last is done.
 	Step int32 `protobuf:"varint,13,opt,name=step,proto3" json:"step,omitempty"`
-	// Share of the candidate at the seat, in percent.
+	// Share of the candidate in the default or rule that it controls, in percent.
 	Weight float64 `protobuf:"fixed64,14,opt,name=weight,proto3" json:"weight,omitempty"`
 	// Audiences that have the candidate besides.
 	Rings     []string               `protobuf:"bytes,15,rep,name=rings,proto3" json:"rings,omitempty"`
@@ -1725,7 +1725,7 @@ type StartRolloutRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	// The plan in YAML or JSON.
 	Plan string `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`
-	// Replace a live rollout on the seat.
+	// Replace a live rollout that controls the same default or rule.
 	Supersede     bool          `protobuf:"varint,3,opt,name=supersede,proto3" json:"supersede,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1792,7 +1792,7 @@ func (x *StartRolloutRequest) GetWrite() *WriteOptions {
 
 type StartRolloutResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unset when the seat already serves the target.
+	// Unset when the flag serves the target already.
 	Rollout *Rollout `protobuf:"bytes,1,opt,name=rollout,proto3" json:"rollout,omitempty"`
 	// What is allowed and probably not meant.
 	Warnings      []string `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
@@ -2173,7 +2173,7 @@ type ListRolloutsRequest struct {
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	// Only those of this flag.
 	Flag string `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
-	// Only those that still own their seat.
+	// Only those that have not ended.
 	Live          bool         `protobuf:"varint,3,opt,name=live,proto3" json:"live,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields

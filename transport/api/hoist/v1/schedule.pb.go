@@ -46,7 +46,7 @@ type Schedule struct {
 	Cron string `protobuf:"bytes,11,opt,name=cron,proto3" json:"cron,omitempty"`
 	// IANA name, for example Europe/Berlin.
 	Timezone string `protobuf:"bytes,12,opt,name=timezone,proto3" json:"timezone,omitempty"`
-	// One-time: write the declaration instead of standing beside it.
+	// Of a one-time schedule: make it permanent, by editing the flag instead of overriding it.
 	Land     bool              `protobuf:"varint,13,opt,name=land,proto3" json:"land,omitempty"`
 	Metadata map[string]string `protobuf:"bytes,14,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// waiting, active, paused, suspended (its flag was killed) or ended. Set by the server, like everything below.

@@ -28,14 +28,14 @@ type Token struct {
 	// The third part of its text.
 	Id     string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Tenant string `protobuf:"bytes,2,opt,name=tenant,proto3" json:"tenant,omitempty"`
-	// adm, srv, cli, edg or brk.
+	// adm (admin), srv (server), cli (client), edg (edge) or brk (break-glass).
 	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// None: every environment of the tenant.
 	Environments []string `protobuf:"bytes,5,rep,name=environments,proto3" json:"environments,omitempty"`
 	// For every tenant and the cluster itself.
 	Everywhere bool `protobuf:"varint,6,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
-	// viewer, editor, approver, operator or admin; of adm tokens only.
+	// viewer, editor, approver, operator or admin; of admin tokens only.
 	Role   string   `protobuf:"bytes,7,opt,name=role,proto3" json:"role,omitempty"`
 	Groups []string `protobuf:"bytes,8,rep,name=groups,proto3" json:"groups,omitempty"`
 	// The user it belongs to and acts as.

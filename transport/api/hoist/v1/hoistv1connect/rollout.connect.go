@@ -61,21 +61,21 @@ const (
 
 // RolloutServiceClient is a client for the hoist.v1.RolloutService service.
 type RolloutServiceClient interface {
-	// Starts a rollout and carries out its first step. A seat that already serves the target starts nothing: no rollout.
+	// Starts a rollout and carries out its first step. Where the flag serves the target already, nothing starts.
 	Start(context.Context, *v1.StartRolloutRequest) (*v1.StartRolloutResponse, error)
 	Get(context.Context, *v1.GetRolloutRequest) (*v1.GetRolloutResponse, error)
 	// The newest first.
 	List(context.Context, *v1.ListRolloutsRequest) (*v1.ListRolloutsResponse, error)
-	// Makes one move by a person's will.
+	// Pauses, resumes, promotes or otherwise steers a rollout.
 	Move(context.Context, *v1.MoveRolloutRequest) (*v1.MoveRolloutResponse, error)
 	// Sends the rollout now and after each change of it, until it has ended.
 	Watch(context.Context, *v1.WatchRolloutRequest) (*connect.ServerStreamForClient[v1.WatchRolloutResponse], error)
 	// Reads what the node keeps of a rollout, also of one that the state forgot: every event with what it was decided on, and
 	// every measurement with the provider's answer. The newest first. A node without a data directory keeps nothing.
 	History(context.Context, *v1.RolloutHistoryRequest) (*v1.RolloutHistoryResponse, error)
-	// Takes every rollout of the environment away, with everything else that stands beside a declaration but kill switches.
+	// Aborts every rollout of the environment, pauses its experiments and suspends its schedules. Kills stay.
 	KillAll(context.Context, *v1.KillRolloutsRequest) (*v1.KillRolloutsResponse, error)
-	// Stops every start, advance and landing of the environment; aborts and kills stay free.
+	// Stops every start, step and completion of rollouts in the environment; aborts and kills still work.
 	Freeze(context.Context, *v1.FreezeRequest) (*v1.FreezeResponse, error)
 	// Ends the freeze; every hold ends later by the time it was frozen.
 	Unfreeze(context.Context, *v1.UnfreezeRequest) (*v1.FreezeResponse, error)
@@ -277,21 +277,21 @@ func (c *rolloutServiceClient) GetBudget(ctx context.Context, req *v1.GetBudgetR
 
 // RolloutServiceHandler is an implementation of the hoist.v1.RolloutService service.
 type RolloutServiceHandler interface {
-	// Starts a rollout and carries out its first step. A seat that already serves the target starts nothing: no rollout.
+	// Starts a rollout and carries out its first step. Where the flag serves the target already, nothing starts.
 	Start(context.Context, *v1.StartRolloutRequest) (*v1.StartRolloutResponse, error)
 	Get(context.Context, *v1.GetRolloutRequest) (*v1.GetRolloutResponse, error)
 	// The newest first.
 	List(context.Context, *v1.ListRolloutsRequest) (*v1.ListRolloutsResponse, error)
-	// Makes one move by a person's will.
+	// Pauses, resumes, promotes or otherwise steers a rollout.
 	Move(context.Context, *v1.MoveRolloutRequest) (*v1.MoveRolloutResponse, error)
 	// Sends the rollout now and after each change of it, until it has ended.
 	Watch(context.Context, *v1.WatchRolloutRequest, *connect.ServerStream[v1.WatchRolloutResponse]) error
 	// Reads what the node keeps of a rollout, also of one that the state forgot: every event with what it was decided on, and
 	// every measurement with the provider's answer. The newest first. A node without a data directory keeps nothing.
 	History(context.Context, *v1.RolloutHistoryRequest) (*v1.RolloutHistoryResponse, error)
-	// Takes every rollout of the environment away, with everything else that stands beside a declaration but kill switches.
+	// Aborts every rollout of the environment, pauses its experiments and suspends its schedules. Kills stay.
 	KillAll(context.Context, *v1.KillRolloutsRequest) (*v1.KillRolloutsResponse, error)
-	// Stops every start, advance and landing of the environment; aborts and kills stay free.
+	// Stops every start, step and completion of rollouts in the environment; aborts and kills still work.
 	Freeze(context.Context, *v1.FreezeRequest) (*v1.FreezeResponse, error)
 	// Ends the freeze; every hold ends later by the time it was frozen.
 	Unfreeze(context.Context, *v1.UnfreezeRequest) (*v1.FreezeResponse, error)

@@ -30,15 +30,15 @@ func newMetrics() *metrics {
 			Name: "hoist_unknown_outcome_total",
 			Help: "Writes whose caller was told that the outcome is unknown. If it grows without changes of the leader, look at the network between servers."}),
 		fenced: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "hoist_fenced_total", Help: "Steps of a former leader that were refused. Nothing to do: this keeps a server that was cut off from deciding."}),
+			Name: "hoist_fenced_total", Help: "Moves of a former leader that were refused. Nothing to do: this keeps a server that was cut off from deciding."}),
 		abandoned: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "hoist_raft_abandoned_futures", Help: "Operations inside raft whose caller has left. If it does not return to 0, the disk hangs: restart the server."}),
+			Name: "hoist_raft_abandoned_futures", Help: "Operations inside raft whose caller stopped waiting. If it does not return to 0, the disk hangs: restart the server."}),
 		offset: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "hoist_clock_offset_seconds",
 			Help: "Median of the peers' wall clocks minus this server's. Beyond 1 s repair the time synchronisation: schedules follow the leader's clock."}),
 		restarts: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "hoist_raft_restarts_total",
-			Help: "Times raft was started anew inside this process, because its log had parted from the leader's. More than one after a fault: check the disk."}),
+			Help: "Times raft was started anew inside this process, because its log differed from the leader's. More than one after a fault: check the disk."}),
 	}
 }
 

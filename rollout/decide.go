@@ -61,7 +61,7 @@ const (
 func Decide(now time.Time, r *fsm.Rollout, g Gates) Decision {
 	c := &choice{now: now.UnixMilli(), r: r, gates: g, deadline: deadline(r)}
 	if !r.Phase.Live() {
-		return Decision{Rule: "D1", Why: "it is " + string(r.Phase) + ", which is the end"}
+		return Decision{Rule: "D1", Why: "it has ended: " + string(r.Phase)}
 	}
 	c.observe()
 	// The order is the priority: going back, then reasons to wait, then going forward. Only proven stands before the rule that waits for
@@ -131,7 +131,7 @@ func (c *choice) observe() {
 		c.stuck = c.since(r.Since) + expected(s.Analysis.Metrics)
 	}
 	if c.stuck > 0 && c.now-c.stuck > c.deadline {
-		c.add(Stalled, "it has tried to go on for %s", fsm.Duration(c.now-c.stuck))
+		c.add(Stalled, "it has made no progress for %s", fsm.Duration(c.now-c.stuck))
 	} else if r.Stalled {
 		c.add(Stalled, "its deadline passed in this step")
 	}
@@ -199,7 +199,7 @@ func (c *choice) run(phases ...fsm.RunPhase) (*fsm.Run, *fsm.MetricState) {
 func (c *choice) failed() (Decision, bool) {
 	run, m := c.run(fsm.RunFailed, fsm.RunError)
 	if run == nil && c.blamed() {
-		return Decision{Move: fsm.MoveRollback, Rule: "D2", Why: "the error budget burns since its last raise, and nothing tells its users from the others: " +
+		return Decision{Move: fsm.MoveRollback, Rule: "D2", Why: "the error budget burns since its last raise, and no metric can rule this rollout out as the cause: " +
 			c.gates.Burn.Numbers}, true
 	}
 	if run == nil {
@@ -251,7 +251,7 @@ func (c *choice) overdue() (Decision, bool) {
 	if c.stuck == 0 || c.now-c.stuck <= c.deadline {
 		return Decision{}, false
 	}
-	why := fmt.Sprintf("it has tried to go on for %s, longer than the progress deadline of %s", fsm.Duration(c.now-c.stuck), fsm.Duration(c.deadline))
+	why := fmt.Sprintf("it has made no progress for %s, longer than the progress deadline of %s", fsm.Duration(c.now-c.stuck), fsm.Duration(c.deadline))
 	switch c.r.Plan().OnDeadline {
 	case fsm.OnRollback:
 		return Decision{Move: fsm.MoveRollback, Rule: "D3", Why: why}, true
@@ -319,7 +319,7 @@ func (c *choice) blocked() (Decision, bool) {
 		return Decision{Rule: "D6", Why: "the error budget of its environment burns: " + c.gates.Burn.Numbers, Wake: c.measure()}, true
 	}
 	if f == nil && c.gates.Proxies != "" && (c.r.StepDone(c.now) || c.r.Proven()) {
-		return Decision{Rule: "D6", Why: "people are not sent where its flag says: " + c.gates.Proxies, Wake: c.measure()}, true
+		return Decision{Rule: "D6", Why: "proxies do not follow its flag yet: " + c.gates.Proxies, Wake: c.measure()}, true
 	}
 	if f == nil {
 		return Decision{}, false

@@ -182,7 +182,7 @@ func (e *edge) Current(context.Context) error {
 }
 
 func (e *edge) Past(fsm.Scope, string, uint64) (*evaluator.Snapshot, error) {
-	return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Op: "look back", Detail: "an edge does not hold the past; ask a server"}
+	return nil, &fsm.Error{Kind: apierror.KindUnimplemented, Op: "look back", Detail: "an edge keeps no older revisions; ask a server"}
 }
 
 func (e *edge) Preview(fsm.Scope, source.Draft) (before, after *evaluator.Snapshot, err error) {

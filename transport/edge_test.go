@@ -79,7 +79,7 @@ func TestEdgeSaysWhatItIsNot(t *testing.T) {
 	require.Contains(t, other.body, "this edge follows default/dev only")
 	past := post(t, edge+"/hoist.v1.EvaluationService/Explain", `{"key":"theme","at":"1"}`)
 	require.Equal(t, http.StatusNotImplemented, past.status)
-	require.Contains(t, past.body, "does not hold the past")
+	require.Contains(t, past.body, "keeps no older revisions")
 	exact := post(t, edge+"/hoist.v1.EvaluationService/Evaluate", `{"key":"theme","read":{"consistency":"CONSISTENCY_LINEARIZABLE"}}`)
 	require.Equal(t, 400, exact.status)
 	require.Contains(t, exact.body, "min_revision")

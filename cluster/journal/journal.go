@@ -62,7 +62,7 @@ type Journal struct {
 }
 
 // ErrFull means that the files take all the room that they may.
-var ErrFull = errors.New("the events that wait on this disk take all their room")
+var ErrFull = errors.New("the files of events on this disk have reached their size limit")
 
 // Open reads which files there are, and begins to copy those of other servers.
 func Open(cfg Config) (*Journal, error) {

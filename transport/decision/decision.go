@@ -101,7 +101,7 @@ func (h *Handler) scope(header http.Header) (scope fsm.Scope, client bool, err e
 		return scope, false, err
 	}
 	if kind := token.Record.Kind; kind != fsm.TokenServer && kind != fsm.TokenClient {
-		return scope, false, &fsm.Error{Kind: fsm.KindDenied, Op: fsm.VerbEvaluate, Detail: "a proxy needs a token of a server: hoist token create --kind server"}
+		return scope, false, &fsm.Error{Kind: fsm.KindDenied, Op: fsm.VerbEvaluate, Detail: "a proxy needs a token of kind server: hoist token create --kind server"}
 	}
 	return token.Scope, token.Client, auth.Caller{Token: token}.Meter()
 }

@@ -72,7 +72,7 @@ func New(registry prometheus.Registerer, version string) (*Set, error) {
 			Name: "hoist_stream_lag_revisions", Help: "How many revisions a follower was behind when it was given a difference. Many: it reads slowly, or was away.",
 			Buckets: []float64{0, 1, 2, 5, 10, 50, 250, 1000, 10000}}),
 		propagation: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "hoist_propagation_seconds", Help: "From the leader's stamp on a change to the stage, by the clocks of both. If it is long, compare the clocks first, then the load.",
+			Name: "hoist_propagation_seconds", Help: "Time from the leader's write until the stage on this server, by the clocks of both. If it is long, compare the clocks first, then the load.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14)}, []string{"stage"}),
 	}
 	m.OFREPDuration = m.duration.WithLabelValues(OFREP.String())

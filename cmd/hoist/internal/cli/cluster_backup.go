@@ -182,7 +182,7 @@ func tellTokens(ctx context.Context, a *command.App, n *remote.Node, backup *fsm
 	for _, t := range []struct {
 		what string
 		list []*fsm.Token
-	}{{"these tokens do not count now, and count again after the restore; then revoke those that should not", revived}, {"these tokens are not in the backup, and end", ended}} {
+	}{{"these tokens are not valid now, and are valid again after the restore; then revoke those that should not be", revived}, {"these tokens are not in the backup, and stop working", ended}} {
 		if len(t.list) > 0 {
 			a.Talk("%s:", t.what)
 		}

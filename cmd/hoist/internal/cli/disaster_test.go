@@ -33,7 +33,7 @@ func TestABackupOfAFollowerIsRestoredThroughAnyNode(t *testing.T) {
 	does(t, "cluster", "backup", later)
 
 	asked := refuses(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", path)
-	require.Regexp(t, "(?s)count again after the restore.*server token \"leaver\" of .*not in the backup, and end.*server token \"newcomer\" of ", asked.Stderr)
+	require.Regexp(t, "(?s)valid again after the restore.*server token \"leaver\" of .*not in the backup, and stop working.*server token \"newcomer\" of ", asked.Stderr)
 	does(t, "flag", "get", "lost")
 	require.Contains(t, does(t, "cluster", "restore", path, "--yes", "--addr", children[1].HTTP), "verified on node-")
 	for _, c := range children {
@@ -41,7 +41,7 @@ func TestABackupOfAFollowerIsRestoredThroughAnyNode(t *testing.T) {
 		refuses(t, failure.ExitNotFound, "lost", "flag", "get", "lost", "--addr", c.HTTP)
 	}
 	asked = refuses(t, failure.ExitFailed, "nothing was changed", "cluster", "restore", later)
-	require.Regexp(t, "(?s)count again after the restore.*server token \"newcomer\" of ", asked.Stderr, "nobody knows it now")
+	require.Regexp(t, "(?s)valid again after the restore.*server token \"newcomer\" of ", asked.Stderr, "nobody knows it now")
 	does(t, "flag", "create", "after", "--wait")
 	require.Contains(t, does(t, "doctor"), "3 servers: can lose 1 more server")
 

@@ -22,7 +22,7 @@ func envPolicyCommand(a *command.App) *cobra.Command {
 	var approvals int32
 	c := &cobra.Command{
 		Use: "policy", Annotations: command.Subject("ENV", "env"), Short: "Show or change the rules of an environment: approvals, protection, largest step",
-		Long: `Show the policy of an environment, or change what the options name. By default the first environment needs no approval and every other one;
+		Long: `Show the policy of an environment, or change what the options name. By default the first environment needs no approval and the others need one;
 each takes promotions from the one before it; and production is protected: its flags change through change requests and promotions only.
 Kill switches and aborts always work, everywhere.`,
 		Example: "  hoist env policy -e production\n  hoist env policy -e production --approvals 2 --approvers release-managers\n" +

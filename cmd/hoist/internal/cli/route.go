@@ -43,7 +43,7 @@ the flag is killed or disabled.`,
 	}
 	f := c.Flags()
 	f.StringVar(&r.Flag, "flag", "", "the flag that decides")
-	f.StringVar(&r.User, "user", "", "where a request says whose it is: a header such as X-User, or a cookie such as cookie:uid")
+	f.StringVar(&r.User, "user", "", "where a request names its user: a header such as X-User, or a cookie such as cookie:uid")
 	f.StringVar(&to, "to", "", "a target for each variant, as the proxy calls it: stable=shop-v1,canary=shop-v2")
 	f.StringArrayVar(&matches, "match", nil, "HEADER=VALUE:VARIANT or cookie:NAME=VALUE:VARIANT; repeat for more")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
@@ -210,8 +210,8 @@ func routeGetCommand(a *command.App) *cobra.Command {
 
 func routeStatusCommand(a *command.App) *cobra.Command {
 	c := &cobra.Command{
-		Use: "status KEY", Short: "Show what each proxy makes of a route", Args: command.Takes("KEY"), Example: "  hoist route status shop",
-		Long: `Show who is to go where, and what each proxy does: the split as it was read back from it, and what is the matter if that is another one.
+		Use: "status KEY", Short: "Show the wanted split of a route, and the one at each proxy", Args: command.Takes("KEY"), Example: "  hoist route status shop",
+		Long: `Show who is to go where, and what each proxy does: the split as it was read back from it, and the reason if it differs.
 
 KEEPS is "people" where everybody is on the same side as in the SDKs, "sessions" where the proxy remembers a side of its own choice, and "share"
 where only the shares are right.`,

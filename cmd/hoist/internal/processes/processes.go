@@ -160,7 +160,7 @@ func (c *Server) Alive() error {
 	c.mu.Unlock()
 	select {
 	case <-exited:
-		return failure.New("", "%s has ended by itself; its last words:\n%s", c.Name, lastLines(filepath.Join(c.Dir, "log"), 5))
+		return failure.New("", "%s has ended by itself; the end of its log:\n%s", c.Name, lastLines(filepath.Join(c.Dir, "log"), 5))
 	default:
 		return nil
 	}

@@ -295,7 +295,7 @@ func (x *ListAuditResponse) GetPosition() *Position {
 	return nil
 }
 
-// AuditRow is one row of the chained change log.
+// AuditRow is one row of the audit log.
 type AuditRow struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Seq         uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
@@ -313,7 +313,7 @@ type AuditRow struct {
 	Reason string `protobuf:"bytes,12,opt,name=reason,proto3" json:"reason,omitempty"`
 	// SHA-256 over the previous row's hash and this row.
 	Hash string `protobuf:"bytes,13,opt,name=hash,proto3" json:"hash,omitempty"`
-	// What the caller called its whole undertaking.
+	// X-Correlation-ID of the request, which ties several writes together.
 	CorrelationId string `protobuf:"bytes,14,opt,name=correlation_id,json=correlationId,proto3" json:"correlation_id,omitempty"`
 	// Who agreed, separated by commas.
 	Approvals     string `protobuf:"bytes,15,opt,name=approvals,proto3" json:"approvals,omitempty"`

@@ -1889,7 +1889,7 @@ func (x *FlagReceipt) GetReceipt() *Receipt {
 type StaleRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
-	// For how long nothing must have changed, or asked; default 30.
+	// Days without a change or an evaluation; default 30.
 	Days          int32        `protobuf:"varint,2,opt,name=days,proto3" json:"days,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -28,7 +28,7 @@ type Route struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Flag  string                 `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
-	// Where a request says whose it is: a header such as X-User, or cookie:NAME.
+	// Where a request names its user: a header such as X-User, or cookie:NAME.
 	User string `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`
 	// The first is also for variants that are not named, and for requests of nobody.
 	Targets []*RouteTarget `protobuf:"bytes,4,rep,name=targets,proto3" json:"targets,omitempty"`
@@ -361,7 +361,7 @@ type RouteOutput struct {
 	Applied []*RouteShare `protobuf:"bytes,4,rep,name=applied,proto3" json:"applied,omitempty"`
 	// Why what is wanted is not in effect; empty: it is.
 	Problem string `protobuf:"bytes,5,opt,name=problem,proto3" json:"problem,omitempty"`
-	// Who is not sent where the flag says.
+	// Exceptions: who goes to another target than the flag says.
 	Note       string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`
 	ReportedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=reported_at,json=reportedAt,proto3" json:"reported_at,omitempty"`
 	// people: the same ones as in the SDKs; sessions; share; empty: hoist cannot know.

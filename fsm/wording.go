@@ -62,6 +62,7 @@ var rewordings = sync.OnceValue(func() (all []rewording) {
 		{`an emergency lets you only lower: `, `in an emergency you can only take something away: `},
 		{`; expose it with a rollout`, `; raise it with a rollout`},
 		{`this passes over what was planned: say why`, `this skips what was planned: give a reason`},
+		{`is frozen (until [^;]+?) by (\S+): `, `is frozen by $2 $1: `},
 		{`aborts and kills are free`, `aborts and kills still work`},
 		{`its cron line never comes`, `its cron line matches no date`},
 		{`a later level had come too`, `a later level was due too`},

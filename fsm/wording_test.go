@@ -17,6 +17,7 @@ func TestReword(t *testing.T) {
 	for stored, shown := range map[string]string{
 		`the seat rule:beta of flag "f" belongs to rollout/r-1; end that first`: `rollout/r-1 controls the rule:beta of flag "f"; end that first`,
 		"its seat enabled belongs to schedule/s2 now; end that first":           "schedule/s2 controls the on/off switch now; end that first",
+		"the tenant is frozen until somebody unfreezes it by ann: outage":       "the tenant is frozen by ann until somebody unfreezes it: outage",
 		"the seat default belonged to rollout/r-1":                              "rollout/r-1 controlled the default",
 		"ILLEGAL: rollout.skip: it is the last step; what follows is landing":   "ILLEGAL: rollout.skip: it is the last step; after it the rollout completes",
 		`there is no flag "seat-map" on the landing page`:                       `there is no flag "seat-map" on the landing page`,

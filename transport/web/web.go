@@ -3,13 +3,17 @@
 package web
 
 import (
+	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
 	"io/fs"
 	"net/http"
 	"path"
+	"strconv"
 	"strings"
+	"sync"
 )
 
 //go:embed dist
@@ -28,6 +32,32 @@ var types = map[string]string{
 	".txt":  "text/plain; charset=utf-8",
 }
 
+// compressed has the files that were asked for, by name. They never change, so each is compressed once.
+var compressed sync.Map
+
+func compress(name string, content []byte) []byte {
+	known, _ := compressed.Load(name)
+	if packed, ok := known.([]byte); ok {
+		return packed
+	}
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, _ = w.Write(content) // a buffer takes everything
+	_ = w.Close()
+	compressed.Store(name, packed.Bytes())
+	return packed.Bytes()
+}
+
+func acceptsGzip(r *http.Request) bool {
+	for offer := range strings.SplitSeq(strings.ReplaceAll(r.Header.Get("Accept-Encoding"), " ", ""), ",") {
+		if coding, weight, weighted := strings.Cut(offer, ";q="); coding == "gzip" {
+			q, err := strconv.ParseFloat(weight, 64)
+			return !weighted || err == nil && q > 0
+		}
+	}
+	return false
+}
+
 // Handler serves the page below /ui/.
 func Handler() http.Handler {
 	files, err := fs.Sub(built, "dist")
@@ -39,7 +69,8 @@ func Handler() http.Handler {
 		if name == "" {
 			name = "index.html"
 		}
-		content, err := fs.ReadFile(files, path.Clean(name))
+		name = path.Clean(name)
+		content, err := fs.ReadFile(files, name)
 		if err != nil {
 			http.Error(w, "the page has no such file; it begins at /ui/", http.StatusNotFound)
 			return
@@ -49,6 +80,11 @@ func Handler() http.Handler {
 		h.Set("Content-Security-Policy", policy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer") // addresses name flags
+		h.Add("Vary", "Accept-Encoding")
+		if acceptsGzip(r) {
+			content = compress(name, content)
+			h.Set("Content-Encoding", "gzip")
+		}
 		// Servers of two releases may answer behind one address, so the browser asks each time whether its copy still counts.
 		sum := sha256.Sum256(content)
 		tag := `"` + hex.EncodeToString(sum[:12]) + `"`

@@ -1,6 +1,8 @@
 package web_test
 
 import (
+	"compress/gzip"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -34,5 +36,28 @@ func TestThePageIsServedWithItsPolicy(t *testing.T) {
 func TestThePageHasNoOtherFiles(t *testing.T) {
 	for _, path := range []string{"/ui/missing.js", "/ui/../web.go", "/ui//etc/passwd", "/ui/."} {
 		require.Equal(t, http.StatusNotFound, get(t, path, "").StatusCode, path)
+	}
+}
+
+func TestThePageTravelsCompressedAndWithinItsBudget(t *testing.T) {
+	asking := func(path, encodings string) *httptest.ResponseRecorder {
+		r := httptest.NewRequest(http.MethodGet, path, nil)
+		r.Header.Set("Accept-Encoding", encodings)
+		w := httptest.NewRecorder()
+		web.Handler().ServeHTTP(w, r)
+		return w
+	}
+	for path, budget := range map[string]int{"/ui/app.js": 120_000, "/ui/style.css": 15_000} {
+		packed, plain := asking(path, "deflate, gzip;q=0.5, br"), asking(path, "br, gzip;q=0")
+		require.Equal(t, "gzip", packed.Header().Get("Content-Encoding"), path)
+		require.Empty(t, plain.Header().Get("Content-Encoding"), path)
+		require.Equal(t, "Accept-Encoding", plain.Header().Get("Vary"), path)
+		require.NotEqual(t, plain.Header().Get("Etag"), packed.Header().Get("Etag"), path)
+		require.LessOrEqual(t, packed.Body.Len(), budget, path)
+		reader, err := gzip.NewReader(packed.Body)
+		require.NoError(t, err)
+		unpacked, err := io.ReadAll(reader)
+		require.NoError(t, err)
+		require.Equal(t, plain.Body.Bytes(), unpacked, path)
 	}
 }

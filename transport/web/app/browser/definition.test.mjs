@@ -13,6 +13,7 @@ before(async () => {
     flags: [
       { ...boolean, key: "by-shop", default: { split: byShop } },
       { ...boolean, key: "by-salt", default: { split: { salt: "shared", weights: byShop.weights } } },
+      { ...boolean, key: "needs", default: { variant: "on" }, rules: [{ id: "r", if: [{ attribute: "by-shop", operator: "prerequisite", negate: true, ifMissing: true }], then: { variant: "off" } }] },
       { ...boolean, key: "old", archived: true, default: { variant: "on" } },
       { key: "max-items", kind: "config", type: "number", value: 99, tags: ["a, b"], annotations: { from: "file" } },
     ],
@@ -79,6 +80,28 @@ test("a split still draws the same way when its field was empty on the way to an
     const is = (await stored(key)).default.split;
     assert.deepEqual([is.by, is.missing, is.salt, is.weights[0].weight], [was.by, was.missing, was.salt, 20_000]);
   }
+});
+
+test("a flag with a condition without values, as imports write them, can be saved", async (t) => {
+  const was = await stored("needs");
+  const { page } = await open(t, "?env=dev&flag=needs");
+  await page.getByRole("button", { name: "Edit the shares" }).click();
+  await page.getByLabel("Share of on").fill("0");
+  await page.getByRole("button", { name: "Save" }).click();
+  await page.getByText("Saved: needs").waitFor();
+  assert.deepEqual(await stored("needs"), { ...was, default: { variant: "off" } });
+});
+
+test("the page does not begin in an environment that was added behind the protected one", async (t) => {
+  await hoist.call("EnvironmentService/Create", { key: "sandbox" });
+  for (const environment of ["production", "sandbox"]) {
+    const policy = (guarded) => hoist.call("EnvironmentService/SetPolicy", { environment, policy: { protected: guarded }, fields: ["protected"] });
+    await policy(false);
+    await hoist.call("FlagService/Put", { environment, flag: { ...boolean, key: "one", default: { variant: "on" } } });
+    await policy(environment === "production");
+  }
+  const { page } = await open(t, "");
+  assert.equal(await page.locator("th.here").innerText(), "production");
 });
 
 test("an archived flag says so, and comes back", async (t) => {

@@ -181,11 +181,12 @@ export function wrongShares(serve: ServeJson | undefined): string {
 }
 
 /** unfinished finds what only the person who writes can know. Everything else is judged by the server. */
-export function unfinished(flag: FlagJson): ProblemJson[] {
+export function unfinished(flag: FlagJson, before: FlagJson = {}): ProblemJson[] {
+  const stored = (c: ClauseJson) => before.rules?.some((r) => r.if?.some((old) => same(old, c))); // imports write conditions without values
   const serves = [...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then })), { field: "/default", serve: flag.default }];
   const wrong = serves.map(({ field, serve }) => ({ field, message: wrongShares(serve) })).filter((p) => p.message);
   const empty = (flag.rules ?? []).flatMap((r, i) =>
-    (r.if ?? []).flatMap((c, j) => (c.operator !== "exists" && !c.values?.length && !c.clauses?.length ? [{ field: `/rules/${i}/if/${j}`, message: `Say for whom rule ${i + 1} is.` }] : [])),
+    (r.if ?? []).flatMap((c, j) => (c.operator !== "exists" && !c.values?.length && !c.clauses?.length && !stored(c) ? [{ field: `/rules/${i}/if/${j}`, message: `Say for whom rule ${i + 1} is.` }] : [])),
   );
   return [...wrong, ...empty];
 }

@@ -64,6 +64,9 @@ function comparison(clause: ClauseJson): Piece[] {
     case "exists":
       return [attribute, (list[0] === false) !== Boolean(clause.negate) ? " is missing" : " is known"];
     case "prerequisite":
+      if (list.length === 0) {
+        return [{ flag: clause.attribute ?? "" }, clause.negate ? " gives them any value" : " gives them a variant from an empty list (never)"];
+      }
       return [{ flag: clause.attribute ?? "" }, clause.negate ? " does not give them " : " gives them ", ...values(list, (value) => ({ value }))];
   }
   const words = operators[clause.operator ?? ""];

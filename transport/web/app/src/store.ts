@@ -37,7 +37,13 @@ export const cutOff = signal(0);
 /** An election is over sooner; `hoist doctor` draws the line at the same age. */
 const staleAfter = 5;
 
-/** Where the page begins: the last environment of the pipeline that has flags, where the users are. It stays while others get flags. */
+/** mostUsed is the last environment with flags, where the users are. New ones are added at the end, so those behind a protected one come second. */
+function mostUsed(all: EnvironmentJson[]): string {
+  const pipeline = all.slice(0, all.map((e) => Boolean(e.policy?.protected)).lastIndexOf(true) + 1);
+  return [...all, ...pipeline].filter((e) => e.flags).at(-1)?.key ?? "";
+}
+
+/** Where the page begins. It stays while other environments get flags. */
 const beginning = signal("");
 
 /** The chosen environment: the one of the address, otherwise where the page began. */
@@ -172,7 +178,7 @@ export async function look(): Promise<void> {
     environments.value = answer.environments ?? [];
     const age = Math.floor(Number(answer.position?.ageMs ?? 0) / 1000);
     cutOff.value = age >= staleAfter ? age : 0;
-    beginning.value ||= environments.value.filter((e) => e.flags).at(-1)?.key ?? "";
+    beginning.value ||= mostUsed(environments.value);
     const restored = answer.position?.epoch !== epoch; // another history: nothing that is known counts
     epoch = answer.position?.epoch ?? "";
     if (restored) {

@@ -85,7 +85,7 @@ function Heading({ flag, state, env }: { flag: FlagJson; state: FlagStateJson; e
             </span>
           ))}
           <Act verb="flag.put" env={env} class="btn quiet inside" label="Edit name, owner and tags" onClick={() => editDetails(env, state)}>
-            Edit
+            {flag.description || flag.name || flag.owner || flag.tags?.length ? "Edit" : "Edit name, owner and tags"}
           </Act>
         </p>
       </div>

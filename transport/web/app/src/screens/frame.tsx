@@ -1,6 +1,6 @@
 // The frame around every screen: environment, search and health above, the screens at the left.
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { go, href, query, screen } from "../address";
 import { token } from "../api";
 import { Icon, type IconName, person, span } from "../parts/basics";
@@ -27,8 +27,15 @@ const local = ["rollout", "review", "experiment"];
 function Environments() {
   const list = local.find((name) => query.value.has(name));
   const elsewhere = list ? { [list]: undefined, at: `${list}s` } : {};
+  const bar = useRef<HTMLElement>(null);
+  useEffect(() => {
+    const chosen = bar.current?.querySelector("[aria-current]");
+    if (bar.current && chosen) {
+      bar.current.scrollLeft += chosen.getBoundingClientRect().right - bar.current.getBoundingClientRect().right + 2; // many do not fit
+    }
+  }, [here()]);
   return (
-    <nav class="seg" aria-label="Environment">
+    <nav class="seg" aria-label="Environment" ref={bar}>
       {environments.value.map((e) => (
         <a key={e.key} href={href({ env: e.key, ...elsewhere })} aria-current={e.key === here() ? "true" : undefined}>
           {e.key}

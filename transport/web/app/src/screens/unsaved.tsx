@@ -14,7 +14,7 @@ const isProtected = (env: string) => environments.value.find((e) => e.key === en
 /** save writes a draft, or proposes it where others have to agree. It answers why it could not. */
 export async function save(env: string, key: string, why: string): Promise<string> {
   const draft = draftOf(env, key);
-  if (!draft || unfinished(draft.flag).length > 0) {
+  if (!draft || unfinished(draft.flag, draft.base.flag).length > 0) {
     return "";
   }
   const flag = finished(draft);
@@ -86,7 +86,7 @@ interface UnsavedProps {
 export function Unsaved({ env, state, draft, why, setWhy, error, busy, save }: UnsavedProps) {
   const key = state.flag?.key ?? "";
   const overtaken = state.revision !== draft.base.revision;
-  const open = unfinished(draft.flag);
+  const open = unfinished(draft.flag, draft.base.flag);
   const flag = finished(draft);
   const changes = difference(draft.base.flag, flag);
   const touched = useTouched(env, { flag }, open.length === 0);

@@ -77,7 +77,7 @@ func (g *growth) editMembers(ctx context.Context, s *processes.Server, segment *
 	}
 	g.note(timing.QuantilesOf(times[1]).P50, "ms", "one key more in it, median")
 	g.note(timing.QuantilesOf(times[0]).P50, "ms", "one key less in it, median")
-	g.note(float64(sent), "bytes", "what an edge or the Go SDK is sent for that")
+	g.note(float64(sent), "bytes", "what an edge or an SDK is sent for that")
 	logged, err := fsm.EncodeCommand(fsm.EditMembers{Scope: fsm.Scope{Tenant: s.Node.Tenant, Environment: s.Node.Environment}, Key: segment.Key, Remove: keys})
 	g.note(float64(len(logged)), "bytes", "its command in the log")
 	return err

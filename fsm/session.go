@@ -43,7 +43,7 @@ type OpenSession struct {
 	Name    string   `json:"name,omitempty"`
 	For     Duration `json:"for"`
 	Once    bool     `json:"once,omitzero"`
-	Until   int64    `json:"until,omitzero"`
+	Until   int64    `json:"until,omitzero"`    // leader time at which it ends at the latest; 0: For alone counts
 	Instead string   `json:"instead,omitempty"` // id of the session that ends with this; it must still count
 }
 
@@ -76,8 +76,14 @@ func (c OpenSession) apply(d *draft) error {
 	if c.Instead != "" && !t.endSession(c.Instead, d.state.now) {
 		return notFound(c, "this link was used already, or is too old; type `hoist ui` again")
 	}
-	t.addSession(Session{ID: c.ID, Digest: c.Digest, Name: c.Name, OpenedAt: d.state.now, Expires: d.state.now + int64(c.For), Once: c.Once, Until: c.Until},
-		d.state.now)
+	expires := d.state.now + int64(c.For)
+	if c.Until != 0 {
+		expires = min(expires, c.Until)
+	}
+	if expires <= d.state.now {
+		return notFound(c, "the session that this one continues has ended; sign in again")
+	}
+	t.addSession(Session{ID: c.ID, Digest: c.Digest, Name: c.Name, OpenedAt: d.state.now, Expires: expires, Once: c.Once, Until: c.Until}, d.state.now)
 	d.replaceToken(c, t, "")
 	return nil
 }

@@ -102,3 +102,23 @@ func TestASessionHasAnEnd(t *testing.T) {
 		n.refuseProposal(fsm.KindInvalid, n.by(ann, c))
 	}
 }
+
+func TestASessionEndsWithTheOneThatOpenedIt(t *testing.T) {
+	n := newNode(t)
+	ann := n.grantToken("ann", fsm.Grant{Role: fsm.RoleEditor})
+	sessions := func() []fsm.Session {
+		token, _ := n.store.State().Token(ann.Token)
+		return token.Sessions
+	}
+	require.NoError(t, n.apply(n.by(ann, opens(ann, "first"))).Err)
+	first := sessions()[0]
+
+	second := opens(ann, "second")
+	second.For, second.Until = 2*hour, first.Expires
+	require.NoError(t, n.apply(n.by(ann, second)).Err)
+	require.Equal(t, first.Expires, sessions()[1].Expires)
+
+	late := opens(ann, "late")
+	late.Until = first.OpenedAt
+	require.ErrorContains(t, n.apply(n.by(ann, late)).Err, "sign in again")
+}

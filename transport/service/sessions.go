@@ -53,9 +53,6 @@ func (s SessionService) OpenFor(ctx context.Context, who auth.Caller, r *hoistv1
 		if until = by.Expires; by.Once {
 			instead, until = by.ID, by.Until
 		}
-		if until != 0 {
-			life = min(life, time.Until(time.UnixMilli(until)))
-		}
 	}
 	seed, err := seedOr(r.GetSeed())
 	if err != nil {

@@ -43,7 +43,7 @@ func (c EditMembers) check() evaluator.Problems {
 		added[key] = true
 	}
 	for i, key := range c.Remove {
-		if added[key] {
+		if added[key] && len(problems) < evaluator.MaxProblems {
 			problems = append(problems, problem(fmt.Sprintf("/remove/%d", i), "members.both", fmt.Sprintf("%.80q is to be added too; name it once", key))...)
 		}
 	}

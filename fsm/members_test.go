@@ -200,3 +200,10 @@ func TestAnEditedListCountsByItsContent(t *testing.T) {
 	n.do(fsm.Restore{Scope: dev, Object: fsm.ObjectSegment, Key: "staff", Revision: history[9].Revision})
 	require.Equal(t, history[9].Record, stored(dev))
 }
+
+func TestAWrongEditNamesOnlyItsFirstProblems(t *testing.T) {
+	edit := fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}, Remove: slices.Repeat([]string{"ann"}, 10*evaluator.MaxProblems)}
+	var refused *fsm.Error
+	require.ErrorAs(t, fsm.Check(edit), &refused)
+	require.Equal(t, evaluator.MaxProblems, len(refused.Problems))
+}

@@ -59,6 +59,9 @@ func (e *Environment) Key() string { return e.key }
 // Name is what people call it; the key when none was given.
 func (e *Environment) Name() string { return cmp.Or(e.name, e.key) }
 
+// Created is the revision of its creation; 0: it was there from the beginning. Older audit rows are of a deleted one with the same key.
+func (e *Environment) Created() uint64 { return e.created }
+
 // Revision is that of the last change of a declaration or an override here.
 func (e *Environment) Revision() uint64 { return e.revision }
 

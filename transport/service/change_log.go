@@ -188,6 +188,9 @@ func (s *changeLog) versions(env *fsm.Environment, object fsm.ObjectKind, key st
 			return nil, err
 		}
 		for _, row := range rows {
+			if row.Index < env.Created() { // of a deleted environment with the same key
+				return out, nil
+			}
 			if page = row.Seq; row.Before == row.After || len(out) == limit { // a switch beside the item
 				continue
 			}

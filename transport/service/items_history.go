@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"strconv"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -215,13 +216,13 @@ func (s *changeLog) restoring(state *fsm.State, scope fsm.Scope, object fsm.Obje
 	return fsm.PutFlag{Scope: scope, Flag: flag}, err
 }
 
-// restoringOr is restoring for the services, where fsm says what is wrong.
+// restoringOr is restoring for the services, where fsm says that a version is missing.
 func (s *changeLog) restoringOr(scope fsm.Scope, object fsm.ObjectKind, r *hoistv1.RestoreRequest) makeCommand {
 	return func(state *fsm.State) (fsm.Command, error) {
 		command, err := s.restoring(state, scope, object, r.GetKey(), r.GetRevision())
-		if err != nil {
-			return fsm.Restore{Scope: scope, Object: object, Key: r.GetKey(), Revision: r.GetRevision()}, nil //nolint:nilerr // fsm says what is wrong
+		if refused, ok := errors.AsType[*fsm.Error](err); ok && refused.Kind == fsm.KindNotFound {
+			return fsm.Restore{Scope: scope, Object: object, Key: r.GetKey(), Revision: r.GetRevision()}, nil
 		}
-		return command, nil
+		return command, err
 	}
 }

@@ -27,15 +27,11 @@ func flagRestoreCommand(a *command.App) *cobra.Command {
 		Example: "  hoist flag history new-checkout\n  hoist flag restore new-checkout --revision 42 --dry-run\n  hoist flag restore new-checkout --revision 42",
 		Args:    command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			versions, err := versions(ctx, a, n.Flags.History, n, args[0], 1000)
+			now, then, err := nowAndThen(ctx, n.Flags.History, n.Environment, "flag", args[0], revision)
 			if err != nil {
 				return err
 			}
-			then, err := versionOf(versions, "flag", args[0], revision)
-			if err != nil {
-				return err
-			}
-			return restoreFlag(ctx, a, n, w, args[0], versions[0], then)
+			return restoreFlag(ctx, a, n, w, args[0], now, then)
 		}),
 	}
 	c.Flags().Uint64Var(&revision, "revision", 0, "revision of the version, as history shows it")
@@ -90,10 +86,11 @@ func undo(ctx context.Context, a *command.App, n *remote.Node, w *command.Writin
 	case last.GetBefore() == "" && last.GetVerb() != (fsm.DeleteFlag{}).Verb():
 		return failure.New("hoist flag delete "+key, "the last change of flag %s was that it was created, by %s", key, actorText(last.GetActor()))
 	}
-	versions, err := versions(ctx, a, n.Flags.History, n, key, 2)
+	history, err := n.Flags.History(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: 2})
 	if err != nil {
 		return err
 	}
+	versions := history.GetVersions()
 	if len(versions) < 2 {
 		return failure.New("", "no version of flag %s from before its last change is kept", key)
 	}
@@ -113,22 +110,23 @@ func lastChange(ctx context.Context, a *command.App, n *remote.Node, key string)
 	return got.GetRows()[0], nil
 }
 
-// versions lists those of a flag or segment, the newest first.
-func versions(ctx context.Context, a *command.App, history historyCall, n *remote.Node, key string, limit int32) ([]*hoistv1.Version, error) {
-	got, err := history(ctx, &hoistv1.HistoryRequest{Environment: n.Environment, Key: key, Limit: limit})
-	return got.GetVersions(), err
-}
-
 // historyCall is the History method of flags or of segments; both answer alike.
 type historyCall func(context.Context, *hoistv1.HistoryRequest) (*hoistv1.HistoryResponse, error)
 
-func versionOf(versions []*hoistv1.Version, object, key string, revision uint64) (*hoistv1.Version, error) {
-	for _, v := range versions {
-		if v.GetRevision() == revision {
-			return v, nil
-		}
+// nowAndThen reads the newest version and that of a revision, and none in between: each version of a segment may have megabytes.
+func nowAndThen(ctx context.Context, history historyCall, env, object, key string, revision uint64) (now, then *hoistv1.Version, err error) {
+	newest, err := history(ctx, &hoistv1.HistoryRequest{Environment: env, Key: key, Limit: 1})
+	if err != nil {
+		return nil, nil, err
 	}
-	return nil, &failure.Error{Code: failure.ExitNotFound, Message: fmt.Sprintf("%s %s has no version of revision %d", object, key, revision),
+	older, err := history(ctx, &hoistv1.HistoryRequest{Environment: env, Key: key, Limit: 1, Before: revision + 1})
+	if err != nil {
+		return nil, nil, err
+	}
+	if found := older.GetVersions(); len(newest.GetVersions()) > 0 && len(found) > 0 && found[0].GetRevision() == revision {
+		return newest.GetVersions()[0], found[0], nil
+	}
+	return nil, nil, &failure.Error{Code: failure.ExitNotFound, Message: fmt.Sprintf("%s %s has no version of revision %d", object, key, revision),
 		Try: fmt.Sprintf("hoist %s history %s", object, key)}
 }
 

@@ -224,19 +224,15 @@ func segmentRestoreCommand(a *command.App) *cobra.Command {
 		Use: "restore KEY", Short: "Write an older version of a segment again, as a new version",
 		Example: "  hoist segment restore beta-users --revision 42", Args: command.Takes("KEY"),
 		RunE: a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
-			versions, err := versions(ctx, a, n.Segments.History, n, args[0], 1000)
+			now, then, err := nowAndThen(ctx, n.Segments.History, n.Environment, "segment", args[0], revision)
 			if err != nil {
 				return err
 			}
-			then, err := versionOf(versions, "segment", args[0], revision)
-			if err != nil {
-				return err
-			}
-			if err := showRestored(a, versions[0], then, "segment"); err != nil {
+			if err := showRestored(a, now, then, "segment"); err != nil {
 				return err
 			}
 			restore := func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
-				expectShown(o, versions[0])
+				expectShown(o, now)
 				return n.Segments.Restore(ctx, &hoistv1.RestoreRequest{Environment: n.Environment, Key: args[0], Revision: revision, Write: o})
 			}
 			return writeSegment(ctx, a, n, w, args[0], "restored", restore)

@@ -39,6 +39,7 @@ type Config struct {
 	Plans     service.Plans        // nil: no rollout can be started here
 	Events    service.Events       // nil: nobody counts what people were shown and did
 	Judge     service.Judge        // nil: experiments have no results here
+	Memory    *limit.Memory        // shared with other work that takes much memory; nil: only requests do
 	Logger    *slog.Logger         // nil: discard
 	Debug     http.Handler         // answers GET /debug/… for tokens that may manage the cluster; nil: there is nothing
 
@@ -118,7 +119,7 @@ func NewCore(cfg Config) (*Server, error) {
 	if !cfg.NoPreview {
 		s.places.Remember()
 	}
-	all := service.New(service.Config{Store: cfg.Store, Node: cfg.Node, Source: s.source, Auth: s.auth, Places: s.places, Streams: s.streams,
+	all := service.New(service.Config{Store: cfg.Store, Node: cfg.Node, Source: s.source, Auth: s.auth, Places: s.places, Streams: s.streams, Memory: cfg.Memory,
 		Admin: cfg.Admin, Rollouts: cfg.Rollouts, Ledger: cfg.Ledger, Calendars: cfg.Calendars, Plans: cfg.Plans, Events: cfg.Events, Judge: cfg.Judge, Version: cfg.Version})
 	s.write = newFastWrites(s, all.Flags())
 	return s, s.mount(func(d *routeTable) { s.routes(d, all) })

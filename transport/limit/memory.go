@@ -49,6 +49,9 @@ func inUse(exact bool) int64 {
 // Limited tells whether anything is ever refused.
 func (m *Memory) Limited() bool { return m.room > 0 }
 
+// Held is what the server holds now. It collects garbage to find out.
+func (m *Memory) Held() int64 { return m.held(true) }
+
 // Claim is the memory that one request may use.
 type Claim struct {
 	of    *Memory

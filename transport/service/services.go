@@ -3,6 +3,7 @@
 package service
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 
@@ -31,6 +32,7 @@ type Config struct {
 	Plans     Plans          // nil: no rollout can be started here
 	Events    Events         // nil: nobody counts what people were shown and did
 	Judge     Judge          // nil: experiments have no results here
+	Memory    *limit.Memory  // nil: one of its own
 	Version   string         // of this release, for the cluster status
 }
 
@@ -43,7 +45,7 @@ type Services struct {
 // New makes the services of a node.
 func New(cfg Config) *Services {
 	read := &reader{store: cfg.Store, from: cfg.Source, auth: cfg.Auth}
-	return &Services{cfg: cfg, items: items{&writer{reader: read, node: cfg.Node, memory: limit.NewMemory()},
+	return &Services{cfg: cfg, items: items{&writer{reader: read, node: cfg.Node, memory: cmp.Or(cfg.Memory, limit.NewMemory())},
 		&changeLog{ledger: cfg.Ledger, rollouts: cfg.Rollouts, verifying: make(chan struct{}, 1)}}}
 }
 

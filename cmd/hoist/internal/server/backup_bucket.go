@@ -13,6 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
@@ -42,6 +43,9 @@ func openBucket(address string) (*bucket, error) {
 	name, folder, _ := strings.Cut(strings.Trim(at.Path, "/"), "/")
 	if b.name = name; folder != "" {
 		b.folder = path.Clean(folder) + "/"
+	}
+	if err := s3utils.CheckValidBucketName(name); err != nil {
+		return nil, failure.New("--backup-s3 https://"+at.Host+"/BUCKET/FOLDER", "backup_s3: %q is no name of a bucket: %v", name, err)
 	}
 	b.client, err = minio.New(at.Host, &minio.Options{Creds: keys, Secure: at.Scheme == "https", Region: os.Getenv("AWS_REGION")})
 	if err != nil {

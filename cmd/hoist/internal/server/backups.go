@@ -17,6 +17,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/transport/limit"
 )
 
 // backups writes the state of this server to one place again and again. Each server keeps backups of its own, so there are some wherever the
@@ -26,6 +27,7 @@ type backups struct {
 	every  time.Duration
 	keep   int           // how many of this server stay
 	turn   chan struct{} // of all places: a backup takes memory, so there is one at a time
+	memory *limit.Memory // of the server, once it runs; nil: there is no limit
 	logger *slog.Logger
 
 	// Names begin with both: the place may belong to several servers, and to several clusters that name theirs alike.
@@ -157,11 +159,7 @@ func (b *backups) write(ctx context.Context, now time.Time) (name string, m clus
 		if !bytes.Equal(back, file) {
 			return fmt.Errorf("%s does not hold what was written to it: look at the disk", name)
 		}
-		got, _, err := cluster.ReadBackup(back)
-		if err == nil && got.Revision != m.Revision {
-			err = fmt.Errorf("it holds revision %d, not %d", got.Revision, m.Revision)
-		}
-		return err
+		return b.load(back, m.Revision)
 	})
 	if err != nil {
 		return "", m, err
@@ -169,6 +167,25 @@ func (b *backups) write(ctx context.Context, now time.Time) (name string, m clus
 	b.begun = time.Time{}
 	b.removeOldest(ctx, name)
 	return name, m, nil
+}
+
+// load reads a backup as a restore would, which takes as much memory as the state. Where that could end the server it is left out: a
+// backup that was only compared is better than none.
+func (b *backups) load(file []byte, revision uint64) error {
+	if b.memory != nil && b.memory.Limited() {
+		claim := b.memory.Claim()
+		defer claim.Release()
+		if short, ok := errors.AsType[*limit.MemoryError](claim.Need(b.memory.Held())); ok {
+			b.logger.Warn("a backup was compared with what was written, but there is no memory to load it as a restore would; give the server more",
+				"place", b.to.String(), "needs_bytes", short.Needs, "free_bytes", max(short.Free, 0))
+			return nil
+		}
+	}
+	got, _, err := cluster.ReadBackup(file)
+	if err == nil && got.Revision != revision {
+		err = fmt.Errorf("it holds revision %d, not %d", got.Revision, revision)
+	}
+	return err
 }
 
 // removeOldest makes room for the next backup. A file that cannot be removed is no reason to make another backup soon: that would push out

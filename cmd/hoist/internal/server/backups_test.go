@@ -6,6 +6,9 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +20,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/transport/limit"
 )
 
 // A server makes backups by itself; each can be restored, and the oldest go.
@@ -182,8 +186,31 @@ func TestABucketNeedsAnAddressAndKeys(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "a")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "b")
 	for address, ok := range map[string]bool{"https://s3.example.com/bucket": true, "https://s3.example.com/bucket/a/b/": true, "https://s3.example.com/": false,
+		"https://s3.example.com/b": false, "https://s3.example.com/my bucket": false,
 		"s3://bucket/a": false, "s3.example.com/bucket": false, "https://a:b@s3.example.com/bucket": false, "https://s3.example.com/bucket?x=1": false} {
 		_, err := openBucket(address)
 		require.Equal(t, ok, err == nil, address)
 	}
+}
+
+func TestAFullServerMakesBackupsWithoutASecondCopyOfItsState(t *testing.T) {
+	var log strings.Builder
+	all, err := newBackups(&settings{BackupDir: t.TempDir(), BackupEvery: "1h", BackupKeep: 1, NodeName: "one"},
+		prometheus.NewRegistry(), slog.New(slog.NewTextHandler(&log, nil)))
+	require.NoError(t, err)
+	b, state := all[0], make([]byte, 2*limit.SmallRequest)
+	defer runtime.KeepAlive(state)
+	b.source = func() (cluster.Manifest, []byte, error) {
+		return cluster.Manifest{}, []byte("fails if it is loaded"), nil
+	}
+	under := func(bytes int64) error {
+		before := debug.SetMemoryLimit(bytes)
+		b.memory = limit.NewMemory()
+		debug.SetMemoryLimit(before)
+		_, _, err := b.write(t.Context(), time.Now())
+		return err
+	}
+	require.ErrorContains(t, under(1<<40), "this is no backup")
+	require.NoError(t, under(3*limit.SmallRequest))
+	require.Contains(t, log.String(), "no memory to load it")
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/signon"
 )
 
@@ -42,6 +43,7 @@ type Config struct {
 	NoPreview    bool                 // nobody is remembered for previews of changes
 	TraceEvery   int                  // one evaluation in so many becomes a span; 0: none
 	Debug        http.Handler         // what it tells of itself under /debug/; nil: nothing
+	Memory       *limit.Memory        // shared by large requests and backups; nil: there are no backups
 	Loaded       *atomic.Bool         // the server is not ready before this is true; nil: it waits for nothing
 
 	now func() time.Time // by which people are counted; nil: the clock. For tests: windows take minutes
@@ -118,7 +120,7 @@ func startBehind(ctx context.Context, early *transport.Listener, c Config) (*Ins
 		Store: cfg.Store, Node: node, Ledger: ledgerOf(node.Ledger()), Rollouts: ledgerOf(node.Rollouts()), Calendars: calendars{},
 		Admin: membership{node, c.InClear, c.Certificate}, Plans: plans{c.Integrations}, Judge: judge{c.Integrations}, Events: events, Logger: cfg.Logger, Registry: c.Registry, Version: build.Version,
 		PublicPrefix: c.PublicPrefix, SignOn: c.SignOn, NoAuth: c.NoAuth, NoFastPath: c.NoFastPath, NoPreview: c.NoPreview, Loaded: c.Loaded, Debug: c.Debug,
-		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash,
+		NoFlagd: c.NoFlagd, NoUnleash: c.NoUnleash, Memory: c.Memory,
 		Traced: traced, TraceEvery: c.TraceEvery,
 	})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/signon"
 )
 
@@ -100,9 +101,10 @@ func serve(ctx context.Context, a *command.App, s settings, again func() (settin
 	if err != nil {
 		return err
 	}
+	memory := limit.NewMemory()
 	running, err := Start(ctx, Config{
 		HTTP: s.HTTP, Registry: registry, Integrations: known, PublicPrefix: s.PublicPrefix, SignOn: issuer, NoAuth: s.InsecureNoAuth, NoFastPath: s.NoFastPath, NoPreview: s.NoPreview,
-		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash,
+		NoFlagd: s.NoFlagd, NoUnleash: s.NoUnleash, Memory: memory,
 		TraceEvery:  s.TraceEvery,
 		Debug:       (&debugInfo{s, recent}).handler(),
 		Certificate: certified, InClear: inClear(s.HTTP, certified, s.BehindProxy, logger),
@@ -125,7 +127,7 @@ func serve(ctx context.Context, a *command.App, s settings, again func() (settin
 	}()
 	for _, b := range scheduled {
 		// Backups were checked before the start, when there was no node yet to take them from.
-		b.source, b.cluster = running.node.Backup, running.node.Status().ClusterID
+		b.source, b.cluster, b.memory = running.node.Backup, running.node.Status().ClusterID, memory
 		go b.run(ctx)
 	}
 	return running.until(ctx)

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
 func TestANewEnvironmentHasNoVersionsOfADeletedOne(t *testing.T) {
@@ -51,4 +52,26 @@ func TestAVersionThatCannotBeReadIsNotCalledMissing(t *testing.T) {
 	web, _ := serve(t, newNode(t), func(c *transport.Config) { c.Ledger = &unreadable{} })
 	got := post(t, web.URL+"/hoist.v1.FlagService/Restore", `{"key":"f","revision":1}`)
 	require.Equal(t, http.StatusInternalServerError, got.status, got.body)
+}
+
+func TestANewEnvironmentHasNoRolloutHistoryOfADeletedOne(t *testing.T) {
+	n, k := newNode(t), &kept{}
+	web, _ := serve(t, n, func(c *transport.Config) { c.Rollouts = k })
+	create := fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "branch"}
+	step := func() {
+		k.rows = append(k.rows, fsm.Written{Audit: fsm.Audit{Seq: uint64(len(k.rows) + 1), Index: n.store.State().Index(),
+			Tenant: fsm.DefaultTenant, Environment: "branch", Target: "rollout/r"}})
+	}
+	n.write(t, create)
+	step()
+	n.write(t, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "branch"})
+	n.write(t, create)
+	rollouts, request := hoistv1connect.NewRolloutServiceClient(web.Client(), web.URL), &hoistv1.RolloutHistoryRequest{Environment: "branch", Id: "r"}
+	_, err := rollouts.History(t.Context(), request)
+	require.Equal(t, connect.CodeNotFound, connect.CodeOf(err))
+	step()
+	history, err := rollouts.History(t.Context(), request)
+	require.NoError(t, err)
+	require.Len(t, history.GetRows(), 1)
+	require.False(t, history.GetMore())
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -55,6 +56,8 @@ func (s rolloutService) history(ctx context.Context, who auth.Caller, r *hoistv1
 		if err != nil {
 			return nil, err
 		}
+		// Older rows are of a deleted environment with the same key, whose rollouts may have had the same ids.
+		rows = slices.DeleteFunc(rows, func(row fsm.Written) bool { return row.Index < env.Created() })
 		for _, row := range rows {
 			// At least one row is always sent, however large, or the reader would never get past it.
 			if size += len(row.Record); size > historyBytes && len(out.Rows) > 0 {

@@ -63,6 +63,23 @@ func TestAFullServerRefusesLargeRequestsAndTakesSmallOnes(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// Three bytes of a request become a whole rule or clause.
+func TestEmptyRulesCountAsWhatTheyAreDecodedTo(t *testing.T) {
+	n := newNode(t)
+	before := debug.SetMemoryLimit(4 << 20)
+	web, _ := serve(t, n)
+	debug.SetMemoryLimit(before)
+	const many = 15_000
+	for _, empty := range []string{"{}", "null"} {
+		flag := fmt.Appendf(nil, `{"key":"f","rules":[%s{}]}`, strings.Repeat(empty+",", many))
+		_, err := connectTo(t, web.URL).Manifests.Apply(t.Context(), &hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{flag}}})
+		requireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
+	}
+	segment := &hoistv1.Segment{Key: "s", Rules: []*hoistv1.SegmentRule{{If: make([]*hoistv1.Clause, many)}}}
+	_, err := hoistv1connect.NewSegmentServiceClient(web.Client(), web.URL).Put(t.Context(), &hoistv1.PutSegmentRequest{Segment: segment})
+	requireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
+}
+
 func TestLargeAnswersComeInPagesOrAreRefused(t *testing.T) {
 	n, k := newNode(t), &kept{}
 	long := &evaluator.Segment{Key: "long"}

@@ -23,9 +23,12 @@ const (
 	perValue    = 48        // counted by commas
 	perMember   = 16        // of a list that is edited: now and then an edit writes all of it
 	perBracket  = 12        // object or list
-	perNested   = 128       // likewise, of a flag whose values are objects
+	perNested   = 128       // likewise, of a flag whose values are objects, or of a definition with manyBrackets
 	perPattern  = 160 << 10 // clause with regular expressions, once it is compiled
 )
+
+// manyBrackets are more than usual definitions have. In those, the text and commas of a rule count for its memory; an empty one has neither.
+const manyBrackets = 1000
 
 // estimate adds up the memory that a request needs.
 type estimate struct{ sum, largest int64 }
@@ -40,11 +43,11 @@ func (e *estimate) total() int64 { return e.sum + 2*e.largest }
 // decodedSize is the memory for reading a definition and comparing it.
 func decodedSize(record []byte) int {
 	count := func(sign byte) int { return bytes.Count(record, []byte{sign}) }
-	each := perBracket
-	if bytes.Contains(record, []byte(`"object"`)) {
+	brackets, each := count('{')+count('[')+bytes.Count(record, []byte("null")), perBracket // null becomes an empty rule or clause too
+	if brackets > manyBrackets || bytes.Contains(record, []byte(`"object"`)) {
 		each = perNested
 	}
-	return perObject/4 + len(record) + perValue*count(',') + each*(count('{')+count('['))
+	return perObject/4 + len(record) + perValue*count(',') + each*brackets
 }
 
 // writtenSize is the memory for storing and serving a definition.

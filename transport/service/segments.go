@@ -66,7 +66,11 @@ func (s segmentService) Get(ctx context.Context, r *hoistv1.GetSegmentRequest) (
 
 func (s segmentService) Put(ctx context.Context, r *hoistv1.PutSegmentRequest) (*hoistv1.SegmentReceipt, error) {
 	keys := len(r.GetSegment().GetInclude()) + len(r.GetSegment().GetExclude())
-	if err := need(ctx, func(e *estimate) { e.add(perValue * keys) }); err != nil {
+	objects := len(r.GetSegment().GetRules())
+	for _, rule := range r.GetSegment().GetRules() {
+		objects += len(rule.GetIf())
+	}
+	if err := need(ctx, func(e *estimate) { e.add(perValue*keys + (perValue+perNested)*objects) }); err != nil {
 		return nil, err
 	}
 	segment, err := wire.DecodeSegment(r.GetSegment())

@@ -61,11 +61,13 @@ func inWords(n *fsm.Notice) (told, error) {
 	if rest := data.Count - len(data.Changes); rest > 0 {
 		t.lines = append(t.lines, fmt.Sprintf("• and %d more", rest))
 	}
-	if n.Environment != "" && n.Kind[:strings.IndexByte(n.Kind+".", '.')] != string(fsm.ObjectEnvironment) {
-		t.title += " in " + n.Environment
+	noun, _, _ := strings.Cut(n.Kind, ".")
+	tenant := " in tenant "
+	if n.Environment != "" && noun != string(fsm.ObjectEnvironment) {
+		t.title, tenant = t.title+" in "+n.Environment, " of "
 	}
-	if n.Tenant != fsm.DefaultTenant && n.Tenant != "" {
-		t.title += " of " + n.Tenant
+	if n.Tenant != fsm.DefaultTenant && n.Tenant != "" && (noun != string(fsm.ObjectTenant) || n.Subject != noun+"/"+n.Tenant) {
+		t.title += tenant + n.Tenant
 	}
 	by := "hoist"
 	if n.Actor.Kind != fsm.ActorSystem && n.Actor.ID != "" {

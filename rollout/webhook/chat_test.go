@@ -47,10 +47,18 @@ func TestChatsGetSentences(t *testing.T) {
 		{"type":"RichTextBlock","spacing":"Small","inlines":[{"type":"TextRun","text":"By ada@example.com: errors rise"}]}]}}]}`,
 		posted(t, "teams", killed))
 
+	ofAcme := func(kind, subject, env string) *fsm.Notice {
+		n := news(kind, subject, `{"count":1,"changes":[]}`)
+		n.Tenant, n.Environment = "acme", env
+		return n
+	}
 	for _, x := range []struct {
 		notice *fsm.Notice
 		says   []string
 	}{
+		{ofAcme("tenant.deleted", "tenant/acme", ""), []string{`Tenant acme deleted"`}},
+		{ofAcme("token.created", "token/t1", ""), []string{"Token t1 created in tenant acme"}},
+		{ofAcme("flag.killed", "flag/a", "dev"), []string{"Flag a killed in dev of acme"}},
 		{news("rollout.paused", "rollout/checkout-42", `{"rollout":"checkout-42","flag":"new-checkout","step":3,"steps":5,"weight":12.5,"phase":"paused","reason":"inconclusive","needsHuman":true}`),
 			[]string{"🟠 Rollout checkout-42 paused in production", "Flag new-checkout, now at 12.5 %", "It waits for a person.", "By ada@example.com: inconclusive"}},
 		{news("changes", "environment/production", `{"severity":"warning","count":31,"changes":[{"type":"flag.deleted","subject":"flag/a"},{"type":"flag.created","subject":"flag/b"}]}`),

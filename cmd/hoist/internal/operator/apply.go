@@ -65,18 +65,23 @@ func (o *operator) apply(ctx context.Context, set *flagSet, all []*flagSet) (str
 }
 
 // checkOwners refuses a FlagSet that names what another one manages: the two would overwrite each other for ever.
-func checkOwners(set *flagSet, all []*flagSet) error {
+func checkOwners(set *flagSet, all []*flagSet) (conflict error) {
 	for _, name := range set.wanted() {
-		if name.among(set.Status.Managed) {
+		if set.applied() && name.among(set.Status.Managed) {
 			continue
 		}
 		for _, other := range all {
-			if other.Spec.Environment == set.Spec.Environment && name.among(other.Status.Managed) && name.among(other.wanted()) {
-				return notReady{"Conflict", fmt.Sprintf("%s is managed by %s; remove it from one of the two", name, other)}
+			if other == set || other.Spec.Environment != set.Spec.Environment || !name.among(other.Status.Managed) || !name.among(other.wanted()) {
+				continue
+			}
+			// Both may list it: the other one took it over while this one did not name it, and was suspended or invalid.
+			set.Status.Managed = slices.DeleteFunc(slices.Clone(set.Status.Managed), func(o object) bool { return o.among([]object{name}) })
+			if conflict == nil {
+				conflict = notReady{"Conflict", fmt.Sprintf("%s is managed by %s; remove it from one of the two", name, other)}
 			}
 		}
 	}
-	return nil
+	return conflict
 }
 
 // put writes the definitions. From then on the FlagSet manages them.

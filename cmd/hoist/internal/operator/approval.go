@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"connectrpc.com/connect"
 
@@ -12,6 +13,11 @@ import (
 )
 
 func protected(err error) bool { return client.Info(err).GetCode() == "ENV_PROTECTED" }
+
+// overtaken reports that somebody edited what a change request writes, after it was opened.
+func overtaken(err error) bool {
+	return slices.ContainsFunc(client.Info(err).GetProblems(), func(p *hoistv1.Problem) bool { return p.GetCode() == "change.moved" })
+}
 
 // origin tells readers of the audit log and of change requests where a write came from.
 func origin(set *flagSet) string { return fmt.Sprintf("%.160s, generation %d", set, set.Generation) }
@@ -72,7 +78,9 @@ func (o *operator) followChange(ctx context.Context, set *flagSet) error {
 		case outdated:
 			err = move("cancel")
 		case status == "APPROVED":
-			err = move("apply")
+			if err = move("apply"); overtaken(err) { // it can never be applied, so a new one takes its place
+				err = move("cancel")
+			}
 		default:
 			err = waiting(set)
 		}

@@ -124,6 +124,20 @@ func TestFlagSetsOfARealAPIServer(t *testing.T) {
 		require.NotContains(t, hoisttest.Does(t, "audit", "list", "-e", "staging"), "delete")
 	})
 
+	t.Run("a flag that was taken over is not taken back", func(t *testing.T) {
+		k.operate(t, "1h")
+		k.declare(t, "first", "environment: dev, flags: ["+config("both", "mine")+"]")
+		k.await(t, "first", "Applied")
+		k.declare(t, "first", "environment: dev, suspend: true")
+		k.await(t, "first", "Suspended")
+		k.declare(t, "second", "environment: dev, flags: ["+config("both", "yours")+"]")
+		k.await(t, "second", "Applied")
+		k.declare(t, "first", "environment: dev, flags: ["+config("both", "mine")+"]")
+		require.Contains(t, k.await(t, "first", "Conflict"), "flag both is managed by FlagSet default/second")
+		require.Contains(t, exported(t, "dev"), "yours")
+		k.Kubectl(t, "", "delete", "flagset", "first", "second", "--timeout=40s")
+	})
+
 	t.Run("a protected environment changes with an approval only", func(t *testing.T) {
 		k.operate(t, "200ms")
 		propose := func(flags string) string {
@@ -145,5 +159,23 @@ func TestFlagSetsOfARealAPIServer(t *testing.T) {
 		k.await(t, "live", "Applied")
 		require.Contains(t, exported(t, "production"), "fourth")
 		require.NotContains(t, exported(t, "production"), "third")
+
+		overtaken := propose(config("new", "fifth"))
+		hoisttest.Does(t, "env", "policy", "production", "--protected=false")
+		hoisttest.Does(t, "apply", "-e", "production", hoisttest.File(t, "urgent.yaml", "flags: ["+config("new", "urgent")+"]"))
+		hoisttest.Does(t, "env", "policy", "production", "--protected=true")
+		hoisttest.Does(t, "change", "approve", overtaken)
+		hoisttest.Eventually(t, "the one that cannot be applied is cancelled", func() bool {
+			return strings.Contains(hoisttest.Does(t, "change", "get", overtaken, "-o", "json"), "CANCELLED")
+		})
+		require.Contains(t, exported(t, "production"), "urgent")
+		var again string
+		hoisttest.Eventually(t, "another one is opened", func() bool {
+			again = strings.Fields(k.await(t, "live", "WaitingForApproval"))[2]
+			return again != overtaken
+		})
+		hoisttest.Does(t, "change", "approve", again)
+		k.await(t, "live", "Applied")
+		require.Contains(t, exported(t, "production"), "fifth")
 	})
 }

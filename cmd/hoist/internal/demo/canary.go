@@ -26,7 +26,9 @@ import (
 // the candidate, an application that works or does not.
 type canary struct {
 	flag     string
-	failures float64 // share of failing requests on the candidate
+	failures float64       // share of failing requests on the candidate
+	hold     time.Duration // of each step
+	works    time.Duration // for so long none of them fails
 	children []*processes.Server
 	shop     *application
 	say      func(string, ...any)
@@ -45,8 +47,19 @@ const (
 	canaryUsers    = 10_000
 	canaryRate     = 500 // evaluations per second and flag
 	canaryWorkers  = 10
-	canaryPatience = 60 * time.Second // for the whole rollout, failovers included
+	canaryPatience = 60 * time.Second // beyond its holds, for failovers
+	shortestHold   = 2 * time.Second
+	longestHold    = 20 * time.Second
 )
+
+// canaryHold is how long a step lasts in a demo of that duration; 0 is one without an end. A long demo leaves time to open the page and
+// watch, and a short one is a check.
+func canaryHold(duration time.Duration) time.Duration {
+	if duration == 0 {
+		return longestHold
+	}
+	return min(max((duration/9).Truncate(time.Second), shortestHold), longestHold)
+}
 
 // canaryPlan is 10/50/100 with background analysis.
 const canaryPlan = `kind: RolloutPlan
@@ -55,11 +68,11 @@ flag: %[1]s
 target: {variant: "on"}
 steps:
   - setWeight: 10
-  - hold: 2s
+  - hold: %[3]s
   - setWeight: 50
-  - hold: 2s
+  - hold: %[3]s
   - setWeight: 100
-  - hold: 2s
+  - hold: %[3]s
 analysis:
   background:
     startingStep: 1
@@ -75,7 +88,7 @@ analysis:
 
 // run creates the flag, starts the rollout and the users, and follows it to its end.
 func (c *canary) run(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, canaryPatience)
+	ctx, cancel := context.WithTimeout(ctx, 3*c.hold+canaryPatience)
 	defer cancel()
 	c.exposed = map[int]bool{}
 	using, stop := context.WithCancel(ctx)
@@ -136,7 +149,7 @@ func (c *canary) start(ctx context.Context) error {
 	}
 	done, err := command.Send(ctx, trier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
 		return n.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: remote.DefaultEnvironment,
-			Plan: fmt.Sprintf(canaryPlan, c.flag, c.shop.address()), Write: o})
+			Plan: fmt.Sprintf(canaryPlan, c.flag, c.shop.address(), c.hold), Write: o})
 	})
 	c.id = done.GetRollout().GetId()
 	return err
@@ -145,6 +158,7 @@ func (c *canary) start(ctx context.Context) error {
 // use is one part of the users, who ask in turn until ctx ends.
 func (c *canary) use(ctx context.Context, client *http.Client, worker int) {
 	next := time.Now()
+	breaks := next.Add(c.works)
 	for turn := worker; timing.SleepUntil(ctx, next); turn += canaryWorkers {
 		next = next.Add(canaryWorkers * time.Second / canaryRate)
 		user := rand.IntN(canaryUsers)
@@ -154,7 +168,9 @@ func (c *canary) use(ctx context.Context, client *http.Client, worker int) {
 		}
 		failing := 0.002
 		if variant == "on" {
-			failing = c.failures
+			if failing = c.failures; next.Before(breaks) {
+				failing = 0
+			}
 			c.mu.Lock()
 			c.exposed[user], c.lastSeen = true, time.Now()
 			c.mu.Unlock()

@@ -79,3 +79,10 @@ func TestTheFlipperFindsALostFlip(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, lost)
 }
+
+func TestCanariesLastLongEnoughToBeWatched(t *testing.T) {
+	for duration, hold := range map[time.Duration]time.Duration{0: 20 * time.Second, 6 * time.Second: 2 * time.Second,
+		time.Minute: 6 * time.Second, 3 * time.Minute: 20 * time.Second, time.Hour: 20 * time.Second} {
+		require.Equal(t, hold, canaryHold(duration), duration)
+	}
+}

@@ -227,8 +227,10 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	if r.shop, err = startApplication(); err != nil {
 		return err
 	}
-	r.healthy = &canary{flag: "canary-healthy", failures: 0.002, children: r.children, shop: r.shop, say: board.pin(0)}
-	r.poisoned = &canary{flag: "canary-poisoned", failures: 0.3, children: r.children, shop: r.shop, say: board.pin(1)}
+	hold := canaryHold(r.duration)
+	r.healthy = &canary{flag: "canary-healthy", failures: 0.002, hold: hold, children: r.children, shop: r.shop, say: board.pin(0)}
+	r.poisoned = &canary{flag: "canary-poisoned", failures: 0.3, hold: hold, children: r.children, shop: r.shop, say: board.pin(1),
+		works: (hold - shortestHold) * 3 / 2} // a long demo sees it break in its second step, a short one at once
 	r.effect = &study{flag: "button-blue-sells", buys: map[string]float64{"red": 0.1, "blue": 0.2}, children: r.children, say: board.pin(2)}
 	r.none = &study{flag: "button-no-matter", buys: map[string]float64{"red": 0.1, "blue": 0.1}, children: r.children, say: board.pin(3)}
 	r.killer = &killer{children: r.children, ledger: r.ledger, every: r.killEvery, say: board.say}

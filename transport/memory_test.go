@@ -80,6 +80,20 @@ func TestEmptyRulesCountAsWhatTheyAreDecodedTo(t *testing.T) {
 	requireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 }
 
+// Two bytes of a request become a whole value. This one ends in an error, which only the decoder finds.
+func TestValuesOfASegmentCountBeforeTheyAreDecoded(t *testing.T) {
+	n := newNode(t)
+	before := debug.SetMemoryLimit(4 << 20)
+	web, _ := serve(t, n)
+	debug.SetMemoryLimit(before)
+	put := func(values int) string {
+		body := `{"segment":{"key":"s","rules":[{"if":[{"values":[` + strings.Repeat("1,", values) + `no JSON`
+		return post(t, web.URL+hoistv1connect.SegmentServicePutProcedure, body).body
+	}
+	require.Contains(t, put(100_000), "MiB of memory")
+	require.Contains(t, put(1000), "invalid_argument")
+}
+
 func TestLargeAnswersComeInPagesOrAreRefused(t *testing.T) {
 	n, k := newNode(t), &kept{}
 	long := &evaluator.Segment{Key: "long"}

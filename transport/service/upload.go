@@ -38,7 +38,8 @@ func (s *Services) uploading(path string, h http.Handler) (string, http.Handler)
 		defer u.claim.Release()
 		r = r.WithContext(context.WithValue(r.Context(), uploadKey{}, u))
 		encoding := cmp.Or(r.Header.Get("Content-Encoding"), r.Header.Get("Grpc-Encoding"), "identity")
-		body := &claimingBody{from: r.Body, claim: u.claim, compressed: encoding != "identity", refuse: s.refusal}
+		body := &claimingBody{from: r.Body, claim: u.claim, compressed: encoding != "identity", refuse: s.refusal,
+			values: r.URL.Path == hoistv1connect.SegmentServicePutProcedure}
 		var rest io.Reader = body
 		manifest := r.URL.Path == hoistv1connect.ManifestServiceApplyProcedure || r.URL.Path == hoistv1connect.ManifestServiceDiffProcedure
 		if manifest && !body.compressed && r.Header.Get("Content-Type") == "application/proto" && r.ContentLength > 0 && r.ContentLength <= maxManifestBody {
@@ -63,6 +64,7 @@ type claimingBody struct {
 	from       io.Reader
 	claim      *limit.Claim
 	compressed bool
+	values     bool // Connect decodes the values of a definition in it, before the service can count them
 	refuse     func(error) error
 
 	read int64
@@ -70,7 +72,10 @@ type claimingBody struct {
 }
 
 func (b *claimingBody) Read(to []byte) (n int, _ error) {
-	const copies = 4 // a buffer of up to twice the size, the one before it, and the message
+	const (
+		copies       = 4   // a buffer of up to twice the size, the one before it, and the message
+		perWireValue = 128 // bytes of a decoded value of a clause
+	)
 	if b.err != nil {
 		return 0, b.err
 	}
@@ -80,7 +85,11 @@ func (b *claimingBody) Read(to []byte) (n int, _ error) {
 	if b.compressed {
 		size *= limit.MaxRatio
 	}
-	if err := b.claim.Need(copies * min(size, maxManifestBody)); err != nil {
+	needs := copies * min(size, maxManifestBody)
+	if b.values { // the shortest value has two bytes
+		needs = max(needs, perWireValue*min(size/2, limit.MaxValues))
+	}
+	if err := b.claim.Need(needs); err != nil {
 		b.claim.Release()
 		// A client that is still sending would see a broken connection instead of the reason.
 		_, _ = io.CopyN(io.Discard, b.from, maxManifestBody)

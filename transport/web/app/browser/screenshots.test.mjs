@@ -44,10 +44,11 @@ before(async () => {
   }
   await policy("production", true);
   let asked = 0;
-  numbers = createServer((_, answer) => answer.end(JSON.stringify({ rate: 0.011 + 0.004 * Math.sin(asked++ / 2) })));
+  numbers = createServer((question, answer) => answer.end(JSON.stringify({ rate: (question.url.endsWith("=off") ? 0.008 : 0.013) + 0.003 * Math.sin(asked++ / 3) })));
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
   const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.rate" };
-  const metrics = ["failed-payments", "slow-answers"].map((name) => ({ name, interval: "1s", failureCondition: "result > 0.03", failureLimit: 3, web }));
+  const conditions = { "failed-payments": "result > 0.03", "slow-answers": "result > 4 * stable" };
+  const metrics = Object.entries(conditions).map(([name, failureCondition]) => ({ name, interval: "1s", failureCondition, failureLimit: 3, web }));
   const plan = { kind: "RolloutPlan", name: "new-checkout", flag: "new-checkout", target: { variant: "on" }, steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? "3s" : "30m" }]), analysis: { background: { startingStep: 1, metrics } } };
   await hoist.call("RolloutService/Start", { environment: "production", plan: JSON.stringify(plan) });
   await hoist.call("FlagService/Kill", { environment: "production", key: "product-videos", reason: "videos do not load" });
@@ -92,6 +93,8 @@ test("a rollout", async (t) => {
     // The rollout has been measuring since the first test, so the count may be anywhere by now.
     const enough = new RegExp(`^(?!(${[...Array(wanted).keys()].join("|")}) )\\d+ measurements were fine`);
     await page.getByText(enough).first().waitFor();
+    await page.getByRole("region", { name: "failed-payments" }).getByText("limit 0.03").waitFor();
+    await page.getByRole("region", { name: "slow-answers" }).getByText(/stable 0\.0/).waitFor();
   });
 });
 

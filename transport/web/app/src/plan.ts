@@ -54,16 +54,19 @@ export function wrongRungs(list: Rung[]): string {
 /** A number that must stay fine, as the plan of a rollout has it. */
 export type Guard = Record<string, unknown> & { name: string; failureCondition?: string; successCondition?: string };
 
+/** The result itself beside a plain number, as a whole part of a condition. The 2 of `result > 2 * stable` is no limit. */
+const comparison = /((?:^|&&|\|\||\b(?:and|or)\b)[\s(]*(?:(?:asFloat|asInt)\()?result[\w.[\]]*\)?\s*([<>])=?\s*)(-?[\d.]+(?:e-?\d+)?)(?=[\s)]*(?:$|&&|\|\||(?:and|or)\b))/;
+
 /** limit reads the number that a condition compares the result with, and on which side of it the harm is. */
 export function limit(m: { failureCondition?: string; successCondition?: string }): { at: number; harm: "above" | "below" } | undefined {
-  const [, sign, number] = /([<>])=?\s*(-?[\d.]+(?:e-?\d+)?)/.exec(m.failureCondition || m.successCondition || "") ?? [];
+  const [, , sign, number] = comparison.exec(m.failureCondition || m.successCondition || "") ?? [];
   const above = (sign === ">") === Boolean(m.failureCondition);
   return number === undefined ? undefined : { at: Number(number), harm: above ? "above" : "below" };
 }
 
 /** limited gives a guard another limit. */
 export function limited(guard: Guard, to: number): Guard {
-  const put = (condition: string) => condition.replace(/([<>]=?\s*)-?[\d.]+(?:e-?\d+)?/, `$1${to}`);
+  const put = (condition: string) => condition.replace(comparison, (_, before: string) => `${before}${to}`);
   return guard.failureCondition ? { ...guard, failureCondition: put(guard.failureCondition) } : { ...guard, successCondition: put(guard.successCondition ?? "") };
 }
 

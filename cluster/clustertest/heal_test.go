@@ -114,6 +114,7 @@ func TestALogThatWasCutAndNotWrittenOnStartsItsRaftAnew(t *testing.T) {
 			now, err := leader.Disk.Length()
 			return err == nil && now < before
 		})
+		time.Sleep(50 * time.Millisecond) // the append is tried once more without the ballast, and that has to fail too
 		leader.Disk.Fail(nil)
 		receipt, err := rest[0].Node().Propose(within(t, 10*time.Second), put(t, "after"))
 		require.NoError(t, err)

@@ -132,7 +132,14 @@ func TestADiskWithoutAnySpaceIsWaitedFor(t *testing.T) {
 						require.Error(t, err)
 					}
 				}
-				time.Sleep(30 * time.Second)
+				for range 3 { // elections, so that votes are due also after the last ballast has gone
+					if leads := c.Leader(); leads != nil {
+						c.Isolate(leads)
+					}
+					time.Sleep(5 * time.Second)
+					c.Network.Heal()
+					time.Sleep(5 * time.Second)
+				}
 				close(stop)
 				time.Sleep(time.Second)
 				if victims == 1 {

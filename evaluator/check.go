@@ -17,19 +17,23 @@ import (
 // text, and whoever writes a flag spends the time of every evaluation.
 const (
 	maxKey           = 128
-	maxRules         = 64
-	maxClauses       = 32
 	maxVariants      = 64
 	maxVariantBytes  = 64 << 10
 	maxClauseValues  = 10_000
 	maxValueBytes    = 1 << 10
 	maxPrerequisites = 16
 	maxMembers       = 1_000_000 // keys in both lists of a segment together
-	maxMemberBytes   = 512
-	maxPatternBytes  = 256
-	maxPatternCost   = 256  // instructions of one compiled pattern
-	maxPatterns      = 4    // in one flag or segment
-	maxPatternsCost  = 1024 // instructions of all its patterns together
+	maxPatternCost   = 256       // instructions of one compiled pattern
+	maxPatternsCost  = 1024      // instructions of all its patterns together
+)
+
+// Limits that a program which writes definitions can meet by writing them another way.
+const (
+	MaxRules        = 64  // of a flag or segment
+	MaxClauses      = 32  // of a rule
+	MaxPatterns     = 4   // regular expressions in one flag or segment
+	MaxPatternBytes = 256 // of one of them
+	MaxMemberBytes  = 512 // of a key in the lists of a segment
 )
 
 // Check returns everything that can be judged about a flag without looking at others; empty means that it compiles. It goes
@@ -281,10 +285,10 @@ func (c *checker) prerequisites(root *place, f *Flag) {
 
 func (c *checker) rules(root *place, f *Flag) {
 	at := root.at("rules")
-	if len(f.Rules) > maxRules {
-		c.add(at, "rules.many", "a flag has at most %d rules", maxRules)
+	if len(f.Rules) > MaxRules {
+		c.add(at, "rules.many", "a flag has at most %d rules", MaxRules)
 	}
-	for i := range f.Rules[:min(len(f.Rules), maxRules)] {
+	for i := range f.Rules[:min(len(f.Rules), MaxRules)] {
 		r, one := &f.Rules[i], at.nth(i)
 		c.key(one.at("id"), r.ID)
 		if slices.ContainsFunc(f.Rules[:i], func(other Rule) bool { return other.ID == r.ID }) {
@@ -300,8 +304,8 @@ func (c *checker) rules(root *place, f *Flag) {
 
 // pattern checks one regular expression, and counts its cost towards the definition's budget.
 func (c *checker) pattern(at place, pattern string, ignoreCase bool) {
-	if len(pattern) > maxPatternBytes {
-		c.add(at, "pattern.long", "a pattern is at most %d bytes", maxPatternBytes)
+	if len(pattern) > MaxPatternBytes {
+		c.add(at, "pattern.long", "a pattern is at most %d bytes", MaxPatternBytes)
 		return
 	}
 	parsed, err := syntax.Parse(patternText(pattern, ignoreCase), syntax.Perl)
@@ -315,11 +319,11 @@ func (c *checker) pattern(at place, pattern string, ignoreCase bool) {
 		return
 	}
 	// The limits on the sum are reported once, at the pattern that breaks them.
-	before := c.patterns <= maxPatterns && c.cost <= maxPatternsCost
+	before := c.patterns <= MaxPatterns && c.cost <= maxPatternsCost
 	c.patterns++
 	c.cost += len(program.Inst)
-	if before && (c.patterns > maxPatterns || c.cost > maxPatternsCost) {
-		c.add(at, "patterns", "at most %d patterns with %d instructions together", maxPatterns, maxPatternsCost)
+	if before && (c.patterns > MaxPatterns || c.cost > maxPatternsCost) {
+		c.add(at, "patterns", "at most %d patterns with %d instructions together", MaxPatterns, maxPatternsCost)
 	}
 }
 
@@ -345,8 +349,8 @@ func (s *Segment) Check() Problems {
 			c.add(exclude.nth(i), "members.both", "%.80q is in both lists; remove it from one", key)
 		}
 	}
-	if len(s.Rules) > maxRules {
-		c.add(root.at("rules"), "rules.many", "a segment has at most %d rules", maxRules)
+	if len(s.Rules) > MaxRules {
+		c.add(root.at("rules"), "rules.many", "a segment has at most %d rules", MaxRules)
 	}
 	rules := root.at("rules")
 	for i, r := range s.Rules {
@@ -359,8 +363,8 @@ func (s *Segment) Check() Problems {
 func (c *checker) members(at place, keys []string) map[string]bool {
 	seen := make(map[string]bool, len(keys))
 	for i, key := range keys {
-		if key == "" || len(key) > maxMemberBytes {
-			c.add(at.nth(i), "members.key", "a key is 1 to %d bytes", maxMemberBytes)
+		if key == "" || len(key) > MaxMemberBytes {
+			c.add(at.nth(i), "members.key", "a key is 1 to %d bytes", MaxMemberBytes)
 		}
 		seen[key] = true
 	}

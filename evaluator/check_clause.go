@@ -52,8 +52,8 @@ func (c *checker) attribute(at place, reference string) {
 }
 
 func (c *checker) clauses(at place, clauses []Clause) {
-	if len(clauses) > maxClauses {
-		c.add(at, "clauses.many", "a rule has at most %d clauses", maxClauses)
+	if len(clauses) > MaxClauses {
+		c.add(at, "clauses.many", "a rule has at most %d clauses", MaxClauses)
 	}
 	for i := range clauses {
 		c.clause(at.nth(i), &clauses[i])

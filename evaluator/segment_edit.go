@@ -73,7 +73,7 @@ func (c *CompiledSegment) StaysLong(e MemberEdit) bool {
 
 // Takes tells whether the list stays long, and whether the result certainly passes Check. Otherwise the segment has to be compiled anew.
 func (c *CompiledSegment) Takes(e MemberEdit) bool {
-	if slices.ContainsFunc(e.Append, func(key string) bool { return key == "" || len(key) > maxMemberBytes || c.exclude.has(key) }) {
+	if slices.ContainsFunc(e.Append, func(key string) bool { return key == "" || len(key) > MaxMemberBytes || c.exclude.has(key) }) {
 		return false
 	}
 	return c.StaysLong(e) && c.IncludedAfter(e)+c.others <= maxMembers

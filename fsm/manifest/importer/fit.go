@@ -8,14 +8,11 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// The limits of a definition that another way of writing it can meet. A definition within them stays as it was written.
-const maxRules, maxClauses, maxPatterns, maxPatternBytes, maxMemberBytes = 64, 32, 4, 256, 512
-
-// fit rewrites what a server would refuse, without changing an answer.
+// fit rewrites what a server would refuse, without changing an answer. A definition within the limits stays as it was written.
 func (f *Flag) fit() {
 	def := &f.Def
 	def.Name, def.Description = printable(def.Name, ""), printable(def.Description, "\n\r\t")
-	if len(def.Rules) > maxRules {
+	if len(def.Rules) > evaluator.MaxRules {
 		def.Rules = joinNeighbours(def.Rules)
 	}
 	conditions := make([]*[]Condition, len(def.Rules))
@@ -28,9 +25,9 @@ func (f *Flag) fit() {
 func (s *Segment) fit() {
 	def := &s.Def
 	def.Name = printable(def.Name, "")
-	nobody := func(key string) bool { return key == "" || len(key) > maxMemberBytes } // no context has such a key
+	nobody := func(key string) bool { return key == "" || len(key) > evaluator.MaxMemberBytes } // no context has such a key
 	def.Include, def.Exclude = slices.DeleteFunc(def.Include, nobody), slices.DeleteFunc(def.Exclude, nobody)
-	if rules := def.Rules; len(rules) > maxRules {
+	if rules := def.Rules; len(rules) > evaluator.MaxRules {
 		var either []Condition
 		for _, r := range rules {
 			either = append(either, And(r.If...))
@@ -76,7 +73,7 @@ func joinNeighbours(rules []evaluator.Rule) (joined []evaluator.Rule) {
 func fitConditions(rules []*[]Condition) {
 	patterns := 0
 	for _, when := range rules {
-		if len(*when) > maxClauses { // inside a group there is more room
+		if len(*when) > evaluator.MaxClauses { // inside a group there is more room
 			*when = []Condition{{Operator: evaluator.OpAll, Clauses: *when}}
 		}
 		for c := range evaluator.AllClauses(*when) {
@@ -85,7 +82,7 @@ func fitConditions(rules []*[]Condition) {
 			}
 		}
 	}
-	if patterns <= maxPatterns {
+	if patterns <= evaluator.MaxPatterns {
 		return
 	}
 	for _, when := range rules {
@@ -102,7 +99,7 @@ func alternations(patterns []Value) []Value {
 	var joined []string
 	for _, p := range patterns {
 		group := "(?:" + p.AsString() + ")"
-		if last := len(joined) - 1; last >= 0 && len(joined[last]+"|"+group) <= maxPatternBytes {
+		if last := len(joined) - 1; last >= 0 && len(joined[last]+"|"+group) <= evaluator.MaxPatternBytes {
 			joined[last] += "|" + group
 		} else {
 			joined = append(joined, group)

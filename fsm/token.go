@@ -284,9 +284,12 @@ func (c CreateToken) since() int {
 	return grantSince(&c.Grant, OldestStateVersion)
 }
 
-// grantSince returns the first state version, from oldest on, in which a token can hold all groups of the grant.
+// grantSince returns the first state version, from oldest on, in which a token can hold the scope and all groups of the grant.
 func grantSince(g *model.Grant, oldest int) int {
 	version := oldest
+	if len(g.Scope) > 0 {
+		version = max(version, model.VersionScopes)
+	}
 	for len(g.GroupsAt(version)) < len(g.Groups) {
 		version++
 	}

@@ -67,6 +67,7 @@ type Grant struct {
 	ActAs        bool      `json:"actAs,omitzero"`         // may act on behalf of other users (for gateways)
 	Origins      []string  `json:"origins,omitempty"`      // browser origins from which a client token may be used
 	Rate         uint32    `json:"rate,omitzero"`          // evaluations per second and server, of a server or client token; 0: no limit
+	Scope        Selector  `json:"scope,omitempty"`        // the items that an admin token changes, or a server or client token receives; empty: all
 
 	Action TriggerAction `json:"action,omitempty"` // of a trigger token
 	Flags  []string      `json:"flags,omitempty"`  // keys of the flags on which a trigger token acts
@@ -123,15 +124,29 @@ func (g *Grant) Check() evaluator.Problems {
 	for i, key := range g.Environments {
 		problems = append(problems, CheckKey(fmt.Sprintf("/environments/%d", i), key)...)
 	}
+	problems = append(problems, g.checkReach()...)
 	problems = append(problems, g.checkScope()...)
 	problems = append(problems, g.checkRole()...)
 	problems = append(problems, g.checkTrigger()...)
 	return append(problems, g.checkOrigins()...)
 }
 
-// checkScope validates the token's scope. Server, client and trigger tokens need exactly one environment, and only admin tokens may cover
-// all tenants.
+// checkScope validates the selector, which only admin, server and client tokens of one tenant can have.
 func (g *Grant) checkScope() evaluator.Problems {
+	switch {
+	case len(g.Scope) == 0:
+		return nil
+	case g.Kind != TokenAdmin && g.Kind != TokenServer && g.Kind != TokenClient:
+		return problem("/scope", "token.scope", textf("%s token cannot have a scope; only admin, server and client tokens can", g.Kind.Article()))
+	case g.Everywhere:
+		return problem("/scope", "token.scope", textf("a token for every tenant cannot have a scope; create it in one tenant"))
+	}
+	return g.Scope.Check("/scope")
+}
+
+// checkReach validates where the token is valid. Server, client and trigger tokens need exactly one environment, and only admin tokens may
+// cover all tenants.
+func (g *Grant) checkReach() evaluator.Problems {
 	evaluates := g.Kind == TokenServer || g.Kind == TokenClient
 	switch {
 	case (evaluates || g.Kind == TokenTrigger) && len(g.Environments) != 1:

@@ -139,6 +139,7 @@ func (s tokenService) Create(ctx context.Context, r *hoistv1.CreateTokenRequest)
 		Tenant: req.who.Tenant, Kind: model.TokenKind(r.GetKind()), Name: r.GetName(), Environments: r.GetEnvironments(), Everywhere: r.GetEverywhere(),
 		Role: model.Role(r.GetRole()), Groups: r.GetGroups(), Owner: cmp.Or(r.GetOwner(), owner), Email: r.GetEmail(),
 		ActAs: r.GetActAs(), Origins: r.GetOrigins(), Rate: r.GetRate(), Action: model.TriggerAction(r.GetAction()), Flags: r.GetFlags(),
+		Scope: r.GetScope(),
 	}})
 }
 

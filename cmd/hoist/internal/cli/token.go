@@ -81,7 +81,7 @@ func showSecret(a *command.App, made *hoistv1.TokenSecret) error {
 		return nil
 	}
 	t := made.GetToken()
-	a.Notef("created token %s (%s) for %s, valid in %s; the secret is shown only once:", t.GetId(), kindAndRole(t), t.GetOwner(), tokenScopeText(t))
+	a.Notef("created token %s (%s) for %s, valid in %s; the secret is shown only once:", t.GetId(), kindAndRole(t), t.GetOwner(), tokenReachText(t))
 	fmt.Fprintln(a.Stdout, made.GetSecret())
 	if t.GetAction() != "" {
 		a.Notef("POST alerts to %s on a server, with the token in the Authorization header or as ?token=", rest.TriggerPath)
@@ -104,14 +104,17 @@ func kindAndRole(t *hoistv1.Token) string {
 	if t.GetRole() != "" {
 		text += ", " + t.GetRole()
 	}
+	if len(t.GetScope()) > 0 {
+		text += ", scope " + strings.Join(t.GetScope(), " ")
+	}
 	if t.GetAction() != "" {
 		text += ", " + t.GetAction() + " " + strings.Join(t.GetFlags(), " ")
 	}
 	return text
 }
 
-// tokenScopeText describes the tenants and environments in which a token is valid.
-func tokenScopeText(t *hoistv1.Token) string {
+// tokenReachText describes the tenants and environments in which a token is valid.
+func tokenReachText(t *hoistv1.Token) string {
 	switch {
 	case t.GetEverywhere():
 		return "every tenant"
@@ -129,6 +132,7 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 		Use: "create", Annotations: command.Subject("NAME", "name"), Short: "Create a token and print its secret once",
 		Example: `  hoist token create --kind server -e production --name checkout-service
   hoist token create --kind admin --role editor --owner ann --email ann@example.com --expires 90d
+  hoist token create --kind admin --role editor --owner bob --scope owner:payments --scope 'key:checkout.*'
   hoist token create --kind client -e production --origin https://app.example.com --rate 200
   hoist token create --kind edge -e staging,production --name edge-berlin
   hoist token create --kind trigger -e production --action kill --flag checkout --name checkout-errors
@@ -142,6 +146,9 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 			}
 			if err := input.CheckGroups("group", request.Groups); err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("scope") && len(request.Scope) == 0 { // an unset shell variable must not yield an unrestricted token
+				return &failure.Error{Code: failure.ExitUsage, Message: "--scope is empty: expected key:PATTERN or owner:NAME", Try: "omit --scope for an unrestricted token"}
 			}
 			// Read the option before Connect fills in its default: a token is limited to environments only if they are given explicitly.
 			// Server, client and trigger tokens require an environment, so they get the default below.
@@ -174,6 +181,7 @@ func tokenCreateCommand(a *command.App) *cobra.Command {
 	f.StringVar(&request.Owner, "owner", "", "user who owns the token and as whom it acts (default: you; for a trigger, its name)")
 	f.StringVar(&request.Email, "email", "", "email address of the owner")
 	f.StringSliceVar(&request.Groups, "group", nil, "approver groups of the owner, repeatable or separated by commas")
+	f.StringSliceVar(&request.Scope, "scope", nil, "limit an admin, server or client token to key:PATTERN or owner:NAME, repeatable or separated by commas")
 	f.StringSliceVar(&request.Origins, "origin", nil, "origins that may use a client token, for example https://app.example.com")
 	f.Uint32Var(&request.Rate, "rate", 0, "rate limit of a server or client token, in evaluations per second on each server (0: no limit)")
 	input.DurationFlag(f, &expires, "expires", 0, 0, "lifetime of the token, for example 30d (0: until it is revoked)")
@@ -256,7 +264,7 @@ func tokenView(message proto.Message, list []*hoistv1.Token) output.View {
 			ends = t.GetExpires().AsTime().Format(time.RFC3339)
 		}
 		v.Names = append(v.Names, t.GetId())
-		v.Rows = append(v.Rows, []string{t.GetId(), kindAndRole(t), tokenScopeText(t), t.GetOwner(), t.GetName(), ends,
+		v.Rows = append(v.Rows, []string{t.GetId(), kindAndRole(t), tokenReachText(t), t.GetOwner(), t.GetName(), ends,
 			t.GetCreatedAt().AsTime().Format(time.RFC3339), cmp.Or(t.GetCreatedBy().GetId(), t.GetCreatedBy().GetKind()), strings.Join(t.GetGroups(), ",")})
 	}
 	return v

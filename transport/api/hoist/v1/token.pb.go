@@ -58,7 +58,10 @@ type Token struct {
 	// kill, pause or abort. Set only for trigger tokens.
 	Action string `protobuf:"bytes,21,opt,name=action,proto3" json:"action,omitempty"`
 	// The flags on which a trigger token acts.
-	Flags         []string `protobuf:"bytes,22,rep,name=flags,proto3" json:"flags,omitempty"`
+	Flags []string `protobuf:"bytes,22,rep,name=flags,proto3" json:"flags,omitempty"`
+	// The flags and segments that an admin token may change, or that a server or client token
+	// receives. Each term is key:PATTERN or owner:NAME. Empty means all.
+	Scope         []string `protobuf:"bytes,23,rep,name=scope,proto3" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -247,6 +250,13 @@ func (x *Token) GetFlags() []string {
 	return nil
 }
 
+func (x *Token) GetScope() []string {
+	if x != nil {
+		return x.Scope
+	}
+	return nil
+}
+
 type BootstrapTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token's owner; defaults to admin.
@@ -331,6 +341,9 @@ type CreateTokenRequest struct {
 	Action string `protobuf:"bytes,16,opt,name=action,proto3" json:"action,omitempty"`
 	// For a trigger token: the keys of 1 to 100 flags.
 	Flags []string `protobuf:"bytes,17,rep,name=flags,proto3" json:"flags,omitempty"`
+	// For an admin, server or client token: up to 64 terms, each key:PATTERN (* matches any
+	// characters) or owner:NAME. An item is in scope if any term matches. Empty means all.
+	Scope []string `protobuf:"bytes,18,rep,name=scope,proto3" json:"scope,omitempty"`
 	// As in BootstrapTokenRequest.
 	Seed          []byte        `protobuf:"bytes,14,opt,name=seed,proto3" json:"seed,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
@@ -462,6 +475,13 @@ func (x *CreateTokenRequest) GetAction() string {
 func (x *CreateTokenRequest) GetFlags() []string {
 	if x != nil {
 		return x.Flags
+	}
+	return nil
+}
+
+func (x *CreateTokenRequest) GetScope() []string {
+	if x != nil {
+		return x.Scope
 	}
 	return nil
 }
@@ -1301,7 +1321,7 @@ var File_hoist_v1_token_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_token_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xa6\x05\n" +
+	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xbc\x05\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1331,11 +1351,12 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x06reason\x18\x13 \x01(\tR\x06reason\x12\x1a\n" +
 	"\brevision\x18\x14 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06action\x18\x15 \x01(\tR\x06action\x12\x14\n" +
-	"\x05flags\x18\x16 \x03(\tR\x05flags\"o\n" +
+	"\x05flags\x18\x16 \x03(\tR\x05flags\x12\x14\n" +
+	"\x05scope\x18\x17 \x03(\tR\x05scope\"o\n" +
 	"\x15BootstrapTokenRequest\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04seed\x18\x0e \x01(\fR\x04seed\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xb1\x03\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xc7\x03\n" +
 	"\x12CreateTokenRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\"\n" +
@@ -1353,7 +1374,8 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x04rate\x18\v \x01(\rR\x04rate\x12\"\n" +
 	"\rexpires_in_ms\x18\f \x01(\x03R\vexpiresInMs\x12\x16\n" +
 	"\x06action\x18\x10 \x01(\tR\x06action\x12\x14\n" +
-	"\x05flags\x18\x11 \x03(\tR\x05flags\x12\x12\n" +
+	"\x05flags\x18\x11 \x03(\tR\x05flags\x12\x14\n" +
+	"\x05scope\x18\x12 \x03(\tR\x05scope\x12\x12\n" +
 	"\x04seed\x18\x0e \x01(\fR\x04seed\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"y\n" +
 	"\vTokenSecret\x12\x16\n" +

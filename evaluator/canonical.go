@@ -137,7 +137,7 @@ func appendFlag(dst []byte, f *Flag, prose bool) []byte {
 
 // hasProse reports whether f has a field that appendFlag omits when prose is false.
 func (f *Flag) hasProse() bool {
-	return f.Name != "" || f.Description != "" || f.Owner != "" || len(f.Tags) > 0 || len(f.Annotations) > 0 ||
+	return f.Name != "" || f.Description != "" || f.Owner != "" || len(f.Tags) > 0 || len(f.Annotations) > 0 || f.Schema != nil ||
 		slices.ContainsFunc(f.Rules, func(r Rule) bool { return r.Description != "" })
 }
 
@@ -149,6 +149,7 @@ func (w *jsonWriter) prose(f *Flag) {
 	slices.Sort(tags)
 	w.texts("tags", slices.Compact(tags))
 	w.annotations(f.Annotations)
+	w.value("schema", f.Schema)
 }
 
 func (w *jsonWriter) annotations(annotations map[string]string) {

@@ -18,6 +18,7 @@ const (
 	maxKey           = 128
 	maxVariants      = 64
 	maxVariantBytes  = 64 << 10
+	maxSchemaBytes   = 32 << 10
 	maxClauseValues  = 10_000
 	maxValueBytes    = 1 << 10
 	maxPrerequisites = 16
@@ -142,6 +143,9 @@ func (c *checker) checkCommonFields(root *fieldPath, f *Flag) {
 		c.checkLine(tags.nth(i), tag)
 	}
 	c.checkAnnotations(root.at("annotations"), f.Annotations)
+	if f.Schema != nil {
+		c.checkSchema(root.at("schema"), *f.Schema)
+	}
 	metadata := root.at("metadata")
 	for _, m := range sortedMetadata(f.Metadata) {
 		c.checkMetadata(metadata.at(m.Name), m)
@@ -158,6 +162,21 @@ func (c *checker) checkCommonFields(root *fieldPath, f *Flag) {
 	case TypeBoolean, TypeString, TypeNumber, TypeObject:
 	default:
 		c.add(root.at("type"), "type", "invalid type %q: expected boolean, string, number or object", f.Type)
+	}
+}
+
+// checkSchema checks only that the schema can be stored. Its keywords are interpreted outside the state machine, by a library whose
+// results may differ between releases.
+func (c *checker) checkSchema(at fieldPath, schema Value) {
+	switch {
+	case schema.kind != KindObject:
+		c.add(at, "schema.type", `invalid schema: expected a JSON Schema object, such as {"type": "number", "minimum": 1}`)
+	case !schema.exact():
+		c.add(at, "value.number", "the number cannot be represented exactly in JSON; integers are limited to ±9007199254740991")
+	case schema.depth() >= maxDepth:
+		c.add(at, "schema.depth", "a schema nests at most %d levels; move inner schemas to $defs", maxDepth-1)
+	case len(schema.AppendJSON(nil)) > maxSchemaBytes:
+		c.add(at, "schema.size", "a schema is at most %d bytes of JSON", maxSchemaBytes)
 	}
 }
 

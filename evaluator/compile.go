@@ -183,8 +183,8 @@ func (c *Compiled) Type() Type { return c.typ }
 func (c *Compiled) Kind() Kind { return c.kind }
 
 // Record returns the canonical JSON of the effective flag, as it is sent to subscribers: salts and ranges filled in, and without the
-// descriptive fields (name, description, owner, tags, annotations). Decoding and compiling it gives an equal Compiled. The caller must not
-// modify the bytes.
+// descriptive fields (name, description, owner, tags, annotations, schema). Decoding and compiling it gives an equal Compiled. The caller
+// must not modify the bytes.
 func (c *Compiled) Record() []byte { return c.record }
 
 // Metadata is the flag's own metadata, sorted by name. The slice must not be changed.

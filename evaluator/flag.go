@@ -40,6 +40,7 @@ type Flag struct {
 	Owner         string            `json:"owner,omitempty"`         // Responsible team.
 	Tags          []string          `json:"tags,omitempty"`          // Labels to filter lists by. Stored sorted and without duplicates.
 	Annotations   map[string]string `json:"annotations,omitempty"`   // Facts about the source, written by importers.
+	Schema        *Value            `json:"schema,omitzero"`         // JSON Schema that every value must match. SDKs do not receive it.
 	Metadata      map[string]Value  `json:"metadata,omitempty"`      // Booleans, strings and numbers that are returned with every evaluation.
 	Temporary     bool              `json:"temporary,omitzero"`      // The flag is meant to be removed. Requires expires.
 	Expires       string            `json:"expires,omitempty"`       // Removal date, such as 2026-12-31. It does not affect evaluation.

@@ -13,7 +13,7 @@ const (
 )
 
 // Form returns the oldest schema version that can represent f. A new field needs a case here, in formOf or in Segment.Form; operators
-// declare their version in the operators table.
+// declare their version in the operators table. Fields that Compiled.Record omits need none, because subscribers never receive them.
 func (f *Flag) Form() int {
 	form := FirstForm
 	for i := range f.Rules {

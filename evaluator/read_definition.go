@@ -67,6 +67,9 @@ func (r *reader) descriptiveFields(f *Flag) {
 	if r.field("annotations") {
 		f.Annotations = r.annotations()
 	}
+	if r.field("schema") {
+		f.Schema = r.pointer()
+	}
 	if r.field("metadata") {
 		f.Metadata = r.metadata()
 	}

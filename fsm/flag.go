@@ -95,10 +95,16 @@ func decodePutFlagSlow(body []byte) (Command, error) {
 	return PutFlag{Scope: raw.Scope, Flag: f}, nil
 }
 
+// sinceValueSchemas is the state version that introduced Flag.Schema.
+const sinceValueSchemas = 4
+
 // since returns the first state version that supports all features of the flag.
 func (c PutFlag) since() int {
 	if c.Flag == nil {
 		return OldestStateVersion
+	}
+	if c.Flag.Schema != nil {
+		return max(sinceValueSchemas, c.Flag.Form())
 	}
 	return c.Flag.Form()
 }

@@ -139,8 +139,33 @@ func (d *describer) descriptiveFields(old, now *evaluator.Flag) {
 	if !maps.Equal(old.Annotations, now.Annotations) {
 		d.addLine("annotations changed")
 	}
+	d.schema("schema", old.Schema, now.Schema)
 	if !sameMetadata(old.Metadata, now.Metadata) {
 		d.addLine("metadata changed")
+	}
+}
+
+// schema describes each keyword that differs between two JSON Schemas, by its path.
+func (d *describer) schema(path string, old, now *evaluator.Value) {
+	if old == nil || now == nil || old.Kind() != evaluator.KindObject || now.Kind() != evaluator.KindObject {
+		was, is := formatValue(old), formatValue(now)
+		if was == is && old != nil && !old.Equal(*now) { // they differ only in the truncated part
+			d.addLine("%s changed", path)
+		}
+		d.change(path, was, is)
+		return
+	}
+	for _, m := range old.Members() {
+		if other, ok := now.Member(m.Name); ok {
+			d.schema(path+"/"+m.Name, &m.Value, &other)
+		} else {
+			d.schema(path+"/"+m.Name, &m.Value, nil)
+		}
+	}
+	for _, m := range now.Members() {
+		if _, ok := old.Member(m.Name); !ok {
+			d.schema(path+"/"+m.Name, nil, &m.Value)
+		}
 	}
 }
 

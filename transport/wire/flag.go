@@ -27,6 +27,9 @@ func DecodeFlag(m *hoistv1.Flag) (*evaluator.Flag, error) {
 	if f.Value, err = decodeOptional(m.GetValue(), "/value"); err != nil {
 		return nil, err
 	}
+	if f.Schema, err = decodeOptional(m.GetSchema(), "/schema"); err != nil {
+		return nil, err
+	}
 	if f.Metadata, err = decodeMetadata(m.GetMetadata()); err != nil {
 		return nil, err
 	}
@@ -129,7 +132,7 @@ func EncodeFlag(f *evaluator.Flag) *hoistv1.Flag {
 		Key: f.Key, Kind: string(f.Kind), Type: string(f.Type), Name: f.Name, Description: f.Description, Owner: f.Owner,
 		Tags: f.Tags, Annotations: f.Annotations, Metadata: encodeMetadata(f.Metadata), Temporary: f.Temporary,
 		Expires: f.Expires, Archived: f.Archived, ClientVisible: f.ClientVisible, Value: encodeOptional(f.Value),
-		Enabled: f.Enabled, Off: f.Off,
+		Enabled: f.Enabled, Off: f.Off, Schema: encodeOptional(f.Schema),
 	}
 	for _, v := range f.Variants {
 		m.Variants = append(m.Variants, &hoistv1.Variant{Key: v.Key, Value: encodeOptional(v.Value)})

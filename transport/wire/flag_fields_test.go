@@ -85,6 +85,9 @@ func checkFields[T any, D interface {
 
 func checkForm(t *testing.T, name string, form int) {
 	assert.LessOrEqual(t, form, evaluator.NewestForm, "%s: raise NewestForm in evaluator/form_this.go", name)
+	if name == "Flag.Schema" { // never sent to subscribers; fsm.PutFlag requires its state version
+		return
+	}
 	for released, names := range releasedFields {
 		if slices.Contains(strings.Fields(names), name) {
 			if name != "Clause.Salt" { // only valid with the operator share, which carries the version

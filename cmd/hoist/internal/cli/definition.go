@@ -28,6 +28,7 @@ type definition struct {
 	file                     string // complete definition; the other options override it
 	kind, valueType          string // create only
 	name, description, owner string
+	schema                   string // a file, or inline JSON
 	tags, variants           []string
 	off, serve, split, value string
 	enabled, clientVisible   bool
@@ -45,6 +46,7 @@ func (d *definition) addFlags(c *cobra.Command) {
 	f.StringVar(&d.serve, "default", "", "variant served when no rule matches")
 	f.StringVar(&d.split, "split", "", "percentage split served when no rule matches: on=10%,off=90%")
 	f.StringVar(&d.value, "value", "", "value of a config")
+	f.StringVar(&d.schema, "schema", "", `JSON Schema that every value must match: a YAML or JSON file, or inline JSON; "" removes it`)
 	f.BoolVar(&d.enabled, "enabled", false, "enable the flag; otherwise a new flag serves its off variant")
 	f.BoolVar(&d.clientVisible, "client-visible", false, "make the flag visible to browsers and mobile apps")
 }
@@ -80,10 +82,41 @@ func (d *definition) apply(cmd *cobra.Command, flag *hoistv1.Flag) error {
 		}
 		flag.Value = value
 	}
+	if given("schema") {
+		schema, err := readSchema(cmd, d.schema)
+		if err != nil {
+			return failure.Usage(cmd, "--schema: %s", err)
+		}
+		flag.Schema = schema
+	}
 	if err := d.applyVariants(cmd, flag); err != nil {
 		return err
 	}
 	return d.applyServe(cmd, flag)
+}
+
+// readSchema parses a JSON Schema that is given inline or as the path of a file. It returns nil for an empty source.
+func readSchema(cmd *cobra.Command, source string) (*structpb.Value, error) {
+	if source == "" {
+		return nil, nil
+	}
+	data := []byte(source)
+	if !strings.HasPrefix(strings.TrimSpace(source), "{") {
+		var err error
+		if data, err = readInput(cmd, source); err != nil {
+			return nil, err
+		}
+	}
+	document, err := manifest.Value(manifest.Text(data))
+	if err != nil {
+		return nil, err
+	}
+	asJSON, err := json.Marshal(document)
+	if err != nil {
+		return nil, err
+	}
+	schema := &structpb.Value{}
+	return schema, protojson.Unmarshal(asJSON, schema)
 }
 
 // applyVariants replaces the variants that have the same key and adds the others. It removes none.

@@ -55,7 +55,9 @@ type Flag struct {
 	// The first match wins.
 	Rules []*Rule `protobuf:"bytes,19,rep,name=rules,proto3" json:"rules,omitempty"`
 	// Served when no rule matches.
-	Default       *Serve `protobuf:"bytes,20,opt,name=default,proto3" json:"default,omitempty"`
+	Default *Serve `protobuf:"bytes,20,opt,name=default,proto3" json:"default,omitempty"`
+	// A JSON Schema, as an object, that every value of the flag must match. SDKs do not receive it.
+	Schema        *structpb.Value `protobuf:"bytes,21,opt,name=schema,proto3" json:"schema,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -226,6 +228,13 @@ func (x *Flag) GetRules() []*Rule {
 func (x *Flag) GetDefault() *Serve {
 	if x != nil {
 		return x.Default
+	}
+	return nil
+}
+
+func (x *Flag) GetSchema() *structpb.Value {
+	if x != nil {
+		return x.Schema
 	}
 	return nil
 }
@@ -2304,7 +2313,7 @@ var File_hoist_v1_flag_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\n" +
-	"\x13hoist/v1/flag.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xc5\x06\n" +
+	"\x13hoist/v1/flag.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xf5\x06\n" +
 	"\x04Flag\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -2326,7 +2335,8 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x03off\x18\x11 \x01(\tR\x03off\x12<\n" +
 	"\rprerequisites\x18\x12 \x03(\v2\x16.hoist.v1.PrerequisiteR\rprerequisites\x12$\n" +
 	"\x05rules\x18\x13 \x03(\v2\x0e.hoist.v1.RuleR\x05rules\x12)\n" +
-	"\adefault\x18\x14 \x01(\v2\x0f.hoist.v1.ServeR\adefault\x1a>\n" +
+	"\adefault\x18\x14 \x01(\v2\x0f.hoist.v1.ServeR\adefault\x12.\n" +
+	"\x06schema\x18\x15 \x01(\v2\x16.google.protobuf.ValueR\x06schema\x1a>\n" +
 	"\x10AnnotationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1aS\n" +
@@ -2573,73 +2583,74 @@ var file_hoist_v1_flag_proto_depIdxs = []int32{
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	31, // 7: hoist.v1.Variant.value:type_name -> google.protobuf.Value
-	8,  // 8: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
-	4,  // 9: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
-	5,  // 10: hoist.v1.Serve.split:type_name -> hoist.v1.Split
-	6,  // 11: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
-	7,  // 12: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	31, // 13: hoist.v1.Clause.values:type_name -> google.protobuf.Value
-	8,  // 14: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
-	0,  // 15: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	32, // 16: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
-	10, // 17: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	33, // 18: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	32, // 19: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	34, // 20: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	32, // 21: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	34, // 22: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	35, // 23: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 24: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	36, // 25: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	35, // 26: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 27: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	36, // 28: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 29: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	37, // 30: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 31: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 32: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 33: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 34: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 35: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 36: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	38, // 37: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	35, // 38: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	25, // 39: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	36, // 40: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	32, // 41: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	35, // 42: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 43: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	36, // 44: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	37, // 45: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	31, // 46: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	23, // 47: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	12, // 48: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	14, // 49: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	16, // 50: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	17, // 51: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	18, // 52: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	19, // 53: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	20, // 54: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	21, // 55: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	26, // 56: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	28, // 57: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	24, // 58: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	13, // 59: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	15, // 60: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	22, // 61: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	22, // 62: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	22, // 63: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	22, // 64: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	22, // 65: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	22, // 66: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	27, // 67: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	22, // 68: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	58, // [58:69] is the sub-list for method output_type
-	47, // [47:58] is the sub-list for method input_type
-	47, // [47:47] is the sub-list for extension type_name
-	47, // [47:47] is the sub-list for extension extendee
-	0,  // [0:47] is the sub-list for field type_name
+	31, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	31, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	8,  // 9: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
+	4,  // 10: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
+	5,  // 11: hoist.v1.Serve.split:type_name -> hoist.v1.Split
+	6,  // 12: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
+	7,  // 13: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
+	31, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	8,  // 15: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
+	0,  // 16: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
+	32, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	10, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
+	33, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	32, // 20: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	34, // 21: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	32, // 22: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	34, // 23: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	35, // 24: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 25: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	36, // 26: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	35, // 27: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 28: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	36, // 29: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 30: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	37, // 31: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 32: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 33: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 34: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 35: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	37, // 36: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 37: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	38, // 38: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	35, // 39: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	25, // 40: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	36, // 41: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	32, // 42: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	35, // 43: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 44: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	36, // 45: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	37, // 46: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	31, // 47: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	23, // 48: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	12, // 49: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	14, // 50: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	16, // 51: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	17, // 52: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	18, // 53: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	19, // 54: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	20, // 55: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	21, // 56: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	26, // 57: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	28, // 58: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	24, // 59: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	13, // 60: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	15, // 61: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	22, // 62: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	22, // 63: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	22, // 64: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	22, // 65: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	22, // 66: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	22, // 67: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	27, // 68: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	22, // 69: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	59, // [59:70] is the sub-list for method output_type
+	48, // [48:59] is the sub-list for method input_type
+	48, // [48:48] is the sub-list for extension type_name
+	48, // [48:48] is the sub-list for extension extendee
+	0,  // [0:48] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }

@@ -175,6 +175,14 @@ package-node: $(NODE_SDK)/node_modules/.package-lock.json ## Build the Node SDK 
 sdk-node: build package-node ## Lint the Node SDK, test it against hoist, and try the packed file outside the checkout
 	cd $(NODE_SDK) && export HOIST_BINARY=$(abspath $(BIN)) && npm run lint && npm test && node dist/test/packed.js $(CURDIR)/bin/hoistflags-*.tgz
 
+.PHONY: package-browser sdk-browser
+package-browser: sdk/browser/node_modules/.package-lock.json ## Build the browser SDK into bin/browser/hoistflags-browser-VERSION.tgz (needs Node)
+	@rm -rf bin/browser sdk/browser/dist && mkdir -p bin/browser
+	cd sdk/browser && npm pack --loglevel error --pack-destination $(CURDIR)/bin/browser
+
+sdk-browser: build package-browser ## Lint the browser SDK, and test the packed file outside the checkout in Chromium against hoist
+	cd sdk/browser && npm run lint && HOIST_BINARY=$(abspath $(BIN)) npm test
+
 bench-node: build package-node bench/node/node_modules/.package-lock.json ## Time the Node SDK beside those of LaunchDarkly, Unleash and GrowthBook
 	cd bench/node && export HOIST_BINARY=$(abspath $(BIN)) && node evaluate.mjs && node follow.mjs
 

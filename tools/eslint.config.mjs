@@ -6,7 +6,7 @@ export default [
   js.configs.recommended,
   { linterOptions: { reportUnusedDisableDirectives: 'error' } },
   { files: ['**/*.mjs'], languageOptions: { globals: globals.node } },
-  { files: ['**/*.jsx', 'examples/react-page/*.js'], languageOptions: { globals: globals.browser, parserOptions: { ecmaFeatures: { jsx: true } } } },
+  { files: ['**/*.jsx'], languageOptions: { globals: globals.browser, parserOptions: { ecmaFeatures: { jsx: true } } } },
   // njs, the JavaScript of nginx, has no catch without a name.
   { files: ['**/nginx.js'], languageOptions: { globals: { Buffer: 'readonly' } }, rules: { 'no-unused-vars': ['error', { caughtErrors: 'none' }] } },
 ];

@@ -49,7 +49,7 @@ packages() { # packages FOLDER...: what their package-lock.json names
 }
 if ! command -v npm >/dev/null; then
 	skip JavaScript "there is no Node here"
-elif ! packages tools conformance/node examples/node-service examples/react-page; then
+elif ! packages tools conformance/node examples/node-service; then
 	skip JavaScript "they could not be installed with npm"
 else
 	mapfile -t programs < <(git ls-files '*.js' '*.mjs' '*.jsx' ':!web/dist')

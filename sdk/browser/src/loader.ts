@@ -1,0 +1,144 @@
+import { diffFlags, indexFlags, type ClientFlags, type Flags } from "./flags.js";
+import { backoffMs, post, type Failure } from "./http.js";
+import type { Config } from "./options.js";
+import { listen, type Timer } from "./page.js";
+import { SILENCE_MS, type StreamSource, type StreamState } from "./stream.js";
+import { shareStream } from "./tabs.js";
+
+/** A server that has had no contact with its leader or upstream for this long serves stale flags. */
+const MAX_SERVER_AGE_MS = 15_000;
+const OFREP = "/ofrep/v1/";
+
+interface BulkResponse extends ClientFlags {
+  eventStreams?: { endpoint?: { requestUri?: string } }[];
+}
+
+/** Flags together with the context that produced them. */
+export interface Snapshot {
+  flags: Flags;
+  /** The context as JSON. */
+  context: string;
+  etag?: string | null;
+}
+
+/** Keeps the flags of one context current: by change events while the stream works, and by polling otherwise. */
+export class Loader {
+  /** Why the last request failed. */
+  failure?: Failure;
+  /** Whether the last response came from a server that is cut off. */
+  serverIsBehind = false;
+
+  readonly #config: Config;
+  readonly #signal: AbortSignal;
+  readonly #onLoad: (changed: string[]) => void;
+  #request?: AbortController;
+  #loading?: Promise<void>;
+  #failures = 0;
+  #source?: StreamSource;
+  /** Undefined while the stream is closed or silent. */
+  #stream?: StreamState;
+  /** Set if a request is needed now, or directly after the one in flight. */
+  #outdated = false;
+  /** Runs for the minimum time between two polls. */
+  #pollTimer?: Timer;
+
+  /** @param context The context to load flags for, as JSON. It is empty if the context cannot be encoded. */
+  constructor(
+    config: Config,
+    signal: AbortSignal,
+    onLoad: (changed: string[]) => void,
+    public context: string,
+    public snapshot?: Snapshot,
+  ) {
+    this.#config = config;
+    this.#signal = signal;
+    this.#onLoad = onLoad;
+    listen(signal, ["online", "offline"], () => {
+      this.#outdated = true;
+      this.#loadIfNeeded();
+    });
+    signal.addEventListener("abort", () => {
+      this.#request?.abort();
+      clearTimeout(this.#pollTimer);
+    });
+  }
+
+  /** Cancels any request in flight and loads the flags. It resolves when the newest request has ended, also if that failed. */
+  load(): Promise<void> {
+    return (this.#loading = this.#load());
+  }
+
+  async #load(): Promise<void> {
+    this.#request?.abort();
+    const request = (this.#request = new AbortController());
+    this.#outdated = false;
+    const result = await this.#fetch(request).catch((error: Failure) => error);
+    if (this.#signal.aborted) return;
+    if (request !== this.#request) return this.#loading;
+    this.#request = undefined;
+
+    let changed: string[] = [];
+    if (result instanceof Error) {
+      this.failure = result;
+      this.#failures++;
+    } else {
+      changed = diffFlags(this.snapshot?.flags, result.snapshot.flags);
+      this.snapshot = result.snapshot;
+      this.serverIsBehind = result.ageMs > MAX_SERVER_AGE_MS;
+      this.failure = undefined;
+      this.#failures = 0;
+      if (result.streamUri) this.#follow(result.streamUri);
+    }
+    clearTimeout(this.#pollTimer);
+    this.#pollTimer = setTimeout(
+      () => {
+        this.#pollTimer = undefined;
+        this.#loadIfNeeded();
+      },
+      backoffMs(this.#failures || Infinity, this.failure),
+    );
+    this.#onLoad(changed);
+    this.#loadIfNeeded();
+  }
+
+  async #fetch(request: AbortController): Promise<{ snapshot: Snapshot; ageMs: number; streamUri?: string }> {
+    const { context, snapshot } = this;
+    if (!context) throw new Error("invalid context: it cannot be encoded as JSON");
+    const query = this.#stream?.etag ? `?flagConfigEtag=${encodeURIComponent(this.#stream.etag)}` : "";
+    const init = { body: `{"context":${context}}`, headers: snapshot?.etag ? { "if-none-match": snapshot.etag } : undefined };
+    const { headers, body } = await post<BulkResponse>(this.#config, `${OFREP}evaluate/flags${query}`, init, request);
+    const flags = body ? indexFlags(body) : snapshot?.flags;
+    if (!flags) throw new Error(`invalid response from ${this.#config.addr}: expected flags`);
+    return {
+      snapshot: { flags, context, etag: headers.get("etag") },
+      ageMs: Number(headers.get("hoist-age-ms")),
+      streamUri: body?.eventStreams?.[0]?.endpoint?.requestUri,
+    };
+  }
+
+  #follow(uri: string): void {
+    const { addr, token } = this.#config;
+    const first = !this.#source;
+    // The server may not know the path prefix under which a proxy publishes it, so addr replaces any prefix.
+    this.#source = { url: addr + uri.slice(uri.indexOf(OFREP)), version: new URLSearchParams(uri).get("since") ?? "" };
+    const source = () => this.#source!;
+    if (first) shareStream(`hoist.1 ${addr} ${token}`, source, (state) => this.#onStreamState(state), this.#signal);
+  }
+
+  #onStreamState(state: StreamState): void {
+    const stream = Math.abs(Date.now() - state.heardAt) < SILENCE_MS ? state : undefined;
+    // Comparing versions also catches the events that this tab missed, and a stream that has just broken.
+    if (state.changed || (stream?.version !== this.#stream?.version && !this.#isConfirmedBy(stream))) this.#outdated = true;
+    this.#stream = stream;
+    this.#loadIfNeeded();
+  }
+
+  #isConfirmedBy(stream?: StreamState): boolean {
+    return !!stream && stream.version === this.#source?.version && !this.failure && !this.serverIsBehind;
+  }
+
+  #loadIfNeeded(): void {
+    if (this.#request || this.#signal.aborted) return;
+    if (this.#outdated || (!this.#pollTimer && !this.#isConfirmedBy(this.#stream))) void this.load();
+  }
+}

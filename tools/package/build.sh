@@ -19,6 +19,11 @@ PACKAGE_VERSION=${VERSION#v}
 PACKAGE_VERSION=${PACKAGE_VERSION//-/\~}
 export PACKAGE_VERSION
 
+# Terraform needs a semantic version without the v.
+provider_version=${VERSION#v}
+[[ $provider_version =~ ^[0-9]+\.[0-9]+\.[0-9]+(-|$) ]] || provider_version=0.0.0-dev-${VERSION//[^0-9A-Za-z]/-}
+provider=terraform-provider-hoist_$provider_version
+
 GOBIN=$tools go -C tools/package install tool
 go build -o "$tools/dist" ./cmd/hoist/internal/dist
 rm -rf "$out"
@@ -47,6 +52,12 @@ for platform in $platforms; do
 	else
 		"$tools/dist" archive "$out/$name.tar.gz" "$stage/$name"
 	fi
+	plugin=$stage/${provider}_${os}_$arch
+	mkdir "$plugin"
+	cp LICENSE "$plugin"
+	tools/package/licenses.sh "$os" "$arch" deploy/terraform >"$plugin/THIRD-PARTY-LICENSES"
+	GOOS=$os GOARCH=$arch go build -C deploy/terraform -ldflags "-s -w -X main.version=$provider_version" -o "$plugin/terraform-provider-hoist_v$provider_version$suffix" .
+	"$tools/dist" archive "$out/${provider}_${os}_$arch.zip" "$plugin/." # the binary must be at the top of the archive
 	[ "$os" = linux ] || continue
 	"$tools/dist" image "$out/$name.image.tar" "$platform" "$binary" "$VERSION"
 	gzip -9n "$stage/$name"/man/*
@@ -56,6 +67,8 @@ for platform in $platforms; do
 	done
 done
 cd "$out"
+echo '{"version": 1, "metadata": {"protocol_versions": ["6.0"]}}' >"${provider}_manifest.json"
+sha256sum -- "$provider"_*.zip "${provider}_manifest.json" >"${provider}_SHA256SUMS"
 sha256sum -- * >"$stage/SHA256SUMS"
 mv "$stage/SHA256SUMS" .
 ls -l

@@ -1,0 +1,79 @@
+package provider_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestPlan_RejectsInvalidAttributes(t *testing.T) {
+	w := newWorkspace(t)
+	flag := "environment = \"dev\"\nkey = \"a\"\ntype = \"boolean\"\n"
+	cases := []struct{ resource, body, want string }{
+		{"flag", flag + `default = "off"`, `write default = jsonencode\(...\) @ default =`},
+		{"flag", flag + `default = jsonencode({ split = { on = "10%", off = "80%" } })`, `add up to 90%.* @ default =`},
+		{"flag", flag + `rules = jsonencode([{ id = "r", iff = [], then = "on" }])`, `/rules/0/iff: unknown field.* @ rules =`},
+		{"flag", flag + `tags = ["a", null]`, `an element is null.* @ tags =`},
+		{"segment", "environment = \"\"\nkey = \"a\"", `must not be empty. @ environment =`},
+		{"template", "environment = \"dev\"\nkey = \"a\"\nplan = jsonencode({ steps = [{ hold = 5 }] })", `/plan/steps/0/hold.* @ plan =`},
+		{"token", `kind = "trigger"`, `a trigger is a hoist_trigger @ kind =`},
+		{"token", "kind = \"edge\"\nexpires_in = \"0s\"", `positive duration.* @ expires_in =`},
+		{"environment", "key = \"a\"\nrequired_approvals = 1.5", `Invalid required_approvals.* @ required_approvals =`},
+	}
+	config := ""
+	for i, c := range cases {
+		config += "resource \"hoist_" + c.resource + "\" \"" + string(rune('a'+i)) + "\" {\n" + c.body + "\n}\n"
+	}
+	w.configure(config)
+	errors := w.tofu(false, "plan").errors
+	for i, c := range cases {
+		require.Regexp(t, c.want, errors["hoist_"+c.resource+"."+string(rune('a'+i))])
+	}
+}
+
+func TestApply_ShowsServerProblemsAndWarningsAtAttributes(t *testing.T) {
+	w := newWorkspace(t)
+	w.configure(`
+resource "hoist_flag" "dangling" {
+  environment = "dev"
+  key         = "dangling"
+  type        = "boolean"
+  rules       = jsonencode([{ id = "r", if = [{ operator = "segment", values = ["missing"] }], then = "on" }])
+  default     = jsonencode("off")
+}
+resource "hoist_flag" "suspicious" {
+  environment = "dev"
+  key         = "suspicious"
+  type        = "boolean"
+  rules       = jsonencode([{ id = "r", if = [{ attribute = "country", operator = "in", values = ["DE "] }], then = "on" }])
+  default     = jsonencode("off")
+}
+resource "hoist_segment" "x" {
+  environment = "dev"
+  key         = "all"
+  rules       = jsonencode([{ if = [] }])
+}
+resource "hoist_environment" "x" {
+  key        = "qa"
+  allow_from = ["nowhere"]
+}
+resource "hoist_token" "x" {
+  kind         = "server"
+  environments = ["dev"]
+  act_as       = true
+}
+resource "hoist_notification_target" "x" {
+  key      = "chat"
+  format   = "slack"
+  url      = "RECEIVER"
+  severity = "loud"
+}`)
+	o := w.failToApply()
+	require.Regexp(t, `missing.* @ rules =`, o.errors["hoist_flag.dangling"])
+	require.Regexp(t, `nowhere.* @ allow_from =`, o.errors["hoist_environment.x"])
+	require.Regexp(t, ` @ act_as =`, o.errors["hoist_token.x"])
+	require.Regexp(t, ` @ severity =`, o.errors["hoist_notification_target.x"])
+	require.Regexp(t, `/rules/0/if/0.* @ rules =`, o.warnings["hoist_flag.suspicious"])
+	require.Regexp(t, `/rules/0.* @ rules =`, o.warnings["hoist_segment.x"])
+	require.Equal(t, "qa", w.attribute("hoist_environment.x", "key"), "the environment exists without its policy, so the state must have it")
+}

@@ -1,0 +1,179 @@
+package provider
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/shortform"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/wire"
+)
+
+var flagFields = append(fieldsOf[evaluator.Flag](map[string]trait{"key": required | replaces, "type": required | replaces, "kind": replaces}),
+	tenantField, environmentField)
+
+var flagType = &objectType{
+	name:        "flag",
+	description: "A feature flag or a config. Kills, rollouts, experiments and schedules are not part of it.",
+	fields:      flagFields,
+	identity:    []string{"tenant", "environment", "key"},
+	reviewable:  true,
+	canonical:   canonicalFlag,
+	check:       checkFlag,
+	read:        readFlag,
+	put:         putFlag,
+	remove:      removeFlag,
+}
+
+// flagSnapshot is a flag as stored, including the results of rollouts.
+type flagSnapshot struct {
+	stored *evaluator.Flag
+	killed bool
+}
+
+// decodeFlag decodes a flag in the short or the long form.
+func decodeFlag(d document) (*evaluator.Flag, error) {
+	flag, _, err := shortform.DecodeFlag(flagFields.encode(d))
+	return flag, err
+}
+
+func checkFlag(d document) error {
+	flag, sources, err := shortform.DecodeFlag(flagFields.encode(d))
+	if err != nil {
+		return err
+	}
+	problems := flag.Check()
+	for i := range problems {
+		problems[i].Field = sources.Resolve(problems[i].Field)
+	}
+	return problemsError(problems)
+}
+
+func problemsError(problems evaluator.Problems) error {
+	if len(problems) == 0 {
+		return nil
+	}
+	return problems
+}
+
+func canonicalFlag(d, reference document) (document, error) {
+	flag, err := decodeFlag(d)
+	if err != nil {
+		return nil, err
+	}
+	if reference != nil {
+		old, err := decodeFlag(reference)
+		if err != nil {
+			return nil, err
+		}
+		flag = inheritBuckets(flag, old)
+	}
+	return flagDocument(flag), nil
+}
+
+// flagDocument returns the canonical definition of a flag. It sorts variants and weights, whose order evaluation ignores.
+func flagDocument(f *evaluator.Flag) document {
+	sorted := *f
+	sorted.Variants = slices.SortedStableFunc(slices.Values(f.Variants), func(a, b evaluator.Variant) int { return cmp.Compare(a.Key, b.Key) })
+	return flagFields.decode(mapSplits(&sorted, func(_ string, s *evaluator.Split) {
+		s.Weights = slices.SortedStableFunc(slices.Values(s.Weights), func(a, b evaluator.Weight) int { return cmp.Compare(a.Variant, b.Variant) })
+	}).Canonical())
+}
+
+// inheritBuckets returns f with the salts and ranges of old where it omits them, for a comparison with old. Unlike Flag.Settle it invents
+// none, and accepts an invalid flag.
+func inheritBuckets(f, old *evaluator.Flag) *evaluator.Flag {
+	return mapSplits(f, func(part string, s *evaluator.Split) {
+		if before := model.ServeAt(old, part); before != nil && before.Split != nil {
+			if s.Salt = cmp.Or(s.Salt, before.Split.Salt); len(s.Ranges) == 0 {
+				s.Ranges = before.Split.Ranges
+			}
+		}
+	})
+}
+
+// mapSplits returns f with each split replaced by a copy that edit has changed. It does not modify f.
+func mapSplits(f *evaluator.Flag, edit func(part string, s *evaluator.Split)) *evaluator.Flag {
+	for _, part := range servingParts(f) {
+		if serve := model.ServeAt(f, part); serve != nil && serve.Split != nil {
+			changed := *serve
+			changed.Split = new(*serve.Split)
+			edit(part, changed.Split)
+			f = model.WithServe(f, part, changed)
+		}
+	}
+	return f
+}
+
+func readFlag(ctx context.Context, a *api, declared document) (*snapshot, error) {
+	got, err := a.flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: declared.text("environment"), Key: declared.text("key"), Read: linearizable()})
+	if err != nil {
+		return nil, ignoreNotFound(err)
+	}
+	state := got.GetState()
+	stored, err := wire.DecodeFlag(state.GetFlag())
+	if err != nil {
+		return nil, err
+	}
+	s := &snapshot{revision: state.GetRevision(), flag: &flagSnapshot{stored, state.GetKilled()}, memo: memo{Unknown: hasUnknownFields(state.GetFlag())}}
+	return s, hideResults(ctx, a, declared, s)
+}
+
+func putFlag(ctx context.Context, a *api, w *write) error {
+	flag, err := decodeFlag(w.planned)
+	if err != nil {
+		return err
+	}
+	if w.current != nil {
+		if flag, err = keepResults(flag, w); err != nil {
+			return err
+		}
+		stored := w.current.flag.stored
+		if bytes.Equal(mustEncode(flagDocument(inheritBuckets(flag, stored))), mustEncode(flagDocument(stored))) {
+			return nil // the configuration has caught up with a rollout, which needs no approval
+		}
+		if w.current.flag.killed && !bytes.Equal(servedWhenKilled(flag), servedWhenKilled(stored)) {
+			return killedError(flag.Key, "change what the kill serves")
+		}
+	}
+	done, err := a.flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: w.planned.text("environment"), Flag: wire.EncodeFlag(flag), Write: w.options()})
+	if err != nil {
+		return err
+	}
+	w.record(done.GetReceipt())
+	if w.changeTitle == "" { // otherwise the state is that of the unchanged flag
+		for _, finding := range done.GetState().GetFindings() {
+			w.warnings = append(w.warnings, finding.GetField()+": "+finding.GetMessage())
+		}
+	}
+	return nil
+}
+
+// servedWhenKilled returns the value of the off variant, or nil if callers would use their code default.
+func servedWhenKilled(f *evaluator.Flag) []byte {
+	for _, v := range f.Variants {
+		if v.Key == f.Off && v.Value != nil && !f.Archived {
+			return v.Value.AppendJSON(nil)
+		}
+	}
+	return nil
+}
+
+func killedError(key, effect string) error {
+	return &rejection{"Flag " + key + " is killed", "This apply would " + effect + ". Run `hoist flag unkill " + key +
+		"` when the incident is over, or make the change with the CLI."}
+}
+
+func removeFlag(ctx context.Context, a *api, w *write) error {
+	key := w.prior.text("key")
+	if w.current.flag.killed { // a replacement would start without the kill
+		return killedError(key, "delete the flag together with its kill")
+	}
+	done, err := a.flags.Delete(ctx, &hoistv1.DeleteFlagRequest{Environment: w.prior.text("environment"), Key: key, Write: w.options()})
+	w.record(done.GetReceipt())
+	return err
+}

@@ -1,0 +1,138 @@
+package provider_test
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// startRollout starts a rollout that waits at 10 %, and returns its ID.
+func (w *workspace) startRollout(flag, target, controls string) string {
+	w.t.Helper()
+	w.writeFile("plan.yaml", fmt.Sprintf("{kind: RolloutPlan, name: %s, flag: %[1]s, target: {%s}, controls: %q, analysis: none, steps: [{setWeight: 10}, {hold: {}}]}",
+		flag, target, controls))
+	return regexp.MustCompile(`"id":\s*"([^"]+)"`).FindStringSubmatch(w.hoist("rollout", "start", "-f", "plan.yaml", "-o", "json"))[1]
+}
+
+func (w *workspace) completeRollout(id string) {
+	w.t.Helper()
+	w.hoist("rollout", "promote", id, "--full", "--reason", "test")
+	w.hoist("rollout", "status", id, "--wait")
+}
+
+const rolloutFlags = `
+locals { description = "first" }
+resource "hoist_flag" "color" {
+  environment = "dev"
+  key         = "color"
+  type        = "string"
+  description = local.description
+  enabled     = true
+  variants    = jsonencode({ red = "r", green = "g", blue = "b" })
+  off         = "red"
+  rules       = jsonencode([{ id = "staff", if = [{ attribute = "staff", operator = "exists" }], then = "red" }])
+  default     = jsonencode("red")
+}
+resource "hoist_flag" "limit" {
+  environment = "dev"
+  key         = "limit"
+  kind        = "config"
+  type        = "number"
+  description = local.description
+  value       = jsonencode(5)
+}
+`
+
+func TestFlag_KeepsKill(t *testing.T) {
+	w := newWorkspace(t)
+	w.configure(rolloutFlags)
+	w.apply()
+	w.hoist("flag", "kill", "color", "--reason", "incident")
+	require.Empty(t, w.plan().changes)
+
+	w.edit(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
+	w.apply()
+	require.Regexp(t, `"second".*"killed":true`, w.flag("color"))
+
+	w.edit(`off         = "red"`, `off = "blue"`)
+	rejected := w.failToApply()
+	require.Contains(t, rejected.warnings["hoist_flag.color"], "would be rejected now")
+	require.Contains(t, rejected.errors["hoist_flag.color"], "change what the kill serves")
+	require.Contains(t, w.failToApply("-replace=hoist_flag.color").errors[""], "delete the flag together with its kill")
+	require.Regexp(t, `"off":"red".*"killed":true`, w.flag("color"))
+}
+
+func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
+	w := newWorkspace(t)
+	w.configure(rolloutFlags)
+	w.apply()
+	color, limit := w.startRollout("color", "variant: green", "default"), w.startRollout("limit", "value: 7", "default")
+	require.Empty(t, w.plan().changes)
+
+	w.edit(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
+	require.Contains(t, w.failToApply().errors["hoist_flag.color"], "rollout/"+color+" controls its default")
+	require.Regexp(t, `"second".*rollout/`+limit, w.flag("limit"))
+
+	// The rollouts complete between the plan and the apply. Only the change that the plan did not show as overwriting a result fails.
+	w.edit(`"second"`, `"third"`)
+	w.plan("-out=saved")
+	w.completeRollout(color)
+	w.completeRollout(limit)
+	require.Regexp(t, `A rollout set default to "green" .* after the plan was made`, w.failToApply("saved").errors["hoist_flag.color"])
+	require.Regexp(t, `"third".*"value":7`, w.flag("limit"))
+
+	w.completeRollout(w.startRollout("color", "variant: blue", "rule:staff"))
+	w.edit(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`, `operator = "exists"`, `operator = "exists", negate = true`)
+	w.apply()
+	require.Regexp(t, `"fourth".*"negate":true.*"then":\{"variant":"blue"\}.*"default":\{"variant":"green"\}`, w.flag("color"))
+	kept := w.plan()
+	require.Empty(t, kept.changes)
+	require.Regexp(t, `A rollout set default to "green".* @ default =`, kept.warnings["hoist_flag.color"])
+	require.Regexp(t, `A rollout set rule:staff to "blue".* @ rules =`, kept.warnings["hoist_flag.color"])
+	require.Regexp(t, `A rollout set default to 7.* @ value =`, kept.warnings["hoist_flag.limit"])
+
+	// The configuration overwrites one result and adopts the others. A manual edit is drift.
+	w.edit(`jsonencode("red")`, `jsonencode("blue")`, `then = "red"`, `then = "blue"`, `jsonencode(5)`, `jsonencode(7)`)
+	require.Contains(t, w.apply().warnings["hoist_flag.color"], `"green", and this change overwrites that`)
+	require.Contains(t, w.flag("color"), `"default":{"variant":"blue"}`)
+	w.hoist("flag", "set", "color", "--default", "green")
+	drifted := w.plan()
+	require.Equal(t, map[string]string{"hoist_flag.color": "update"}, drifted.changes)
+	require.NotContains(t, drifted.output, "is behind")
+}
+
+func TestFlag_ProtectedEnvironmentNeedsApproval(t *testing.T) {
+	w := newWorkspace(t)
+	w.configure(`
+resource "hoist_flag" "x" {
+  environment = "production"
+  key         = "banner"
+  type        = "boolean"
+  default     = jsonencode("off")
+}`)
+	approver := w.hoist("token", "create", "--kind", "admin", "--role", "admin", "--owner", "approver")
+	approve := func(o outcome) {
+		id := regexp.MustCompile(`Change request (\S+) is open`).FindStringSubmatch(o.errors["hoist_flag.x"])
+		require.NotNil(t, id, o.errors)
+		w.hoist("change", "approve", id[1], "--token", approver)
+		w.hoist("change", "apply", id[1], "--token", approver)
+	}
+	rejected := w.failToApply()
+	require.Contains(t, rejected.warnings["hoist_flag.x"], "needs approval", "the plan warns")
+	require.Regexp(t, "change_title.*hoist env policy production --tenant "+w.tenant+" --protected=false", rejected.errors["hoist_flag.x"])
+	require.NotContains(t, w.call("ChangeService/List", `{}`), "banner")
+
+	w.env = []string{"HOIST_CHANGE_TITLE=release 42"}
+	opened := w.failToApply()
+	require.Contains(t, opened.errors["hoist_flag.x"], `import the flag with the ID "`+w.tenant+`/production/banner"`)
+	require.Equal(t, opened.errors, w.failToApply().errors, "a second apply finds the open request")
+	approve(opened)
+
+	w.writeFile("imports.tf", "import {\n to = hoist_flag.x\n id = \"production/banner\"\n}")
+	w.edit(`jsonencode("off")`, `jsonencode("on")`)
+	approve(w.failToApply())
+	require.NotEqual(t, "update", w.plan().changes["hoist_flag.x"])
+	require.Contains(t, w.call("FlagService/Get", `{"environment":"production","key":"banner"}`), `"default":{"variant":"on"}`)
+}

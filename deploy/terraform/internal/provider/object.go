@@ -1,0 +1,155 @@
+package provider
+
+import (
+	"context"
+	"maps"
+	"strings"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// objectType describes one kind of object.
+type objectType struct {
+	name        string // the resource is hoist_NAME
+	description string
+	fields      fieldList
+	identity    []string // the attributes that form the import ID
+	nullIsUnset bool     // an omitted boolean means the server's default, not false
+	reviewable  bool     // writes support dry runs, and may need a change request
+
+	// canonical returns the definition in d so that equivalent definitions are equal. reference is the canonical definition of the
+	// existing object, from which d may inherit values, or nil. Errors are evaluator.Problems.
+	canonical func(d, reference document) (document, error)
+	// check validates a complete definition without a server. It is optional.
+	check func(d document) error
+	// read returns the object with the identity in declared, or nil if it does not exist.
+	read func(ctx context.Context, a *api, declared document) (*snapshot, error)
+	// put creates the object if w.current is nil, and otherwise updates it.
+	put    func(ctx context.Context, a *api, w *write) error
+	remove func(ctx context.Context, a *api, w *write) error
+}
+
+var (
+	tenantField      = field{name: "tenant", traits: local | inherited | replaces, description: "The tenant. Default: that of the provider."}
+	environmentField = field{name: "environment", traits: local | required | replaces, description: "The key of the environment."}
+	forceField       = field{name: "force_destroy", typ: boolValue, traits: local, description: "Allows a deletion that also deletes flags and segments."}
+)
+
+// snapshot is an object as read from the server.
+type snapshot struct {
+	definition document // canonical, and with outputs
+	revision   uint64
+	memo
+	flag *flagSnapshot // only for a flag
+}
+
+// memo is what a refresh records in Terraform's private state for the plan and the apply that follow.
+type memo struct {
+	// Unknown is set if the object has a field that this release of the provider would erase.
+	Unknown bool `json:"unknown,omitzero"`
+	// Results holds the results of rollouts that the state does not show, by the part of the flag. See flag_results.go.
+	Results map[string]result `json:"results,omitempty"`
+}
+
+// write is one attempt to create, update or delete an object.
+type write struct {
+	prior, planned document  // nil for a creation and a deletion, respectively
+	seen           memo      // of the refresh on which the plan is based
+	current        *snapshot // nil for a creation
+	dryRun         bool
+	changeTitle    string
+
+	// Results.
+	outputs  document // values that the server chose; if it is set, a creation has taken effect even if the write failed
+	warnings []string
+	changeID string
+}
+
+// target returns the document that identifies the object.
+func (w *write) target() document {
+	if w.planned == nil {
+		return w.prior
+	}
+	return w.planned
+}
+
+// options returns the options of a write that requires the object to be as it was read, or to be absent for a creation.
+//
+// They have no comment on purpose: in a protected environment, a comment turns an admin's write into an emergency write.
+func (w *write) options() *hoistv1.WriteOptions {
+	o := &hoistv1.WriteOptions{ExpectedRevision: new(uint64), DryRun: w.dryRun, ChangeTitle: w.changeTitle}
+	if w.current != nil {
+		*o.ExpectedRevision = w.current.revision
+	}
+	return o
+}
+
+// record notes the receipt of a write. It accepts nil.
+func (w *write) record(r *hoistv1.Receipt) {
+	w.warnings, w.changeID = append(w.warnings, r.GetWarnings()...), r.GetChangeId()
+	if id := r.GetGuardId(); id != "" {
+		w.warnings = append(w.warnings, "guard "+id+" reverts this write if a metric fails; the next plan would then show it again")
+	}
+}
+
+// normalize returns the canonical definition in d, with inherited values from reference, which may be nil.
+func (t *objectType) normalize(d, reference document) (document, error) {
+	out, err := t.canonical(d, reference)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range t.fields {
+		if !f.is(local) && f.is(inherited|output) && d[f.name] == nil && reference[f.name] != nil {
+			out[f.name] = reference[f.name]
+		} else if f.is(output) && d[f.name] != nil {
+			out[f.name] = d[f.name]
+		}
+	}
+	return t.withBooleans(out), nil
+}
+
+// withBooleans returns d with false for absent booleans, so that the state matches both an omitted and an explicit false.
+func (t *objectType) withBooleans(d document) document {
+	d = maps.Clone(d)
+	for _, f := range t.fields {
+		if f.typ == boolValue && !f.is(local) && !t.nullIsUnset && d[f.name] == nil {
+			d[f.name] = f.zero()
+		}
+	}
+	return d
+}
+
+// fetch reads an object, and returns nil if it does not exist.
+func (t *objectType) fetch(ctx context.Context, a *api, declared document) (*snapshot, error) {
+	s, err := t.read(ctx, a, declared)
+	if s != nil {
+		s.definition = t.withBooleans(s.definition)
+	}
+	return s, err
+}
+
+// differences returns the fields in which d differs in meaning from a canonical definition. If d is not a valid definition, as in the
+// state of an import, they are all fields.
+func (t *objectType) differences(d, definition document) (out fieldList) {
+	normalized, err := t.normalize(d, definition)
+	for _, f := range t.fields {
+		if !f.is(local) && (err != nil || !sameValue(normalized[f.name], definition[f.name])) {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// importID returns the ID with which an object can be imported.
+func (t *objectType) importID(d document) string {
+	var parts []string
+	for _, name := range t.identity {
+		parts = append(parts, d.text(name))
+	}
+	return strings.Join(parts, "/")
+}
+
+// label names an object in messages, such as "flag default/dev/checkout".
+func (t *objectType) label(d document) string {
+	return strings.ReplaceAll(t.name, "_", " ") + " " + strings.TrimSuffix(t.importID(d), "/")
+}

@@ -1,0 +1,145 @@
+package provider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/hashicorp/terraform-plugin-framework/diag"
+	"github.com/hashicorp/terraform-plugin-framework/path"
+	"github.com/hashicorp/terraform-plugin-framework/resource"
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-go/tftypes"
+)
+
+// objectResource implements a resource for an objectType.
+//
+// The state keeps the configuration's notation of every value that is equivalent to the server's. Other values are the server's.
+type objectResource struct {
+	*objectType
+	api *api // nil while the provider's settings are unknown
+}
+
+var (
+	_ resource.ResourceWithConfigure      = (*objectResource)(nil)
+	_ resource.ResourceWithValidateConfig = (*objectResource)(nil)
+	_ resource.ResourceWithModifyPlan     = (*objectResource)(nil)
+	_ resource.ResourceWithImportState    = (*objectResource)(nil)
+)
+
+func (r *objectResource) Metadata(_ context.Context, req resource.MetadataRequest, resp *resource.MetadataResponse) {
+	resp.TypeName = req.ProviderTypeName + "_" + r.name
+}
+
+func (r *objectResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
+	resp.Schema = schema.Schema{Description: r.description, Attributes: map[string]schema.Attribute{}}
+	for _, f := range r.fields {
+		resp.Schema.Attributes[f.name] = f.attribute()
+	}
+}
+
+func (r *objectResource) Configure(_ context.Context, req resource.ConfigureRequest, _ *resource.ConfigureResponse) {
+	r.api, _ = req.ProviderData.(*api)
+}
+
+// configured reports whether the server can be called, and adds an error if not.
+func (r *objectResource) configured(diags *diag.Diagnostics) bool {
+	if r.api == nil {
+		diags.AddError("The provider's settings are not known yet", "Apply the resources that the provider block refers to first, with -target.")
+	}
+	return r.api != nil
+}
+
+func (r *objectResource) ValidateConfig(_ context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
+	_, config, err := r.fields.parse(req.Config.Raw)
+	if r.failed(&resp.Diagnostics, err, nil) {
+		return
+	}
+	for _, name := range r.identity {
+		// The server would replace an empty tenant or environment with its default.
+		if config[name] != nil && config.text(name) == "" {
+			resp.Diagnostics.AddAttributeError(path.Root(name), "Invalid "+name, "It must not be empty.")
+		}
+	}
+	if resp.Diagnostics.HasError() || !req.Config.Raw.IsFullyKnown() {
+		return
+	}
+	if _, err = r.normalize(config, nil); err == nil && r.check != nil {
+		err = r.check(config)
+	}
+	r.failed(&resp.Diagnostics, err, config)
+}
+
+func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
+	state, prior, err := r.fields.parse(req.State.Raw)
+	if r.failed(&resp.Diagnostics, err, nil) || !r.configured(&resp.Diagnostics) {
+		return
+	}
+	current, err := r.fetch(inTenant(ctx, prior.text("tenant")), r.api, prior)
+	if r.failed(&resp.Diagnostics, err, prior) {
+		return
+	}
+	if current == nil {
+		resp.State.RemoveResource(ctx)
+		return
+	}
+	for _, f := range r.fields {
+		if !f.is(local) && prior[f.name] == nil {
+			state[f.name] = f.fromJSON(current.definition[f.name])
+		}
+	}
+	for _, f := range r.differences(prior, current.definition) {
+		state[f.name] = f.fromJSON(current.definition[f.name])
+	}
+	resp.State.Raw = tftypes.NewValue(req.State.Raw.Type(), state)
+	resp.Diagnostics.Append(resp.Private.SetKey(ctx, memoKey, mustEncode(current.memo))...)
+	if current.Unknown {
+		resp.Diagnostics.AddWarning("The server is newer than the provider", unknownFieldsText(r.label(prior)))
+	}
+	for _, part := range slices.Sorted(maps.Keys(current.Results)) {
+		resp.Diagnostics.AddAttributeWarning(path.Root(attributeOfPart(part, prior)), "The configuration is behind "+r.label(prior),
+			fmt.Sprintf("%s. Terraform keeps that until the configuration changes this part. Set it there to remove this warning.", current.Results[part].describe(part)))
+	}
+}
+
+const memoKey = "memo"
+
+// privateState is the framework's private state, whose type is not exported.
+type privateState interface {
+	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
+}
+
+func readMemo(ctx context.Context, private privateState, diags *diag.Diagnostics) (m memo) {
+	data, found := private.GetKey(ctx, memoKey)
+	if diags.Append(found...); len(data) == 0 {
+		return m
+	}
+	if err := json.Unmarshal(data, &m); err != nil {
+		diags.AddError("Invalid private state", err.Error()+": run a refresh to replace it")
+	}
+	return m
+}
+
+// ImportState sets the attributes that identify the object. The refresh that follows reads the others.
+func (r *objectResource) ImportState(ctx context.Context, req resource.ImportStateRequest, resp *resource.ImportStateResponse) {
+	if !r.configured(&resp.Diagnostics) {
+		return
+	}
+	parts, format := strings.Split(req.ID, "/"), strings.ToUpper(strings.Join(r.identity, "/"))
+	if r.identity[0] == "tenant" {
+		format = strings.Replace(format, "TENANT/", "[TENANT/]", 1)
+		if len(parts) == len(r.identity)-1 {
+			parts = slices.Insert(parts, 0, r.api.tenant)
+		}
+	}
+	if len(parts) != len(r.identity) || slices.Contains(parts, "") {
+		resp.Diagnostics.AddError("Invalid import ID", "Expected "+format+".") // without the ID, which may be a token's secret by mistake
+		return
+	}
+	for i, name := range r.identity {
+		resp.Diagnostics.Append(resp.State.SetAttribute(ctx, path.Root(name), parts[i])...)
+	}
+}

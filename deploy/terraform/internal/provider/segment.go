@@ -1,0 +1,70 @@
+package provider
+
+import (
+	"context"
+
+	"github.com/hoistflags/hoist/evaluator"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/wire"
+)
+
+var segmentFields = append(fieldsOf[evaluator.Segment](map[string]trait{"key": required | replaces}), tenantField, environmentField)
+
+var segmentType = &objectType{
+	name:        "segment",
+	description: "A named set of users.",
+	fields:      segmentFields,
+	identity:    []string{"tenant", "environment", "key"},
+	reviewable:  true,
+	canonical:   canonicalSegment,
+	check:       checkSegment,
+	read:        readSegment,
+	put:         putSegment,
+	remove:      removeSegment,
+}
+
+func canonicalSegment(d, _ document) (document, error) {
+	segment, err := evaluator.DecodeSegment(segmentFields.encode(d))
+	if err != nil {
+		return nil, err
+	}
+	return segmentFields.decode(segment.Canonical()), nil
+}
+
+func checkSegment(d document) error {
+	segment, err := evaluator.DecodeSegment(segmentFields.encode(d))
+	if err != nil {
+		return err
+	}
+	return problemsError(segment.Check())
+}
+
+func readSegment(ctx context.Context, a *api, declared document) (*snapshot, error) {
+	got, err := a.segments.Get(ctx, &hoistv1.GetSegmentRequest{Environment: declared.text("environment"), Key: declared.text("key"), Read: linearizable()})
+	if err != nil {
+		return nil, ignoreNotFound(err)
+	}
+	state := got.GetState()
+	segment, err := wire.DecodeSegment(state.GetSegment())
+	if err != nil {
+		return nil, err
+	}
+	return &snapshot{definition: segmentFields.decode(segment.Canonical()), revision: state.GetRevision(),
+		memo: memo{Unknown: hasUnknownFields(state.GetSegment())}}, nil
+}
+
+func putSegment(ctx context.Context, a *api, w *write) error {
+	segment, err := evaluator.DecodeSegment(segmentFields.encode(w.planned))
+	if err != nil {
+		return err
+	}
+	done, err := a.segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: w.planned.text("environment"), Segment: wire.EncodeSegment(segment), Write: w.options()})
+	w.record(done.GetReceipt())
+	return err
+}
+
+func removeSegment(ctx context.Context, a *api, w *write) error {
+	done, err := a.segments.Delete(ctx, &hoistv1.DeleteSegmentRequest{Environment: w.prior.text("environment"), Key: w.prior.text("key"), Write: w.options()})
+	w.record(done.GetReceipt())
+	return err
+}

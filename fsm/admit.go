@@ -105,7 +105,7 @@ func Check(c Command) error {
 	var problems evaluator.Problems
 	if t := c.target(); t.Object != "" {
 		problems = append(problems, checkKey("/tenant", t.Tenant)...)
-		if t.Object != model.ObjectTenant && t.Object != model.ObjectToken {
+		if t.Object != model.ObjectTenant && t.Object != model.ObjectToken && t.Object != model.ObjectNotification {
 			problems = append(problems, checkKey("/environment", t.Environment)...)
 		}
 	}

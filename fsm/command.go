@@ -123,6 +123,10 @@ func commandDescriptors() []*descriptor {
 		&deleteTemplateDescriptor,
 		&revertDescriptor,
 		&endGuardDescriptor,
+		&putNotificationTargetDescriptor,
+		&deleteNotificationTargetDescriptor,
+		&testNotificationTargetDescriptor,
+		&reencryptTargetsDescriptor,
 	}
 }
 

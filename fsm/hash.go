@@ -95,6 +95,8 @@ const (
 	leafAcceptedEvents leafKind = 'A'
 	leafTemplate       leafKind = 'L'
 	leafRestore        leafKind = 'D' // a period that a restore discarded
+
+	leafNotificationTarget leafKind = 'N'
 )
 
 // leaf builds the hash input for one stored object: its path, then its content. Path elements are length-prefixed, so ("a", "bc") and

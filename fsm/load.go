@@ -215,6 +215,8 @@ func (l *loader) addRecord(kind byte, r *reader) error {
 		return l.template(r)
 	case recordBudget:
 		return l.budget(r)
+	case recordNotificationTarget:
+		return l.notificationTarget(r)
 	case recordOutbox:
 		l.outbox(r)
 	case recordReceiver:

@@ -29,21 +29,26 @@ type Notice struct {
 }
 
 // Receiver is the delivery state of one notification receiver. It is immutable. The receiver's address and signing key are in the servers'
-// configuration, under Name.
+// configuration under Name, or in the NotificationTarget that has a queue of that name.
 type Receiver struct {
-	Name         string    `json:"name"`
-	Delivered    uint64    `json:"delivered,omitzero"`
-	Dropped      uint64    `json:"dropped,omitzero"` // abandoned, or evicted by newer notifications
-	DroppedAt    int64     `json:"droppedAt,omitzero"`
-	DroppedWhy   string    `json:"droppedWhy,omitempty"`
-	Failing      string    `json:"failing,omitempty"` // error of the last delivery attempt; empty if it succeeded
-	FailingSince int64     `json:"failingSince,omitzero"`
-	waiting      []*Notice // oldest first
+	Name         string `json:"name"`
+	Delivered    uint64 `json:"delivered,omitzero"`
+	Dropped      uint64 `json:"dropped,omitzero"` // abandoned, or evicted by newer notifications
+	DroppedAt    int64  `json:"droppedAt,omitzero"`
+	DroppedWhy   string `json:"droppedWhy,omitempty"`
+	Failing      string `json:"failing,omitempty"` // error of the last delivery attempt; empty if it succeeded
+	FailingSince int64  `json:"failingSince,omitzero"`
+
+	// Only the queues of notification targets have these fields.
+	Deliveries []Delivery `json:"deliveries,omitempty"` // oldest first
+	Told       uint64     `json:"told,omitzero"`        // Next of the last partial TellNotices that named the receiver
+
+	waiting []*Notice // oldest first
 }
 
 // Limits of the outbox. A receiver that is down for long loses its oldest notifications, and the loss is counted.
 const (
-	maxReceivers = 64
+	maxReceivers = 64 // without the queues of notification targets
 	maxWaiting   = 1000
 )
 
@@ -69,6 +74,14 @@ func (o *outbox) Receiver(name string) (*Receiver, bool) {
 	return o.receivers[at], true
 }
 
+// receiverOrNew returns the receiver with the given name, or a new one that is not stored yet.
+func (o *outbox) receiverOrNew(name string) *Receiver {
+	if r, ok := o.Receiver(name); ok {
+		return r
+	}
+	return &Receiver{Name: name}
+}
+
 func (o *outbox) find(name string) (int, bool) {
 	return slices.BinarySearchFunc(o.receivers, name, func(r *Receiver, name string) int { return cmp.Compare(r.Name, name) })
 }
@@ -81,6 +94,10 @@ func (s *State) enqueueNotice(n Notice, receivers []string) {
 		s.outbox.seq++
 		one.ID, one.Seq, one.To = fmt.Sprintf("%s.%d", s.epoch, s.outbox.seq), s.outbox.seq, to
 		one.At, one.Revision = cmp.Or(n.At, s.now), cmp.Or(n.Revision, s.index)
+		if isTargetQueue(to) {
+			s.enqueueForTarget(&one)
+			continue
+		}
 		r, ok := s.Receiver(to)
 		crowded := s.version >= 3 && s.outbox.queuesFull()
 		if !ok {
@@ -98,21 +115,26 @@ func (s *State) enqueueNotice(n Notice, receivers []string) {
 			s.outbox.put(&next, &s.rest)
 			continue
 		}
-		next := *r
-		next.waiting = append(slices.Clone(r.waiting), &one)
-		if n := len(next.waiting) - maxWaiting; n > 0 {
-			next.drop(n, s.now, recordf("more than %d were waiting", maxWaiting))
-			next.waiting = slices.Clone(next.waiting[n:])
-		}
-		s.outbox.put(&next, &s.rest)
+		s.appendNotice(r, &one)
 	}
+}
+
+// appendNotice stores the receiver with one more notification. A full queue loses its oldest.
+func (s *State) appendNotice(r *Receiver, notice *Notice) {
+	next := *r
+	next.waiting = append(slices.Clone(r.waiting), notice)
+	if n := len(next.waiting) - maxWaiting; n > 0 {
+		next.drop(n, s.now, recordf("more than %d were waiting", maxWaiting))
+		next.waiting = slices.Clone(next.waiting[n:])
+	}
+	s.outbox.put(&next, &s.rest)
 }
 
 // queuesFull reports whether the maximum number of receivers have undelivered notifications.
 func (o *outbox) queuesFull() bool {
 	waiting := 0
 	for _, r := range o.receivers {
-		if len(r.waiting) > 0 {
+		if len(r.waiting) > 0 && !isTargetQueue(r.Name) {
 			waiting++
 		}
 	}
@@ -126,8 +148,13 @@ func (o *outbox) evictIdle(crowded bool, hash *sum) {
 	if crowded {
 		most *= 2
 	}
+	for _, r := range o.receivers {
+		if isTargetQueue(r.Name) {
+			most++
+		}
+	}
 	for len(o.receivers) >= most {
-		at := slices.IndexFunc(o.receivers, func(r *Receiver) bool { return len(r.waiting) == 0 })
+		at := slices.IndexFunc(o.receivers, func(r *Receiver) bool { return len(r.waiting) == 0 && !isTargetQueue(r.Name) })
 		if at < 0 {
 			return
 		}
@@ -178,6 +205,19 @@ func (o *outbox) put(r *Receiver, hash *sum) {
 	o.receivers = list
 }
 
+// remove deletes a receiver, if it exists, with its queue, and updates the state hash.
+func (o *outbox) remove(name string, hash *sum) {
+	at, ok := o.find(name)
+	if !ok {
+		return
+	}
+	hash.remove(receiverLeaf(o.receivers[at]))
+	for _, n := range o.receivers[at].waiting {
+		hash.remove(noticeLeaf(n))
+	}
+	o.receivers = slices.Delete(slices.Clone(o.receivers), at, at+1)
+}
+
 func (r *Receiver) newest() uint64 {
 	if len(r.waiting) == 0 {
 		return 0
@@ -211,8 +251,11 @@ func (r *Receiver) applyDelivery(x Settled, now int64) bool {
 }
 
 func receiverLeaf(r *Receiver) sum {
-	return newLeaf(leafReceiver, r.Name, r.DroppedWhy, r.Failing).
-		numbers(r.Delivered, r.Dropped, uint64(r.DroppedAt), uint64(r.FailingSince)).sum()
+	l := newLeaf(leafReceiver, r.Name, r.DroppedWhy, r.Failing).numbers(r.Delivered, r.Dropped, uint64(r.DroppedAt), uint64(r.FailingSince))
+	if isTargetQueue(r.Name) {
+		l = l.numbers(r.Told).digest(digestOf(mustEncode(r.Deliveries)))
+	}
+	return l.sum()
 }
 
 func noticeLeaf(n *Notice) sum {
@@ -292,6 +335,13 @@ func (SettleNotices) target() model.Target { return model.Target{} }
 
 func (SettleNotices) wide() bool { return true }
 
+func (c SettleNotices) since() int {
+	if slices.ContainsFunc(c.Settled, func(x Settled) bool { return isTargetQueue(x.To) || x.Attempt != Attempt{} }) {
+		return sinceNotificationTargets
+	}
+	return OldestStateVersion
+}
+
 // apply removes delivered and abandoned notifications from the outbox. It is idempotent.
 func (c SettleNotices) apply(d *draft) error {
 	if d.proposal.ControllerTerm == 0 {
@@ -304,7 +354,8 @@ func (c SettleNotices) apply(d *draft) error {
 			continue
 		}
 		next := *old
-		if next.applyDelivery(x, s.now) {
+		recorded := isTargetQueue(x.To) && next.recordAttempt(x)
+		if next.applyDelivery(x, s.now) || recorded {
 			s.outbox.put(&next, &s.rest)
 			d.changed = true
 		}
@@ -314,7 +365,7 @@ func (c SettleNotices) apply(d *draft) error {
 
 func (c SettleNotices) check() (problems evaluator.Problems) {
 	for _, x := range c.Settled {
-		problems = append(problems, checkKey("/settled/to", x.To)...)
+		problems = append(problems, checkQueueName("/settled/to", x.To)...)
 		problems = append(problems, checkText("/settled/why", x.Why, maxReason)...)
 	}
 	return problems
@@ -327,6 +378,8 @@ type Settled struct {
 	Through uint64 `json:"through,omitzero"`
 	GaveUp  bool   `json:"gaveUp,omitzero"` // the notifications were abandoned without delivery
 	Why     string `json:"why,omitempty"`
+
+	Attempt Attempt `json:"attempt,omitzero"` // only for a notification target
 }
 
 // Untold returns the sequence number of the next audit event to notify about, or 0 if no receiver subscribes to changes.
@@ -334,12 +387,16 @@ func (o *outbox) Untold() uint64 { return o.untold }
 
 const verbTellNotices = "outbox.tell"
 
-// TellNotices enqueues change notifications. Subscriptions are in the servers' configuration, so the leader matches them against the audit
-// log and proposes the result. From must equal the state's cursor, so each audit event is enqueued once, even across leader changes.
+// TellNotices enqueues change notifications. The leader matches the subscriptions of webhooks_file and of notification targets against the
+// audit log, and proposes the result. From must equal the state's cursor, so each audit event is enqueued once, even across leader changes.
 type TellNotices struct {
 	From    uint64    `json:"from,omitzero"` // sequence number of the first audit event covered; 0 if there were no subscriptions
 	Next    uint64    `json:"next,omitzero"` // From of the next command; 0 if there are no subscriptions any more
 	Notices []Telling `json:"notices,omitempty"`
+
+	// Partial is set if the notifications of one write exceed a log entry. Next is then the write's first audit event, and Notices holds
+	// all notifications of that write for some of the notification targets.
+	Partial bool `json:"partial,omitzero"`
 }
 
 // Telling is one notification and the names of its receivers.
@@ -355,7 +412,12 @@ func (TellNotices) Verb() string { return verbTellNotices }
 
 func (TellNotices) descriptor() *descriptor { return &tellNoticesDescriptor }
 
-func (TellNotices) since() int { return 3 }
+func (c TellNotices) since() int {
+	if c.Partial || slices.ContainsFunc(c.Notices, func(n Telling) bool { return slices.ContainsFunc(n.To, isTargetQueue) }) {
+		return sinceNotificationTargets
+	}
+	return 3
+}
 
 func (TellNotices) target() model.Target { return model.Target{} }
 
@@ -367,7 +429,7 @@ func (c TellNotices) check() (problems evaluator.Problems) {
 	}
 	for i, n := range c.Notices {
 		for _, to := range n.To {
-			problems = append(problems, checkKey(fmt.Sprintf("/notices/%d/to", i), to)...)
+			problems = append(problems, checkQueueName(fmt.Sprintf("/notices/%d/to", i), to)...)
 		}
 	}
 	return problems
@@ -378,11 +440,15 @@ func (c TellNotices) apply(d *draft) error {
 	if d.proposal.ControllerTerm == 0 {
 		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb()}, "notifications must include the leader's term")
 	}
-	if c.From != s.outbox.untold {
+	// The cursor must not stop if a target was created after the leader saw no subscriptions.
+	if c.From != s.outbox.untold || c.Next == 0 && len(s.notificationTargets) > 0 || c.Partial && s.repeatsPartial(c) {
 		return withDetail(&model.Error{Kind: model.KindConflict, Op: c.Verb()}, textf("the next audit event to notify about is %d", s.outbox.untold))
 	}
 	for _, n := range c.Notices {
 		s.enqueueNotice(n.Notice, n.To)
+	}
+	if c.Partial {
+		s.markPartial(c)
 	}
 	s.outbox.untold, d.changed = c.Next, true
 	return nil

@@ -24,12 +24,15 @@ const (
 	VerbFollowTokens  = "token.follow"   // subscribe to the token hashes with which an edge authenticates clients
 	VerbReadCluster   = "cluster.read"   // read members and their health
 	VerbManageCluster = "cluster.manage" // join, remove, transfer, snapshot
+
+	VerbReadNotifications = "notification.read" // list notification targets and their deliveries, without URLs and secrets
 )
 
 // Reads reports whether a verb is read-only.
 func Reads(verb string) bool {
 	switch verb {
-	case VerbEvaluate, VerbRecordEvents, VerbExplain, VerbPreview, VerbReadConfig, VerbFollowConfig, VerbReadTenant, VerbReadAudit, VerbReadTokens, VerbReadSelf, VerbFollowTokens, VerbReadCluster:
+	case VerbEvaluate, VerbRecordEvents, VerbExplain, VerbPreview, VerbReadConfig, VerbFollowConfig, VerbReadTenant, VerbReadAudit, VerbReadTokens, VerbReadSelf, VerbFollowTokens, VerbReadCluster,
+		VerbReadNotifications:
 		return true
 	}
 	return false
@@ -53,6 +56,8 @@ func otherRights() rights {
 		VerbFollowTokens:  {Role: model.RoleAdmin, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenEdge}},
 		VerbReadCluster:   {Role: model.RoleViewer, Reach: model.ReachCluster},
 		VerbManageCluster: {Role: model.RoleAdmin, Reach: model.ReachCluster},
+
+		VerbReadNotifications: manageTargets,
 
 		verbOverride:   {Role: model.RoleOperator, Reach: model.ReachEnvironment},
 		verbBreakGlass: {Role: model.RoleOperator, Reach: model.ReachEnvironment, Also: []model.TokenKind{model.TokenBreakGlass}},

@@ -67,6 +67,7 @@ const (
 	recordTemplate
 )
 
+const recordNotificationTarget = 100
 const recordGuard = 75
 const recordRestore = 85 // a period that a restore discarded
 
@@ -193,6 +194,7 @@ func saveRows(s *State, w *writer) {
 			w.time(c.at).bytes(part.encoded).end(recordStage)
 		}
 	}
+	s.saveNotificationTargets(w)
 	s.outbox.save(w)
 	for _, c := range s.checkpoints {
 		w.numbers(c.index).numbers(c.hash[:]...).end(recordCheckpoint)

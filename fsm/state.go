@@ -29,6 +29,7 @@ type State struct {
 	rest   sum     // hash sum of everything else, such as versions, requests and stages
 	checkpoints
 	outbox
+	notificationTable
 	restoreList
 	unfreezeAt int64            // earliest possible expiry of a freeze, or 0; derived and not saved
 	recent     *recentFlags     // a cache; not part of the replicated state

@@ -73,9 +73,9 @@ func (c CreateTenant) apply(d *draft) error {
 	return nil
 }
 
-// DeleteTenant deletes a tenant with its environments and tokens. The key can never be reused: audit events, archives, server files and
-// edge caches identify a tenant only by its key, and a new tenant would inherit them. A tenant's revision is the highest revision of its
-// environments.
+// DeleteTenant deletes a tenant with its environments, tokens and notification targets. The key can never be reused: audit events,
+// archives, server files and edge caches identify a tenant only by its key, and a new tenant would inherit them. A tenant's revision is the
+// highest revision of its environments.
 type DeleteTenant struct {
 	Tenant string `json:"tenant"`
 }
@@ -114,6 +114,9 @@ func (c DeleteTenant) apply(d *draft) error {
 		}
 	}
 	dropTokens(d, tokens)
+	for _, t := range s.NotificationTargets(c.Tenant) {
+		s.dropNotificationTarget(t)
+	}
 	tombstone := &tenant{key: old.key, created: old.created}
 	s.domain.remove(tenantLeaf(old))
 	s.domain.remove(orderLeaf(old))

@@ -151,6 +151,8 @@ func commandMatrix() map[string]commandRow {
 	digest := func(n int) string { return fmt.Sprintf("%064x", n) }
 	grant := model.Grant{Tenant: tenant, Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "ann"}
 	token := fsm.CreateToken{ID: "token0000000", Digest: digest(1), Grant: grant}
+	target := fsm.PutNotificationTarget{Tenant: tenant, Key: "chat", Create: true, URL: &fsm.Encrypted{KeyID: "k", Data: "ciphertext"},
+		Settings: &fsm.NotificationSettings{Format: "slack", Events: []string{"flag.killed"}}}
 	session := fsm.OpenSession{Tenant: tenant, Token: token.ID, ID: "session00000", Digest: digest(2), For: 3_600_000}
 	withToken := func(commands ...fsm.Command) func(*fixture) fsm.Command {
 		return func(f *fixture) fsm.Command {
@@ -362,6 +364,14 @@ func commandMatrix() map[string]commandRow {
 		"tenant.delete": {prepare: after(fsm.CreateTenant{Tenant: "acme"},
 			fsm.SetPolicy{Scope: model.Scope{Tenant: "acme", Environment: "production"}, Policy: model.Policy{Protected: new(false)}}, fsm.DeleteTenant{Tenant: "acme"}),
 			audit: "tenant.delete", webhook: "tenant.deleted"},
+
+		"notification.create": {prepare: after(target), audit: "notification.create", webhook: "notification.created"},
+		"notification.update": {prepare: after(target, fsm.PutNotificationTarget{Tenant: tenant, Key: target.Key, URL: target.URL}),
+			audit: "notification.update", webhook: "notification.changed"},
+		"notification.delete": {prepare: after(target, fsm.DeleteNotificationTarget{Tenant: tenant, Key: target.Key}),
+			audit: "notification.delete", webhook: "notification.deleted"},
+		"notification.test":      {prepare: after(target, fsm.TestNotificationTarget{Tenant: tenant, Key: target.Key}), audit: "notification.test"},
+		"notification.reencrypt": {prepare: after(target, fsm.ReencryptNotificationTargets{})},
 
 		"token.bootstrap":    {prepare: after(fsm.BootstrapToken{ID: token.ID, Digest: token.Digest, Owner: "root"}), audit: "token.bootstrap", webhook: "token.created"},
 		"token.create":       {prepare: after(token), audit: "token.create", webhook: "token.created"},

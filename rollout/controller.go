@@ -37,7 +37,7 @@ type Controller struct {
 	Cluster   Cluster
 	Sources   Sources
 	Messenger Messenger    // nil: notifications stay queued until a leader has a Messenger
-	Audience  Audience     // nil: only receivers that plans name are notified
+	Audience  Audience     // nil: only notification targets and the receivers that plans name are notified
 	Clients   Clients      // nil: delivery gates stay closed
 	Meters    Meters       // may be nil
 	Logger    *slog.Logger // may be nil

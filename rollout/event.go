@@ -59,12 +59,13 @@ var eventActions = map[string]string{
 	"commit": "changed", "execute": "executed", "fail": "failed", "rollback": "rolled_back", "rollback-requested": "rollback_requested",
 	"override": "overridden", "start": "started", "pause": "paused", "resume": "resumed", "ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
-	"revert": "reverted",
+	"revert": "reverted", "update": "changed",
 }
 
-// silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, and the firing of a trigger, whose effects
-// have their own events.
-var silentVerbs = []string{"session.open", "session.close", "person.sign-in", "experiment.outcomes", "environment.budget-measured", "trigger.fire"}
+// silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects
+// have their own events, and the tests and re-encryption of notification targets.
+var silentVerbs = []string{"session.open", "session.close", "person.sign-in", "experiment.outcomes", "environment.budget-measured", "trigger.fire",
+	"notification.test", "notification.reencrypt"}
 
 // KnownEvent reports whether a pattern such as flag.killed, flag.* or *.frozen matches at least one event type.
 func KnownEvent(pattern string) bool {

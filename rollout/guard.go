@@ -152,7 +152,7 @@ func (n *changeNotifier) noticesForGuard(state *fsm.State, row *model.Audit) []f
 		return nil
 	}
 	notice := fsm.GuardNotice(g, row)
-	listeners := n.controller.Audience.Listeners(&Event{Type: notice.Kind, Subject: notice.Subject, Tenant: row.Tenant, Environment: row.Environment,
+	listeners := n.listeners(state, row, &Event{Type: notice.Kind, Subject: notice.Subject, Tenant: row.Tenant, Environment: row.Environment,
 		Tags: func() (tags []string) {
 			for _, object := range g.Objects {
 				if key, ok := strings.CutPrefix(object, string(model.ObjectFlag)+"/"); ok {

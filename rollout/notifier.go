@@ -53,7 +53,7 @@ type changeNotifier struct {
 func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 	newest, _ := state.AuditHead()
 	c := fsm.TellNotices{From: state.Untold(), Next: newest + 1}
-	listens := n.controller.Audience != nil && n.controller.Audience.Listens()
+	listens := len(state.AllNotificationTargets()) > 0 || n.controller.Audience != nil && n.controller.Audience.Listens()
 	n.next = max(n.next, c.From)
 	every := notifyInterval
 	if listens && c.From > 0 && n.next > newest {
@@ -67,7 +67,7 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 	case !listens:
 		c.Next = 0
 	case c.From > 0 && n.next <= newest: // otherwise the command only initializes or advances the cursor
-		c.Next, c.Notices = n.buildBatch(state)
+		c.Next, c.Notices, c.Partial = n.buildBatch(state)
 		// Store the cursor periodically even without notifications: a new leader starts at the stored cursor, possibly with new receivers,
 		// and old audit events are evicted from the state.
 		if len(c.Notices) == 0 && c.Next-c.From < auditBatchSize {
@@ -81,13 +81,16 @@ func (n *changeNotifier) runPass(now time.Time, state *fsm.State) time.Time {
 		}
 		return now.Add(retryAfter)
 	}
+	if c.Partial {
+		return now
+	}
 	n.lastProposed = now
 	return now.Add(notifyInterval)
 }
 
 // buildBatch returns the notifications for as many of the next audit events as fit into a log entry, and the sequence number of the first
-// event that they do not cover.
-func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notices []fsm.Telling) {
+// event that they do not cover. If those of the first write alone do not fit, it returns a part of them; see fsm.TellNotices.Partial.
+func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notices []fsm.Telling, partial bool) {
 	rows := state.Audit(n.next-1, auditBatchSize)
 	lost := rows[0].Seq > n.next
 	if lost {
@@ -96,16 +99,19 @@ func (n *changeNotifier) buildBatch(state *fsm.State) (next uint64, notices []fs
 	budget := entryBytes
 	for len(rows) > 0 {
 		write := rows[:sameWriteCount(rows)]
-		made := n.noticesForWrite(state, write, maxListedChanges, lost)
+		made := withoutTold(state, n.noticesForWrite(state, write, maxListedChanges, lost), write[0].Seq)
 		if len(notices) == 0 && estimateNoticeBytes(made) > budget { // many receivers with different subscriptions
-			made = n.noticesForWrite(state, write, 1, lost)
+			if part := partForTargets(state, made); len(part) > 0 {
+				return write[0].Seq, part, true
+			}
+			made = withoutTold(state, n.noticesForWrite(state, write, 1, lost), write[0].Seq)
 		}
 		if budget -= estimateNoticeBytes(made); budget < 0 && len(notices) > 0 {
 			break
 		}
 		notices, next, rows, lost = append(notices, made...), write[len(write)-1].Seq+1, rows[len(write):], false
 	}
-	return next, notices
+	return next, notices, false
 }
 
 // sameWriteCount returns the number of leading audit events that belong to one write in one environment. The event of a rollout or a
@@ -129,7 +135,8 @@ func isRolloutEvent(r *model.Audit) bool {
 // estimateNoticeBytes estimates the encoded size of notifications in a log entry.
 func estimateNoticeBytes(list []fsm.Telling) (bytes int) {
 	for _, t := range list {
-		bytes += 500 + len(t.Notice.Data)
+		n, by := &t.Notice, &t.Notice.Actor
+		bytes += 500 + len(n.Data) + len(n.Tenant) + len(n.Environment) + len(n.Subject) + 2*(len(by.ID)+len(by.Email)+len(by.Owner)) // escapes double the size
 		for _, to := range t.To {
 			bytes += len(to) + 3
 		}
@@ -151,11 +158,11 @@ func (n *changeNotifier) noticesForWrite(state *fsm.State, rows []model.Audit, m
 		if slices.Contains(silentVerbs, rows[i].Verb) {
 			continue
 		}
-		var notified []string
+		notified := map[string]bool{}
 		for _, e := range eventsOf(state, &rows[i]) {
-			for _, to := range n.controller.Audience.Listeners(e) {
-				if !slices.Contains(notified, to) {
-					byReceiver[to], notified = append(byReceiver[to], e), append(notified, to)
+			for _, to := range n.listeners(state, &rows[i], e) {
+				if !notified[to] {
+					byReceiver[to], notified[to] = append(byReceiver[to], e), true
 				}
 			}
 		}
@@ -214,7 +221,7 @@ func (n *changeNotifier) noticesForRollout(state *fsm.State, row *model.Audit) (
 		return nil
 	}
 	for _, notice := range env.NoticesOf(r, row.Index) {
-		listeners := n.controller.Audience.Listeners(&Event{Type: notice.Kind, Subject: notice.Subject, Tenant: notice.Tenant, Environment: notice.Environment,
+		listeners := n.listeners(state, row, &Event{Type: notice.Kind, Subject: notice.Subject, Tenant: notice.Tenant, Environment: notice.Environment,
 			Tags: func() []string { return tagsOf(env, r.Flag) }})
 		listeners = slices.DeleteFunc(listeners, func(name string) bool { return slices.Contains(r.Plan().Receivers(), name) })
 		if len(listeners) > 0 {

@@ -50,7 +50,7 @@ const (
 )
 
 // outbox delivers the notifications that are queued in the state, during one term. Deliveries are sequential per receiver and concurrent
-// across receivers. Results are committed at most once per second. If the leader fails before that, the next leader sends the notifications
+// across receivers. Results are committed once per second. If the leader fails before that, the next leader sends the notifications
 // again with the same IDs.
 type outbox struct {
 	ctx        context.Context
@@ -103,8 +103,12 @@ func (o *outbox) commit(now time.Time) time.Time {
 	o.mu.Unlock()
 	err := o.controller.propose(o.ctx, o.term, nil, fsm.SettleNotices{Settled: list})
 	o.mu.Lock()
+	if err == nil && len(rest) > 0 { // results must not accumulate, or full queues would count delivered notifications as dropped
+		o.settled = slices.Concat(rest, o.settled)
+		return now
+	}
 	if err == nil {
-		o.settled, o.lastSent = slices.Concat(rest, o.settled), now
+		o.lastSent = now
 		return now.Add(settleInterval)
 	}
 	if !isExpectedRejection(err) {
@@ -127,8 +131,8 @@ func (o *outbox) claim(r *fsm.Receiver) bool {
 }
 
 // next returns the oldest notification that is not settled in this term, and whether the state marks its receiver as failing.
-func (o *outbox) next(to string) (n *fsm.Notice, failing bool) {
-	r, ok := o.controller.Store.State().Receiver(to)
+func (o *outbox) next(state *fsm.State, to string) (n *fsm.Notice, failing bool) {
+	r, ok := state.Receiver(to)
 	if !ok {
 		return nil, false
 	}
@@ -157,58 +161,103 @@ func (o *outbox) lastQueuedSeq(to string, seq uint64) uint64 {
 func (o *outbox) send(to string) {
 	defer o.wake()
 	defer o.release(to)
-	pause := initialBackoff
-	// reported means that the failure was already recorded, so a long outage costs one log entry instead of one per attempt.
+	pause, attempt := initialBackoff, fsm.Attempt{}
+	// reported means that the failure was already recorded, so a long outage costs one log entry instead of one per attempt. A notification
+	// target records every attempt, because its admins cannot read the leader's log.
 	for reported := false; ; {
-		n, failing := o.next(to)
+		state := o.controller.Store.State()
+		n, failing := o.next(state, to)
 		if n == nil || o.ctx.Err() != nil {
 			return
 		}
-		ctx, cancel := context.WithTimeout(o.ctx, deliveryTimeout)
-		err := o.controller.Messenger.Deliver(ctx, n)
-		cancel()
-		if m := o.controller.Meters; m != nil && o.ctx.Err() == nil {
+		version := targetVersionOf(state, to)
+		status, err := o.deliver(version.target, n)
+		if o.ctx.Err() != nil {
+			return
+		}
+		if m := o.controller.Meters; m != nil && !isTestQueue(version.target, to) {
 			m.Delivered(to, err != nil)
 		}
-		switch age := o.controller.Cluster.Now().Sub(time.UnixMilli(n.At)); {
-		case o.ctx.Err() != nil:
-			return
-		case err == nil:
-			o.settle(fsm.Settled{To: to, Through: n.Seq})
+		if now, _ := o.controller.Store.State().TargetOfQueue(to); err != nil && now != version.target {
+			continue // the failure says nothing about the target's new URL or secret
+		}
+		x := o.resultOf(version.target, n, err)
+		if version.target != nil {
+			if attempt.Seq != n.Seq {
+				attempt = fsm.Attempt{Seq: n.Seq}
+			}
+			attempt.Count, attempt.Status, attempt.At = attempt.Count+1, status, o.controller.Cluster.Now().UnixMilli()
+			x.Attempt = attempt
+		}
+		if x.Through > 0 || version.target != nil || !reported && !failing {
+			o.settle(x)
+			reported = reported || x.Through == 0
+		}
+		if err == nil {
 			pause, reported = initialBackoff, false
+		}
+		if x.Through > 0 {
 			continue
-		case errors.Is(err, ErrGone):
-			o.settle(fsm.Settled{To: to, Through: o.lastQueuedSeq(to, n.Seq), GaveUp: true, Why: clip(err.Error())})
-			continue
-		case errors.Is(err, ErrRefused):
-			o.settle(fsm.Settled{To: to, Through: n.Seq, GaveUp: true, Why: clip(err.Error())})
-			continue
-		case age > giveUpAfter:
-			o.settle(fsm.Settled{To: to, Through: n.Seq, GaveUp: true, Why: clip(fmt.Sprintf("tried for %s: %v", giveUpAfter, err))})
-			continue
-		case !reported && !failing:
-			o.settle(fsm.Settled{To: to, Why: clip(err.Error())})
-			reported = true
 		}
 		o.controller.Logger.Warn("a notification could not be delivered and will be sent again", "receiver", to, "notice", n.ID, "error", err)
-		wait := pause/2 + rand.N(pause/2)
-		if busy := (*Busy)(nil); errors.As(err, &busy) {
-			wait = max(wait, min(busy.For, maxRetryAfter)+rand.N(initialBackoff))
+		changed := o.awaitRetry(to, version, retryDelay(pause, err))
+		if pause = min(2*pause, maxBackoff); changed {
+			pause = initialBackoff
 		}
-		select {
-		case <-time.After(wait):
-		case <-o.ctx.Done():
-			return
-		}
-		pause = min(2*pause, maxBackoff)
 	}
 }
 
-// settle queues a delivery result for the next commit. Consecutive successes of one receiver are merged.
+// resultOf returns the delivery result of an attempt. Its Through is 0 if the notification must be retried.
+func (o *outbox) resultOf(target *fsm.NotificationTarget, n *fsm.Notice, err error) fsm.Settled {
+	switch {
+	case err == nil:
+		return fsm.Settled{To: n.To, Through: n.Seq}
+	case errors.Is(err, ErrRefused) || isTestQueue(target, n.To):
+		return fsm.Settled{To: n.To, Through: n.Seq, GaveUp: true, Why: clip(err.Error())}
+	case errors.Is(err, ErrGone):
+		return fsm.Settled{To: n.To, Through: o.lastQueuedSeq(n.To, n.Seq), GaveUp: true, Why: clip(err.Error())}
+	case o.controller.Cluster.Now().Sub(time.UnixMilli(n.At)) > giveUpAfter:
+		return fsm.Settled{To: n.To, Through: n.Seq, GaveUp: true, Why: clip(fmt.Sprintf("tried for %s: %v", giveUpAfter, err))}
+	}
+	return fsm.Settled{To: n.To, Why: clip(err.Error())}
+}
+
+// retryDelay returns a jittered delay of at most pause, or the longer one that the receiver requested.
+func retryDelay(pause time.Duration, err error) time.Duration {
+	wait := pause/2 + rand.N(pause/2)
+	if busy, ok := errors.AsType[*Busy](err); ok {
+		wait = max(wait, min(busy.For, maxRetryAfter)+rand.N(initialBackoff))
+	}
+	return wait
+}
+
+// awaitRetry waits for the delay or the end of the term. It returns true, earlier, if the queue's target no longer has the version.
+func (o *outbox) awaitRetry(to string, version targetVersion, delay time.Duration) bool {
+	timer := time.NewTimer(delay)
+	defer timer.Stop()
+	var poll <-chan time.Time // waiting for state changes instead would wake every failing sender at each write
+	if version.target != nil {
+		poll = time.Tick(settleInterval)
+	}
+	for {
+		select {
+		case <-poll:
+			if targetVersionOf(o.controller.Store.State(), to) != version {
+				return true
+			}
+		case <-timer.C:
+			return false
+		case <-o.ctx.Done():
+			return false
+		}
+	}
+}
+
+// settle queues a delivery result for the next commit. Consecutive successes of one receiver are merged, unless they have attempts.
 func (o *outbox) settle(x fsm.Settled) {
 	o.mu.Lock()
 	o.through[x.To] = max(o.through[x.To], x.Through)
-	if n := len(o.settled) - 1; n >= 0 && o.settled[n].To == x.To && o.settled[n].Why == "" && x.Why == "" {
+	if n := len(o.settled) - 1; n >= 0 && o.settled[n].To == x.To && o.settled[n].Why == "" && x.Why == "" && x.Attempt.Seq == 0 {
 		o.settled[n] = x
 	} else {
 		o.settled = append(o.settled, x)

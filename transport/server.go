@@ -47,6 +47,9 @@ type Config struct {
 	Logger    *slog.Logger         // nil: discard
 	Debug     http.Handler         // serves GET /debug/… to tokens that may manage the cluster; may be nil
 
+	// Notifications holds the keys and the allowlist of notification targets. If it is nil, targets cannot be created.
+	Notifications service.Notifications
+
 	// Peers queries the other servers for their clients and usage. If it is nil, this server is the only one.
 	Peers peers.Cluster
 	// DataDir is the directory for the clients and usage that this server keeps outside the log. If it is empty, they are kept in memory.
@@ -141,7 +144,7 @@ func NewCore(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s.openUsage()
-	all := service.New(service.Config{Previews: s.previews, Usage: s.usage.counts, Peers: s.peers, Clients: s.clients,
+	all := service.New(service.Config{Previews: s.previews, Usage: s.usage.counts, Peers: s.peers, Clients: s.clients, Notifications: cfg.Notifications,
 		Store: cfg.Store, Node: cfg.Node, Source: s.source, Auth: s.auth, Places: s.places, Streams: s.streams, Memory: cfg.Memory,
 		Admin: cfg.Admin, Rollouts: cfg.Rollouts, Ledger: cfg.Ledger, Calendars: cfg.Calendars, Plans: cfg.Plans, Events: cfg.Events, Judge: cfg.Judge, Version: cfg.Version})
 	s.write = newFastWrites(s, all.Flags())

@@ -36,6 +36,8 @@ func (t Target) String() string {
 		return "the cluster"
 	case t.Object == ObjectTenant:
 		return `tenant "` + t.Key + `"`
+	case t.Object == ObjectNotification:
+		return `notification target "` + t.Key + `" of tenant "` + t.Tenant + `"`
 	case t.Object == ObjectToken:
 		return `token "` + t.Key + `" of tenant "` + t.Tenant + `"`
 	case t.Object == ObjectEnvironment:
@@ -67,6 +69,9 @@ func (s Scope) FrozenTarget(of FreezeOf, flag string) Target {
 
 // ObjectToken is the kind of a token.
 const ObjectToken ObjectKind = "token"
+
+// ObjectNotification is the kind of a notification target.
+const ObjectNotification ObjectKind = "notification"
 
 // ObjectChange is the kind of a change request or promotion.
 const ObjectChange ObjectKind = "change"

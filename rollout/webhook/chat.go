@@ -97,6 +97,12 @@ func describeEvent(eventType, subject string) string {
 	noun, what, _ := strings.Cut(eventType, ".")
 	kind, key, _ := strings.Cut(subject, "/")
 	what = strings.NewReplacer("_", " ", "-", " ").Replace(what)
+	if eventType == (fsm.TestNotificationTarget{}).Verb() {
+		return "Test of notification target " + key
+	}
+	if kind == string(model.ObjectNotification) {
+		return "Notification target " + key + " " + what
+	}
 	if kind == noun || noun == "promotion" || noun == "review" {
 		return strings.ToUpper(noun[:1]) + noun[1:] + " " + key + " " + what
 	}

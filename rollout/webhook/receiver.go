@@ -3,10 +3,8 @@ package webhook
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -37,19 +35,19 @@ func (r receiver) check(name string) error {
 	case err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https":
 		return errors.New("url must be an http or https address")
 	case r.Format != "" && formats[r.Format] == nil:
-		return fmt.Errorf("invalid format %q: expected one of %s", r.Format, strings.Join(slices.Sorted(maps.Keys(formats)), ", "))
+		return checkFormat(r.Format)
 	case r.SecretFile != "" && r.SecretEnv != "" || !r.signs() && (r.Format == "" || r.Format == formatJSON):
 		return errors.New("set exactly one of secret_file and secret_env; an unsigned notification could be forged")
 	case r.Severity != "" && !slices.Contains(rollout.Severities, r.Severity):
-		return fmt.Errorf("invalid severity %q: expected one of %s", r.Severity, strings.Join(rollout.Severities, ", "))
+		return checkSeverity(r.Severity)
 	case len(r.Events) > 0 && !evaluator.ValidKey(name): // the state machine would reject the name, which would block the notifications of all receivers
 		return errors.New("the name of a receiver with events may have only letters, digits, '.', '_' and '-', must start with a letter or digit, and has at most 128 characters; rename it, such as on-call")
 	case len(r.Events) == 0 && (len(r.Environments) > 0 || len(r.Tags) > 0 || r.Severity != ""):
 		return errors.New(`environments, tags and severity filter events: set events too, such as events: ["*"]`)
 	}
 	for _, pattern := range r.Events {
-		if !rollout.KnownEvent(pattern) {
-			return fmt.Errorf("events: %q matches no event type; use a pattern such as flag.killed, flag.* or *", pattern)
+		if err := checkEvent(pattern); err != nil {
+			return fmt.Errorf("events: %w", err)
 		}
 	}
 	if r.signs() {

@@ -1,8 +1,9 @@
 // Package webhook delivers signed notifications to HTTP receivers.
 //
-// Invariant: the replicated state knows a receiver only by its name. Its URL and secret exist only in the servers' webhooks_file, and never
-// in a plan, the log or an error. Redirects are not followed, so that a signed request reaches no other host. Only a 2xx response counts as
-// delivered. Bodies and signatures follow Standard Webhooks (https://www.standardwebhooks.com), so its libraries can verify them.
+// [Book] serves the receivers of webhooks_file, which the replicated state knows only by name. [Targets] serves the notification targets
+// of tenants, whose URLs and secrets the state holds encrypted. Invariant: no URL or secret appears in clear in a plan, the log or an error.
+// Redirects are not followed, so that a signed request reaches no other host. Only a 2xx response counts as delivered.
+// Bodies and signatures follow Standard Webhooks (https://www.standardwebhooks.com), so its libraries can verify them.
 //
 //	book, err := webhook.Parse(document) // releases: {url: https://…, secret_file: /etc/hoist/releases.secret}
 //	if err == nil {
@@ -39,10 +40,7 @@ type Book struct {
 
 // Parse parses a webhooks_file and rejects unknown fields.
 func Parse(document []byte) (*Book, error) {
-	b := &Book{receivers: map[string]receiver{}, client: &http.Client{
-		Transport:     outbound.NewTransport(&http.Transport{}),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	b := &Book{receivers: map[string]receiver{}, client: newClient(outbound.NewTransport(&http.Transport{}))}
 	if err := manifest.Decode(document, &b.receivers); err != nil {
 		return nil, fmt.Errorf("webhook receivers: %w", err)
 	}
@@ -84,40 +82,61 @@ func (b *Book) Deliver(ctx context.Context, n *fsm.Notice) error {
 }
 
 // send signs a body, if the receiver has a secret, and posts it.
-func (b *Book) send(ctx context.Context, r receiver, id string, body []byte) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, bytes.NewReader(body))
+func (b *Book) send(ctx context.Context, r receiver, id string, body []byte) (err error) {
+	var keys [][]byte
+	if r.signs() {
+		if keys, err = r.secrets(); err != nil {
+			return err
+		}
+	}
+	request, err := newRequest(ctx, r.URL, keys, id, body)
 	if err != nil {
-		return errors.New("the receiver's url is invalid")
+		return err
+	}
+	_, err = post(b.client, request)
+	return err
+}
+
+// newClient returns a client that does not follow redirects.
+func newClient(transport http.RoundTripper) *http.Client {
+	return &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
+
+// newRequest returns the request for a body. It is signed if there are keys.
+func newRequest(ctx context.Context, address string, keys [][]byte, id string, body []byte) (*http.Request, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	if err != nil {
+		return nil, errors.New("the receiver's url is invalid")
 	}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("User-Agent", "hoist")
-	if r.signs() {
-		secrets, err := r.secrets()
-		if err != nil {
-			return err
-		}
+	if len(keys) > 0 {
 		sent := strconv.FormatInt(time.Now().Unix(), 10)
 		request.Header.Set(HeaderID, id)
 		request.Header.Set(HeaderTimestamp, sent)
-		request.Header.Set(HeaderSignature, sign(secrets, id, sent, body))
+		request.Header.Set(HeaderSignature, sign(keys, id, sent, body))
 	}
-	return b.post(request)
+	return request, nil
 }
 
-// post sends a request and classifies the response. A rejection of the content is permanent, and all other failures may be transient.
-func (b *Book) post(request *http.Request) (err error) {
-	response, err := b.client.Do(request)
+// post sends a request. It returns the HTTP status, or 0 if there was no response.
+func post(client *http.Client, request *http.Request) (status int, err error) {
+	response, err := client.Do(request)
 	if err != nil {
 		var outer *url.Error // its message contains the URL, which may include a secret
 		if errors.As(err, &outer) {
-			return outer.Err
+			return 0, outer.Err
 		}
-		return errors.New("the request failed")
+		return 0, errors.New("the request failed")
 	}
-	defer func() {
-		_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10)) // drain the body so that the connection is reused
-		err = errors.Join(err, response.Body.Close())
-	}()
+	// The status is the result. The body is drained only so that the connection is reused.
+	_, _ = io.Copy(io.Discard, io.LimitReader(response.Body, 64<<10))
+	_ = response.Body.Close()
+	return response.StatusCode, responseError(response)
+}
+
+// responseError classifies a response. A rejection of the content is permanent, and all other failures may be transient.
+func responseError(response *http.Response) error {
 	code := response.StatusCode
 	status := fmt.Sprintf("the receiver returned %d%s", code, clockSkewHint(response.Header))
 	switch {

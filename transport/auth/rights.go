@@ -131,6 +131,15 @@ var Procedures = map[string]Right{
 	hoistv1connect.TemplateServiceListProcedure:        {Verb: fsm.VerbReadConfig},
 	hoistv1connect.TemplateServiceDeleteProcedure:      {Verb: fsm.DeleteTemplate{}.Verb()},
 
+	hoistv1connect.NotificationServiceCreateProcedure:    {Verb: fsm.PutNotificationTarget{Create: true}.Verb()},
+	hoistv1connect.NotificationServiceUpdateProcedure:    {Verb: fsm.PutNotificationTarget{}.Verb()},
+	hoistv1connect.NotificationServiceGetProcedure:       {Verb: fsm.VerbReadNotifications},
+	hoistv1connect.NotificationServiceListProcedure:      {Verb: fsm.VerbReadNotifications},
+	hoistv1connect.NotificationServiceDeleteProcedure:    {Verb: fsm.DeleteNotificationTarget{}.Verb()},
+	hoistv1connect.NotificationServiceTestProcedure:      {Verb: fsm.TestNotificationTarget{}.Verb()},
+	hoistv1connect.NotificationServiceReencryptProcedure: {Verb: fsm.ReencryptNotificationTargets{}.Verb()},
+	hoistv1connect.NotificationServiceHealthProcedure:    {Verb: fsm.VerbReadCluster},
+
 	hoistv1connect.UsageServiceGetProcedure:  {Verb: fsm.VerbReadConfig},
 	hoistv1connect.UsageServiceListProcedure: {Verb: fsm.VerbReadConfig},
 

@@ -71,6 +71,8 @@ func bodyTypes() map[string]any {
 		"ScheduleState": scheduleBody{}, "ScheduleList": rest.List[scheduleBody]{}, "OneTimeSchedule": scheduleRequest{},
 		"Route": routeBody{}, "RouteList": rest.List[routeBody]{}, "RoutePlan": model.RoutePlan{},
 
+		"NewNotificationTarget": newTargetRequest{}, "NotificationTargetUpdate": targetUpdateRequest{},
+
 		"Experiment": experimentBody{}, "ExperimentList": rest.List[experimentBody]{}, "ExperimentPlan": model.ExperimentPlan{},
 		"ExperimentMove": experimentActionRequest{}, "Events": batch{}, "EventUnits": units{},
 		"Metric": metricBody{}, "MetricList": rest.List[metricBody]{}, "MetricPlan": model.OutcomeMetric{}, "MetricCounters": model.Counters{},
@@ -114,6 +116,10 @@ func addMessages(d *schema.Definitions) {
 	d.AddMessage(&hoistv1.ResultChangesResponse{})
 	d.AddMessage(&hoistv1.DiffRevertResponse{})
 	d.AddMessage(&hoistv1.RevertResponse{})
+	d.AddMessage(&hoistv1.ListNotificationTargetsResponse{})
+	d.AddMessage(&hoistv1.GetNotificationTargetResponse{})
+	d.AddMessage(&hoistv1.NotificationTargetReceipt{})
+	d.AddMessage(&hoistv1.TestNotificationTargetResponse{})
 	d.AddMessage(&hoistv1.ListGuardsResponse{})
 	d.AddMessage(&hoistv1.CancelGuardResponse{})
 	d.Set("EventResults", d.AddMessage(&hoistv1.RecordEventsResponse{}))

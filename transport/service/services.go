@@ -45,6 +45,8 @@ type Config struct {
 	Judge     Judge              // nil: experiments have no results
 	Memory    *limit.Memory      // nil: a separate memory budget
 	Version   string             // build version, for the cluster status
+
+	Notifications Notifications // nil: notification targets cannot be created
 }
 
 // Services provides the management API over Connect and REST.
@@ -58,7 +60,11 @@ func New(cfg Config) *Services {
 	read := &reader{store: cfg.Store, from: cfg.Source, auth: cfg.Auth, usage: cfg.Usage}
 	write := &writer{reader: read, node: cfg.Node, plans: cfg.Plans, memory: cmp.Or(cfg.Memory, limit.NewMemory()),
 		checker: &impact.Checker{Usage: cfg.Usage.List, Clients: cfg.Clients.Connected}, previews: previewer{cfg.Places, cfg.Peers, cfg.Previews}}
-	return &Services{cfg: cfg, items: items{write, &auditLog{ledger: cfg.Ledger, rollouts: cfg.Rollouts, verifying: make(chan struct{}, 1), replays: make(Turn, 2)}}}
+	s := &Services{cfg: cfg, items: items{write, &auditLog{ledger: cfg.Ledger, rollouts: cfg.Rollouts, verifying: make(chan struct{}, 1), replays: make(Turn, 2)}}}
+	if cfg.Peers != nil {
+		cfg.Peers.HandleQuery(keysTopic, s.notifications().serveKeyIDs)
+	}
+	return s
 }
 
 // Mounted is the path and handler of a Connect service.
@@ -100,6 +106,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(hoistv1connect.NewRolloutServiceHandler(s.rollouts(), common...)).withStreams(hoistv1connect.RolloutServiceWatchProcedure),
 		newMounted(hoistv1connect.NewExperimentServiceHandler(s.experiments(), common...)).withStreams(hoistv1connect.ExperimentServiceWatchProcedure),
 		newMounted(hoistv1connect.NewTemplateServiceHandler(templateService{s.writer}, common...)),
+		newMounted(hoistv1connect.NewNotificationServiceHandler(s.notifications(), common...)),
 		newMounted(hoistv1connect.NewRouteServiceHandler(routeService{s.writer}, common...)),
 		newMounted(hoistv1connect.NewDeliveryServiceHandler(s.delivery(), common...)),
 		newMounted(hoistv1connect.NewUsageServiceHandler(usageService{s.reader}, common...)),
@@ -125,6 +132,7 @@ func (s *Services) Routes() []rest.Route {
 		historyService{s.items}.routes(),
 		rolloutREST{s.rollouts()}.routes(),
 		templateService{s.writer}.routes(),
+		s.notifications().routes(),
 		s.experiments().routes(),
 		splitREST{s.writer}.routes(),
 		guardService{s.writer}.routes(),
@@ -146,6 +154,13 @@ func (s *Services) Sessions() SessionService { return SessionService{s.writer} }
 
 func (s *Services) rollouts() rolloutService {
 	return rolloutService{s.writer, s.cfg.Rollouts, s.cfg.Streams}
+}
+
+func (s *Services) notifications() notificationService {
+	if s.cfg.Peers == nil {
+		return notificationService{s.writer, s.cfg.Notifications, &peers.Local{}}
+	}
+	return notificationService{s.writer, s.cfg.Notifications, s.cfg.Peers}
 }
 
 func (s *Services) events() EventService { return EventService{s.cfg.Auth, s.cfg.Places, s.cfg.Events} }

@@ -112,6 +112,7 @@ func diagnose(ctx context.Context, a *command.App, n *remote.Node) ([]cluster.Fi
 		e.add(cluster.SeverityWarning, "their results stay valid and state the sample rate; before starting more, end some or give the servers more memory",
 			"experiments and guarded rollouts that count only a sample of their users, because of a memory limit: %d", sampled)
 	}
+	e.checkNotifications(ctx, n)
 	e.checkEnvironments(ctx, n)
 	return e.found, nil
 }

@@ -16,7 +16,7 @@ import (
 // MayBeEmpty lists the options for which an empty value is meaningful. Most are free text, so they are not trimmed either.
 var MayBeEmpty = []string{
 	"name", "description", "owner", "email", "comment", "reason", "notes", "title", "value", "query", "by",
-	"approvers", "allow-from", "join", "dial-via", // empty means none
+	"approvers", "allow-from", "join", "dial-via", "notification-allowlist", // empty means none
 	"node-name", "cluster-name", "log-store", "public-prefix", "http-advertise", "peer-advertise", "gossip-advertise", // empty means the default
 }
 

@@ -22,7 +22,7 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 		"flag usage", "flag refs", "metric sources"}
 	// These write, but no policy rejects them, so they cannot be part of a change request.
 	alwaysDirect := []string{"env", "tenant", "token", "metric", "change", "promotion", "experiment create", "experiment delete",
-		"rollout pause", "rollout abort", "rollout approve", "rollout dismiss", "guard cancel"}
+		"rollout pause", "rollout abort", "rollout approve", "rollout dismiss", "guard cancel", "notification"}
 
 	writes := 0
 	everyCommand(Commands(), func(c *cobra.Command) {

@@ -173,6 +173,8 @@ type Node struct {
 	Changes     hoistv1connect.ChangeServiceClient
 	Promotes    hoistv1connect.PromotionServiceClient
 	Guards      hoistv1connect.GuardServiceClient
+
+	Notifications hoistv1connect.NotificationServiceClient
 }
 
 // Dial creates the clients for a target. Nothing is sent before the first call.
@@ -221,6 +223,8 @@ func Dial(w Target) (*Node, error) {
 		Changes:     hoistv1connect.NewChangeServiceClient(client, base, interceptors),
 		Guards:      hoistv1connect.NewGuardServiceClient(client, base, interceptors),
 		Promotes:    hoistv1connect.NewPromotionServiceClient(client, base, interceptors),
+
+		Notifications: hoistv1connect.NewNotificationServiceClient(client, base, interceptors),
 	}, nil
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/providers"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/outbound"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/access"
 	"github.com/hoistflags/hoist/rollout/webhook"
@@ -93,6 +94,7 @@ func (p plans) ProbeGuard(ctx context.Context, environment string, g *model.Guar
 // so callers must load the pointer on every use.
 type integrations struct {
 	current atomic.Pointer[loadedIntegrations]
+	targets atomic.Pointer[targetConfig] // for notification targets; also replaced by SIGHUP
 }
 
 // loadedIntegrations is the immutable, parsed content of both files.
@@ -111,6 +113,7 @@ func readIntegrations(webhooksFile, metricsFile string) (*integrations, error) {
 	}
 	c := &integrations{}
 	c.current.Store(loaded)
+	c.targets.Store(&targetConfig{sender: webhook.NewTargets(nil, outbound.Allowlist{})})
 	return c, nil
 }
 
@@ -224,7 +227,11 @@ func newOutboxMeter(store *fsm.Store) outboxMeter {
 func (m outboxMeter) Describe(out chan<- *prometheus.Desc) { out <- m.waiting; out <- m.dropped }
 
 func (m outboxMeter) Collect(out chan<- prometheus.Metric) {
-	for _, r := range m.store.State().Receivers() {
+	state := m.store.State()
+	for _, r := range state.Receivers() {
+		if t, ok := state.TargetOfQueue(r.Name); ok && r.Name == t.TestQueue() {
+			continue // a failed test is not a lost notification
+		}
 		out <- prometheus.MustNewConstMetric(m.waiting, prometheus.GaugeValue, float64(len(r.Waiting())), r.Name)
 		out <- prometheus.MustNewConstMetric(m.dropped, prometheus.CounterValue, float64(r.Dropped), r.Name)
 	}

@@ -21,6 +21,8 @@ import (
 type devOptions struct {
 	http, dataDir, logLevel, webhooks, metrics, tokenFile string // an empty dataDir keeps the state in memory
 	insecure                                              bool   // --insecure-no-auth
+
+	allowlist []string // --notification-allowlist
 }
 
 // Dev returns "hoist dev".
@@ -50,6 +52,7 @@ Other hoist commands run by the same user find the admin token automatically. --
 	f.StringVar(&d.dataDir, "data-dir", "", "store the state in this directory instead of in memory")
 	f.StringVar(&d.tokenFile, "token-file", "", "store the tokens in this file and reuse them at every start")
 	f.StringVar(&d.webhooks, "webhooks-file", "", "YAML file with webhooks, as for hoist server")
+	f.StringSliceVar(&d.allowlist, "notification-allowlist", []string{"127.0.0.0/8", "::1"}, allowlistHelp)
 	f.StringVar(&d.metrics, "metrics-file", "", "YAML file with metric providers, as for hoist server")
 	f.StringVar(&d.logLevel, "log-level", "error", "debug, info, warn or error")
 	f.BoolVar(&d.insecure, "insecure-no-auth", false, "disable authentication; requires a loopback address for --http")
@@ -82,6 +85,11 @@ func runDev(ctx context.Context, a *command.App, d *devOptions, path string) err
 			return err
 		}
 	}
+	targets, err := d.targetConfig()
+	if err != nil {
+		return err
+	}
+	hooks.targets.Store(targets)
 	var loaded atomic.Bool
 	running, err := Start(ctx, Config{HTTP: d.http, Integrations: hooks, NoAuth: d.insecure, Loaded: &loaded, TraceEvery: 1,
 		Registry: prometheus.NewRegistry(),

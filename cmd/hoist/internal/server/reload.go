@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
+	"slices"
 	"sync"
 	"syscall"
 
@@ -75,6 +76,10 @@ func (r *reloader) replace(s *settings) (changed []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	targets, err := s.targetConfig()
+	if err != nil {
+		return nil, err
+	}
 	level, err := logLevel(s.LogLevel)
 	if err != nil {
 		return nil, err
@@ -90,6 +95,13 @@ func (r *reloader) replace(s *settings) (changed []string, err error) {
 	if fresh.metricsSum != before.metricsSum {
 		changed = append(changed, "metrics_file")
 	}
+	if !slices.Equal(r.integrations.targets.Swap(targets).keys.IDs(), targets.keys.IDs()) {
+		changed = append(changed, "secrets_key_file")
+	}
+	if !slices.Equal(r.running.NotificationAllowlist, s.NotificationAllowlist) {
+		changed = append(changed, "notification_allowlist")
+	}
+	r.running.SecretsKeyFile, r.running.NotificationAllowlist = s.SecretsKeyFile, s.NotificationAllowlist
 	if r.app.Level.Level() != level {
 		changed = append(changed, "log_level")
 	}

@@ -30,8 +30,8 @@ func Command(a *command.App) *cobra.Command {
 Every setting can also be a HOIST_SERVER__* variable or a key in the --config file. Options override variables, and variables override the file.
 
 SIGTERM stops the server gracefully: it fails readiness checks, keeps serving for drain_time, and transfers leadership. It remains a
-member, so it only has to be started again. SIGHUP atomically reloads log_level, the certificate, and the webhooks and metrics files.
-The log then lists what changed, and which other settings need a restart.
+member, so it only has to be started again. SIGHUP atomically reloads log_level, the certificate, the webhooks and metrics files,
+secrets_key_file and notification_allowlist. The log then lists what changed, and which other settings need a restart.
 
 Additional exit codes: 70 the disk failed, 71 this server's state diverged from the others', 72 it was removed from the cluster,
 73 the data needs a newer hoist.`,
@@ -104,6 +104,11 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 	if err != nil {
 		return err
 	}
+	targets, err := s.targetConfig()
+	if err != nil {
+		return err
+	}
+	hooks.targets.Store(targets)
 	issuer, err := s.signOn()
 	if err != nil {
 		return err

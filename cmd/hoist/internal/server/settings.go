@@ -78,6 +78,9 @@ type settings struct {
 	NoFlagd          bool     `koanf:"no_flagd"`
 	NoUnleash        bool     `koanf:"no_unleash"`
 	TraceEvery       int      `koanf:"trace_every"`
+
+	SecretsKeyFile        string   `koanf:"secrets_key_file"`
+	NotificationAllowlist []string `koanf:"notification_allowlist"`
 }
 
 // option describes one setting for the command line, the environment and the config file.
@@ -111,6 +114,8 @@ func serverOptions() []option {
 		{"profile", "lan", "timeout profile for the network between servers: lan or wan"},
 		{"gossip_key_file", "", "file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them"},
 		{"webhooks_file", "", "YAML file with webhooks for notifications about rollouts and other changes"},
+		{"secrets_key_file", "", "file with keys of 64 hex digits, shared by all servers, that encrypt the URLs and secrets of notification targets; the first key encrypts"},
+		{"notification_allowlist", []string{}, allowlistHelp},
 		{"metrics_file", "", "YAML file with the named metric sources that rollouts may query, and their credentials (default: any address, without credentials)"},
 		{"oidc_file", "", "YAML file with the OpenID Connect issuer for single sign-on, and the roles of groups"},
 		{"insecure", false, "allow non-loopback peer and gossip addresses without a gossip key"},
@@ -208,6 +213,7 @@ func loadSettings(cmd *cobra.Command) (s settings, origin map[string]string, err
 	}
 	// normalize trims only strings. Lists from options or YAML still have whitespace around their entries.
 	s.Join, s.DialVia = input.TrimList(s.Join), input.TrimList(s.DialVia)
+	s.NotificationAllowlist = input.TrimList(s.NotificationAllowlist)
 	return s, origin, s.check()
 }
 
@@ -423,6 +429,9 @@ func Settings(a *command.App) *cobra.Command {
 				return err
 			}
 			if _, err := readIntegrations(s.WebhooksFile, s.MetricsFile); err != nil {
+				return err
+			}
+			if _, err := s.targetConfig(); err != nil {
 				return err
 			}
 			if _, err := s.signOn(); err != nil {

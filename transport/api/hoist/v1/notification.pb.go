@@ -222,8 +222,8 @@ func (x *NotificationTarget) GetStatus() *NotificationStatus {
 // NotificationStatus is the delivery state of a target.
 type NotificationStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// unused (nothing was sent yet), ok, failing (the last attempt failed) or undecryptable (the
-	// server that responds lacks the key).
+	// unused (nothing was sent yet), ok, failing (the last attempt failed) or undecryptable (a
+	// server lacks the key). The response to a write does not check the keys.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// The cause of failing or undecryptable.
 	Error string `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
@@ -319,7 +319,8 @@ type NotificationDelivery struct {
 	// For example flag/checkout.
 	Subject     string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`
 	Environment string `protobuf:"bytes,4,opt,name=environment,proto3" json:"environment,omitempty"`
-	// delivered, retrying or failed (not retried).
+	// delivered, retrying or failed (not retried). In the response to a test also queued, if no
+	// result was recorded in time.
 	Result string `protobuf:"bytes,5,opt,name=result,proto3" json:"result,omitempty"`
 	// The receiver's HTTP status; 0 if there was no response.
 	HttpStatus uint32 `protobuf:"varint,6,opt,name=http_status,json=httpStatus,proto3" json:"http_status,omitempty"`
@@ -950,7 +951,7 @@ func (x *TestNotificationTargetRequest) GetWrite() *WriteOptions {
 
 type TestNotificationTargetResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Unset for a dry run, and if no result was recorded in time.
+	// Unset for a dry run, and if the target was deleted meanwhile.
 	Delivery      *NotificationDelivery `protobuf:"bytes,1,opt,name=delivery,proto3" json:"delivery,omitempty"`
 	Receipt       *Receipt              `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1051,6 +1052,8 @@ type ReencryptNotificationTargetsResponse struct {
 	KeyId string `protobuf:"bytes,1,opt,name=key_id,json=keyId,proto3" json:"key_id,omitempty"`
 	// The targets that this server cannot decrypt, as TENANT/KEY. They were left unchanged.
 	Undecryptable []string `protobuf:"bytes,2,rep,name=undecryptable,proto3" json:"undecryptable,omitempty"`
+	// The number of other targets that still use another key.
+	Remaining     uint32   `protobuf:"varint,3,opt,name=remaining,proto3" json:"remaining,omitempty"`
 	Receipt       *Receipt `protobuf:"bytes,15,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1100,11 +1103,188 @@ func (x *ReencryptNotificationTargetsResponse) GetUndecryptable() []string {
 	return nil
 }
 
+func (x *ReencryptNotificationTargetsResponse) GetRemaining() uint32 {
+	if x != nil {
+		return x.Remaining
+	}
+	return 0
+}
+
 func (x *ReencryptNotificationTargetsResponse) GetReceipt() *Receipt {
 	if x != nil {
 		return x.Receipt
 	}
 	return nil
+}
+
+type NotificationHealthRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NotificationHealthRequest) Reset() {
+	*x = NotificationHealthRequest{}
+	mi := &file_hoist_v1_notification_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NotificationHealthRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NotificationHealthRequest) ProtoMessage() {}
+
+func (x *NotificationHealthRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_notification_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NotificationHealthRequest.ProtoReflect.Descriptor instead.
+func (*NotificationHealthRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_notification_proto_rawDescGZIP(), []int{16}
+}
+
+type NotificationHealthResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Sorted by name.
+	Servers []*ServerSecretsKeys `protobuf:"bytes,1,rep,name=servers,proto3" json:"servers,omitempty"`
+	// The number of targets that need a key, by key ID.
+	TargetsByKey map[string]uint32 `protobuf:"bytes,2,rep,name=targets_by_key,json=targetsByKey,proto3" json:"targets_by_key,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	// The targets whose last delivery attempt failed, as TENANT/KEY.
+	Failing       []string  `protobuf:"bytes,3,rep,name=failing,proto3" json:"failing,omitempty"`
+	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NotificationHealthResponse) Reset() {
+	*x = NotificationHealthResponse{}
+	mi := &file_hoist_v1_notification_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NotificationHealthResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NotificationHealthResponse) ProtoMessage() {}
+
+func (x *NotificationHealthResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_notification_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NotificationHealthResponse.ProtoReflect.Descriptor instead.
+func (*NotificationHealthResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_notification_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *NotificationHealthResponse) GetServers() []*ServerSecretsKeys {
+	if x != nil {
+		return x.Servers
+	}
+	return nil
+}
+
+func (x *NotificationHealthResponse) GetTargetsByKey() map[string]uint32 {
+	if x != nil {
+		return x.TargetsByKey
+	}
+	return nil
+}
+
+func (x *NotificationHealthResponse) GetFailing() []string {
+	if x != nil {
+		return x.Failing
+	}
+	return nil
+}
+
+func (x *NotificationHealthResponse) GetPosition() *Position {
+	if x != nil {
+		return x.Position
+	}
+	return nil
+}
+
+// ServerSecretsKeys identifies the keys in the secrets_key_file of one server.
+type ServerSecretsKeys struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The first key encrypts. Empty if the server has no key file.
+	KeyIds []string `protobuf:"bytes,2,rep,name=key_ids,json=keyIds,proto3" json:"key_ids,omitempty"`
+	// Why the server did not report its keys.
+	Error         string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServerSecretsKeys) Reset() {
+	*x = ServerSecretsKeys{}
+	mi := &file_hoist_v1_notification_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServerSecretsKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServerSecretsKeys) ProtoMessage() {}
+
+func (x *ServerSecretsKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_notification_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServerSecretsKeys.ProtoReflect.Descriptor instead.
+func (*ServerSecretsKeys) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_notification_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ServerSecretsKeys) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ServerSecretsKeys) GetKeyIds() []string {
+	if x != nil {
+		return x.KeyIds
+	}
+	return nil
+}
+
+func (x *ServerSecretsKeys) GetError() string {
+	if x != nil {
+		return x.Error
+	}
+	return ""
 }
 
 var File_hoist_v1_notification_proto protoreflect.FileDescriptor
@@ -1189,11 +1369,25 @@ const file_hoist_v1_notification_proto_rawDesc = "" +
 	"\bdelivery\x18\x01 \x01(\v2\x1e.hoist.v1.NotificationDeliveryR\bdelivery\x12+\n" +
 	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"S\n" +
 	"#ReencryptNotificationTargetsRequest\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x90\x01\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xae\x01\n" +
 	"$ReencryptNotificationTargetsResponse\x12\x15\n" +
 	"\x06key_id\x18\x01 \x01(\tR\x05keyId\x12$\n" +
-	"\rundecryptable\x18\x02 \x03(\tR\rundecryptable\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt2\x9f\x05\n" +
+	"\rundecryptable\x18\x02 \x03(\tR\rundecryptable\x12\x1c\n" +
+	"\tremaining\x18\x03 \x01(\rR\tremaining\x12+\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\x1b\n" +
+	"\x19NotificationHealthRequest\"\xbc\x02\n" +
+	"\x1aNotificationHealthResponse\x125\n" +
+	"\aservers\x18\x01 \x03(\v2\x1b.hoist.v1.ServerSecretsKeysR\aservers\x12\\\n" +
+	"\x0etargets_by_key\x18\x02 \x03(\v26.hoist.v1.NotificationHealthResponse.TargetsByKeyEntryR\ftargetsByKey\x12\x18\n" +
+	"\afailing\x18\x03 \x03(\tR\afailing\x12.\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\x1a?\n" +
+	"\x11TargetsByKeyEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"V\n" +
+	"\x11ServerSecretsKeys\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
+	"\akey_ids\x18\x02 \x03(\tR\x06keyIds\x12\x14\n" +
+	"\x05error\x18\x03 \x01(\tR\x05error2\xf4\x05\n" +
 	"\x13NotificationService\x12X\n" +
 	"\x06Create\x12).hoist.v1.CreateNotificationTargetRequest\x1a#.hoist.v1.NotificationTargetReceipt\x12X\n" +
 	"\x06Update\x12).hoist.v1.UpdateNotificationTargetRequest\x1a#.hoist.v1.NotificationTargetReceipt\x12V\n" +
@@ -1201,7 +1395,8 @@ const file_hoist_v1_notification_proto_rawDesc = "" +
 	"\x04List\x12(.hoist.v1.ListNotificationTargetsRequest\x1a).hoist.v1.ListNotificationTargetsResponse\x12X\n" +
 	"\x06Delete\x12).hoist.v1.DeleteNotificationTargetRequest\x1a#.hoist.v1.NotificationTargetReceipt\x12Y\n" +
 	"\x04Test\x12'.hoist.v1.TestNotificationTargetRequest\x1a(.hoist.v1.TestNotificationTargetResponse\x12j\n" +
-	"\tReencrypt\x12-.hoist.v1.ReencryptNotificationTargetsRequest\x1a..hoist.v1.ReencryptNotificationTargetsResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
+	"\tReencrypt\x12-.hoist.v1.ReencryptNotificationTargetsRequest\x1a..hoist.v1.ReencryptNotificationTargetsResponse\x12S\n" +
+	"\x06Health\x12#.hoist.v1.NotificationHealthRequest\x1a$.hoist.v1.NotificationHealthResponseB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
 
 var (
 	file_hoist_v1_notification_proto_rawDescOnce sync.Once
@@ -1215,7 +1410,7 @@ func file_hoist_v1_notification_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_notification_proto_rawDescData
 }
 
-var file_hoist_v1_notification_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_hoist_v1_notification_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_hoist_v1_notification_proto_goTypes = []any{
 	(*NotificationSettings)(nil),                 // 0: hoist.v1.NotificationSettings
 	(*NotificationTarget)(nil),                   // 1: hoist.v1.NotificationTarget
@@ -1233,57 +1428,66 @@ var file_hoist_v1_notification_proto_goTypes = []any{
 	(*TestNotificationTargetResponse)(nil),       // 13: hoist.v1.TestNotificationTargetResponse
 	(*ReencryptNotificationTargetsRequest)(nil),  // 14: hoist.v1.ReencryptNotificationTargetsRequest
 	(*ReencryptNotificationTargetsResponse)(nil), // 15: hoist.v1.ReencryptNotificationTargetsResponse
-	(*timestamppb.Timestamp)(nil),                // 16: google.protobuf.Timestamp
-	(*Actor)(nil),                                // 17: hoist.v1.Actor
-	(*WriteOptions)(nil),                         // 18: hoist.v1.WriteOptions
-	(*Receipt)(nil),                              // 19: hoist.v1.Receipt
-	(*ReadOptions)(nil),                          // 20: hoist.v1.ReadOptions
-	(*Position)(nil),                             // 21: hoist.v1.Position
+	(*NotificationHealthRequest)(nil),            // 16: hoist.v1.NotificationHealthRequest
+	(*NotificationHealthResponse)(nil),           // 17: hoist.v1.NotificationHealthResponse
+	(*ServerSecretsKeys)(nil),                    // 18: hoist.v1.ServerSecretsKeys
+	nil,                                          // 19: hoist.v1.NotificationHealthResponse.TargetsByKeyEntry
+	(*timestamppb.Timestamp)(nil),                // 20: google.protobuf.Timestamp
+	(*Actor)(nil),                                // 21: hoist.v1.Actor
+	(*WriteOptions)(nil),                         // 22: hoist.v1.WriteOptions
+	(*Receipt)(nil),                              // 23: hoist.v1.Receipt
+	(*ReadOptions)(nil),                          // 24: hoist.v1.ReadOptions
+	(*Position)(nil),                             // 25: hoist.v1.Position
 }
 var file_hoist_v1_notification_proto_depIdxs = []int32{
 	0,  // 0: hoist.v1.NotificationTarget.settings:type_name -> hoist.v1.NotificationSettings
-	16, // 1: hoist.v1.NotificationTarget.updated_at:type_name -> google.protobuf.Timestamp
-	17, // 2: hoist.v1.NotificationTarget.updated_by:type_name -> hoist.v1.Actor
+	20, // 1: hoist.v1.NotificationTarget.updated_at:type_name -> google.protobuf.Timestamp
+	21, // 2: hoist.v1.NotificationTarget.updated_by:type_name -> hoist.v1.Actor
 	2,  // 3: hoist.v1.NotificationTarget.status:type_name -> hoist.v1.NotificationStatus
-	16, // 4: hoist.v1.NotificationDelivery.attempted_at:type_name -> google.protobuf.Timestamp
+	20, // 4: hoist.v1.NotificationDelivery.attempted_at:type_name -> google.protobuf.Timestamp
 	0,  // 5: hoist.v1.CreateNotificationTargetRequest.settings:type_name -> hoist.v1.NotificationSettings
-	18, // 6: hoist.v1.CreateNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
+	22, // 6: hoist.v1.CreateNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
 	0,  // 7: hoist.v1.UpdateNotificationTargetRequest.settings:type_name -> hoist.v1.NotificationSettings
-	18, // 8: hoist.v1.UpdateNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
+	22, // 8: hoist.v1.UpdateNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
 	1,  // 9: hoist.v1.NotificationTargetReceipt.target:type_name -> hoist.v1.NotificationTarget
-	19, // 10: hoist.v1.NotificationTargetReceipt.receipt:type_name -> hoist.v1.Receipt
-	20, // 11: hoist.v1.GetNotificationTargetRequest.read:type_name -> hoist.v1.ReadOptions
+	23, // 10: hoist.v1.NotificationTargetReceipt.receipt:type_name -> hoist.v1.Receipt
+	24, // 11: hoist.v1.GetNotificationTargetRequest.read:type_name -> hoist.v1.ReadOptions
 	1,  // 12: hoist.v1.GetNotificationTargetResponse.target:type_name -> hoist.v1.NotificationTarget
 	3,  // 13: hoist.v1.GetNotificationTargetResponse.deliveries:type_name -> hoist.v1.NotificationDelivery
-	21, // 14: hoist.v1.GetNotificationTargetResponse.position:type_name -> hoist.v1.Position
-	20, // 15: hoist.v1.ListNotificationTargetsRequest.read:type_name -> hoist.v1.ReadOptions
+	25, // 14: hoist.v1.GetNotificationTargetResponse.position:type_name -> hoist.v1.Position
+	24, // 15: hoist.v1.ListNotificationTargetsRequest.read:type_name -> hoist.v1.ReadOptions
 	1,  // 16: hoist.v1.ListNotificationTargetsResponse.targets:type_name -> hoist.v1.NotificationTarget
-	21, // 17: hoist.v1.ListNotificationTargetsResponse.position:type_name -> hoist.v1.Position
-	18, // 18: hoist.v1.DeleteNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
-	18, // 19: hoist.v1.TestNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
+	25, // 17: hoist.v1.ListNotificationTargetsResponse.position:type_name -> hoist.v1.Position
+	22, // 18: hoist.v1.DeleteNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
+	22, // 19: hoist.v1.TestNotificationTargetRequest.write:type_name -> hoist.v1.WriteOptions
 	3,  // 20: hoist.v1.TestNotificationTargetResponse.delivery:type_name -> hoist.v1.NotificationDelivery
-	19, // 21: hoist.v1.TestNotificationTargetResponse.receipt:type_name -> hoist.v1.Receipt
-	18, // 22: hoist.v1.ReencryptNotificationTargetsRequest.write:type_name -> hoist.v1.WriteOptions
-	19, // 23: hoist.v1.ReencryptNotificationTargetsResponse.receipt:type_name -> hoist.v1.Receipt
-	4,  // 24: hoist.v1.NotificationService.Create:input_type -> hoist.v1.CreateNotificationTargetRequest
-	5,  // 25: hoist.v1.NotificationService.Update:input_type -> hoist.v1.UpdateNotificationTargetRequest
-	7,  // 26: hoist.v1.NotificationService.Get:input_type -> hoist.v1.GetNotificationTargetRequest
-	9,  // 27: hoist.v1.NotificationService.List:input_type -> hoist.v1.ListNotificationTargetsRequest
-	11, // 28: hoist.v1.NotificationService.Delete:input_type -> hoist.v1.DeleteNotificationTargetRequest
-	12, // 29: hoist.v1.NotificationService.Test:input_type -> hoist.v1.TestNotificationTargetRequest
-	14, // 30: hoist.v1.NotificationService.Reencrypt:input_type -> hoist.v1.ReencryptNotificationTargetsRequest
-	6,  // 31: hoist.v1.NotificationService.Create:output_type -> hoist.v1.NotificationTargetReceipt
-	6,  // 32: hoist.v1.NotificationService.Update:output_type -> hoist.v1.NotificationTargetReceipt
-	8,  // 33: hoist.v1.NotificationService.Get:output_type -> hoist.v1.GetNotificationTargetResponse
-	10, // 34: hoist.v1.NotificationService.List:output_type -> hoist.v1.ListNotificationTargetsResponse
-	6,  // 35: hoist.v1.NotificationService.Delete:output_type -> hoist.v1.NotificationTargetReceipt
-	13, // 36: hoist.v1.NotificationService.Test:output_type -> hoist.v1.TestNotificationTargetResponse
-	15, // 37: hoist.v1.NotificationService.Reencrypt:output_type -> hoist.v1.ReencryptNotificationTargetsResponse
-	31, // [31:38] is the sub-list for method output_type
-	24, // [24:31] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	23, // 21: hoist.v1.TestNotificationTargetResponse.receipt:type_name -> hoist.v1.Receipt
+	22, // 22: hoist.v1.ReencryptNotificationTargetsRequest.write:type_name -> hoist.v1.WriteOptions
+	23, // 23: hoist.v1.ReencryptNotificationTargetsResponse.receipt:type_name -> hoist.v1.Receipt
+	18, // 24: hoist.v1.NotificationHealthResponse.servers:type_name -> hoist.v1.ServerSecretsKeys
+	19, // 25: hoist.v1.NotificationHealthResponse.targets_by_key:type_name -> hoist.v1.NotificationHealthResponse.TargetsByKeyEntry
+	25, // 26: hoist.v1.NotificationHealthResponse.position:type_name -> hoist.v1.Position
+	4,  // 27: hoist.v1.NotificationService.Create:input_type -> hoist.v1.CreateNotificationTargetRequest
+	5,  // 28: hoist.v1.NotificationService.Update:input_type -> hoist.v1.UpdateNotificationTargetRequest
+	7,  // 29: hoist.v1.NotificationService.Get:input_type -> hoist.v1.GetNotificationTargetRequest
+	9,  // 30: hoist.v1.NotificationService.List:input_type -> hoist.v1.ListNotificationTargetsRequest
+	11, // 31: hoist.v1.NotificationService.Delete:input_type -> hoist.v1.DeleteNotificationTargetRequest
+	12, // 32: hoist.v1.NotificationService.Test:input_type -> hoist.v1.TestNotificationTargetRequest
+	14, // 33: hoist.v1.NotificationService.Reencrypt:input_type -> hoist.v1.ReencryptNotificationTargetsRequest
+	16, // 34: hoist.v1.NotificationService.Health:input_type -> hoist.v1.NotificationHealthRequest
+	6,  // 35: hoist.v1.NotificationService.Create:output_type -> hoist.v1.NotificationTargetReceipt
+	6,  // 36: hoist.v1.NotificationService.Update:output_type -> hoist.v1.NotificationTargetReceipt
+	8,  // 37: hoist.v1.NotificationService.Get:output_type -> hoist.v1.GetNotificationTargetResponse
+	10, // 38: hoist.v1.NotificationService.List:output_type -> hoist.v1.ListNotificationTargetsResponse
+	6,  // 39: hoist.v1.NotificationService.Delete:output_type -> hoist.v1.NotificationTargetReceipt
+	13, // 40: hoist.v1.NotificationService.Test:output_type -> hoist.v1.TestNotificationTargetResponse
+	15, // 41: hoist.v1.NotificationService.Reencrypt:output_type -> hoist.v1.ReencryptNotificationTargetsResponse
+	17, // 42: hoist.v1.NotificationService.Health:output_type -> hoist.v1.NotificationHealthResponse
+	35, // [35:43] is the sub-list for method output_type
+	27, // [27:35] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_notification_proto_init() }
@@ -1299,7 +1503,7 @@ func file_hoist_v1_notification_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_notification_proto_rawDesc), len(file_hoist_v1_notification_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

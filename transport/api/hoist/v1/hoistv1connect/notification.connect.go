@@ -53,6 +53,9 @@ const (
 	// NotificationServiceReencryptProcedure is the fully-qualified name of the NotificationService's
 	// Reencrypt RPC.
 	NotificationServiceReencryptProcedure = "/hoist.v1.NotificationService/Reencrypt"
+	// NotificationServiceHealthProcedure is the fully-qualified name of the NotificationService's
+	// Health RPC.
+	NotificationServiceHealthProcedure = "/hoist.v1.NotificationService/Health"
 )
 
 // NotificationServiceClient is a client for the hoist.v1.NotificationService service.
@@ -71,9 +74,12 @@ type NotificationServiceClient interface {
 	// Makes the leader send a test notification once, and waits for the result. A failed delivery is
 	// reported in the response, not as an error.
 	Test(context.Context, *v1.TestNotificationTargetRequest) (*v1.TestNotificationTargetResponse, error)
-	// Encrypts the URLs and secrets of all tenants with the first key of this server's
-	// secrets_key_file. It requires a cluster-wide admin token.
+	// Encrypts the URLs and secrets of up to 20 targets of any tenant with the first key of this
+	// server's secrets_key_file. Call it until none remain. It requires a cluster-wide admin token.
 	Reencrypt(context.Context, *v1.ReencryptNotificationTargetsRequest) (*v1.ReencryptNotificationTargetsResponse, error)
+	// Returns the key IDs of every server, and the failing targets of all tenants. It requires a
+	// cluster-wide token.
+	Health(context.Context, *v1.NotificationHealthRequest) (*v1.NotificationHealthResponse, error)
 }
 
 // NewNotificationServiceClient constructs a client for the hoist.v1.NotificationService service. By
@@ -129,6 +135,12 @@ func NewNotificationServiceClient(httpClient connect.HTTPClient, baseURL string,
 			connect.WithSchema(notificationServiceMethods.ByName("Reencrypt")),
 			connect.WithClientOptions(opts...),
 		),
+		health: connect.NewClient[v1.NotificationHealthRequest, v1.NotificationHealthResponse](
+			httpClient,
+			baseURL+NotificationServiceHealthProcedure,
+			connect.WithSchema(notificationServiceMethods.ByName("Health")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -141,6 +153,7 @@ type notificationServiceClient struct {
 	delete    *connect.Client[v1.DeleteNotificationTargetRequest, v1.NotificationTargetReceipt]
 	test      *connect.Client[v1.TestNotificationTargetRequest, v1.TestNotificationTargetResponse]
 	reencrypt *connect.Client[v1.ReencryptNotificationTargetsRequest, v1.ReencryptNotificationTargetsResponse]
+	health    *connect.Client[v1.NotificationHealthRequest, v1.NotificationHealthResponse]
 }
 
 // Create calls hoist.v1.NotificationService.Create.
@@ -206,6 +219,15 @@ func (c *notificationServiceClient) Reencrypt(ctx context.Context, req *v1.Reenc
 	return nil, err
 }
 
+// Health calls hoist.v1.NotificationService.Health.
+func (c *notificationServiceClient) Health(ctx context.Context, req *v1.NotificationHealthRequest) (*v1.NotificationHealthResponse, error) {
+	response, err := c.health.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // NotificationServiceHandler is an implementation of the hoist.v1.NotificationService service.
 type NotificationServiceHandler interface {
 	// Creates a target. Fails with EXISTS if the key is in use.
@@ -222,9 +244,12 @@ type NotificationServiceHandler interface {
 	// Makes the leader send a test notification once, and waits for the result. A failed delivery is
 	// reported in the response, not as an error.
 	Test(context.Context, *v1.TestNotificationTargetRequest) (*v1.TestNotificationTargetResponse, error)
-	// Encrypts the URLs and secrets of all tenants with the first key of this server's
-	// secrets_key_file. It requires a cluster-wide admin token.
+	// Encrypts the URLs and secrets of up to 20 targets of any tenant with the first key of this
+	// server's secrets_key_file. Call it until none remain. It requires a cluster-wide admin token.
 	Reencrypt(context.Context, *v1.ReencryptNotificationTargetsRequest) (*v1.ReencryptNotificationTargetsResponse, error)
+	// Returns the key IDs of every server, and the failing targets of all tenants. It requires a
+	// cluster-wide token.
+	Health(context.Context, *v1.NotificationHealthRequest) (*v1.NotificationHealthResponse, error)
 }
 
 // NewNotificationServiceHandler builds an HTTP handler from the service implementation. It returns
@@ -276,6 +301,12 @@ func NewNotificationServiceHandler(svc NotificationServiceHandler, opts ...conne
 		connect.WithSchema(notificationServiceMethods.ByName("Reencrypt")),
 		connect.WithHandlerOptions(opts...),
 	)
+	notificationServiceHealthHandler := connect.NewUnaryHandlerSimple(
+		NotificationServiceHealthProcedure,
+		svc.Health,
+		connect.WithSchema(notificationServiceMethods.ByName("Health")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/hoist.v1.NotificationService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case NotificationServiceCreateProcedure:
@@ -292,6 +323,8 @@ func NewNotificationServiceHandler(svc NotificationServiceHandler, opts ...conne
 			notificationServiceTestHandler.ServeHTTP(w, r)
 		case NotificationServiceReencryptProcedure:
 			notificationServiceReencryptHandler.ServeHTTP(w, r)
+		case NotificationServiceHealthProcedure:
+			notificationServiceHealthHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -327,4 +360,8 @@ func (UnimplementedNotificationServiceHandler) Test(context.Context, *v1.TestNot
 
 func (UnimplementedNotificationServiceHandler) Reencrypt(context.Context, *v1.ReencryptNotificationTargetsRequest) (*v1.ReencryptNotificationTargetsResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.NotificationService.Reencrypt is not implemented"))
+}
+
+func (UnimplementedNotificationServiceHandler) Health(context.Context, *v1.NotificationHealthRequest) (*v1.NotificationHealthResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.NotificationService.Health is not implemented"))
 }

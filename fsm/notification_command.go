@@ -1,0 +1,285 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+const (
+	verbCreateNotificationTarget = "notification.create"
+	verbUpdateNotificationTarget = "notification.update"
+	verbDeleteNotificationTarget = "notification.delete"
+	verbTestNotificationTarget   = "notification.test"
+	verbReencryptTargets         = "notification.reencrypt"
+)
+
+// manageTargets is the permission for a tenant's notification targets, which can receive all of its events.
+var manageTargets = model.Permission{Role: model.RoleAdmin, Reach: model.ReachTenant}
+
+func notificationTargetOf(tenant, key string) model.Target {
+	return model.Target{Tenant: tenant, Object: model.ObjectNotification, Key: key}
+}
+
+// PutNotificationTarget creates or updates a notification target. An update keeps the stored value of each field that is nil.
+type PutNotificationTarget struct {
+	Tenant   string                `json:"tenant"`
+	Key      string                `json:"key"`
+	Create   bool                  `json:"create,omitzero"` // the target must not exist; otherwise it must exist
+	Settings *NotificationSettings `json:"settings,omitzero"`
+	URL      *Encrypted            `json:"url,omitzero"`
+	Secret   *Encrypted            `json:"secret,omitzero"` // a zero value removes the secret
+}
+
+var putNotificationTargetDescriptor = descriptor{number: 100, decode: decode[PutNotificationTarget],
+	rights: rights{verbCreateNotificationTarget: manageTargets, verbUpdateNotificationTarget: manageTargets}}
+
+// Verb returns the name of the command in audit events and permissions.
+func (c PutNotificationTarget) Verb() string {
+	return either(c.Create, verbCreateNotificationTarget, verbUpdateNotificationTarget)
+}
+
+func (PutNotificationTarget) descriptor() *descriptor { return &putNotificationTargetDescriptor }
+func (PutNotificationTarget) since() int              { return sinceNotificationTargets }
+func (PutNotificationTarget) wide() bool              { return true }
+func (c PutNotificationTarget) target() model.Target  { return notificationTargetOf(c.Tenant, c.Key) }
+
+func (c PutNotificationTarget) check() evaluator.Problems {
+	problems := checkKey("/key", c.Key)
+	if c.Create && (c.Settings == nil || c.URL == nil) {
+		problems = append(problems, problem("", "command.required", textf("a new target needs settings and a URL"))...)
+	}
+	if c.Settings != nil {
+		problems = append(problems, c.Settings.check()...)
+	}
+	if c.URL != nil {
+		problems = append(problems, c.URL.check("/url")...)
+	}
+	if c.Secret != nil && *c.Secret != (Encrypted{}) {
+		problems = append(problems, c.Secret.check("/secret")...)
+	}
+	return problems
+}
+
+func (c PutNotificationTarget) apply(d *draft) error {
+	s := d.state
+	old, err := c.findOld(d)
+	if err != nil {
+		return err
+	}
+	t := NotificationTarget{Tenant: c.Tenant, Key: c.Key, Created: s.index}
+	if old != nil {
+		t = *old
+	}
+	if c.Settings != nil {
+		if err := c.checkEnvironments(s, t.Settings.Environments); err != nil {
+			return err
+		}
+		t.Settings = *c.Settings
+	}
+	if c.URL != nil {
+		t.URL, t.URLRevision = *c.URL, s.index
+	}
+	if c.Secret != nil {
+		if t.Secret, t.SecretRevision = *c.Secret, s.index; t.Secret == (Encrypted{}) {
+			t.SecretRevision = 0
+		}
+	}
+	if t.Settings.Format == "json" && t.SecretRevision == 0 {
+		return c.invalid("/secret", "notification.secret", textf("the format json needs a signing secret; generate one with `openssl rand -hex 32`"))
+	}
+	if old != nil && t.digest() == old.digest() {
+		d.object = old.Revision
+		return nil
+	}
+	t.Revision, t.UpdatedAt, t.UpdatedBy = s.index, s.now, d.proposal.Actor
+	s.putNotificationTarget(&t)
+	auditNotificationTarget(d, c, old, &t)
+	if s.outbox.untold == 0 { // the leader would start the cursor later, and miss the writes until then
+		s.outbox.untold = s.audit.seq + 1
+	}
+	return nil
+}
+
+// findOld returns the target to update, or nil if a target can be created.
+func (c PutNotificationTarget) findOld(d *draft) (*NotificationTarget, error) {
+	if !c.Create {
+		return findNotificationTarget(d, c)
+	}
+	s := d.state
+	if _, ok := s.tenantAt(c.Tenant); !ok {
+		return nil, notFound(c, textf("tenant %q not found; correct --tenant or X-Tenant-ID", c.Tenant))
+	}
+	others := s.NotificationTargets(c.Tenant)
+	if at := slices.IndexFunc(others, func(t *NotificationTarget) bool { return strings.EqualFold(t.Key, c.Key) }); at >= 0 {
+		if others[at].Key != c.Key {
+			return nil, keyCaseError(c.target(), c.Key, others[at].Key)
+		}
+		return nil, withDetail(&model.Error{Kind: model.KindExists, Op: c.Verb(), Target: c.target().String(), Revision: others[at].Revision},
+			textf("it already exists; choose another key, or change it with `hoist notification update`"))
+	}
+	if len(others) >= maxNotificationTargets {
+		return nil, tooMany(c, textf("the tenant has %d notification targets; delete some", maxNotificationTargets))
+	}
+	return nil, d.checkWideRevision(c, 0)
+}
+
+// checkEnvironments rejects a filter that names an unknown environment, because a typo would silence the target. Patterns may match
+// future environments, and stored entries may name deleted ones.
+func (c PutNotificationTarget) checkEnvironments(s *State, stored []string) error {
+	for i, key := range c.Settings.Environments {
+		if _, ok := s.Environment(c.Tenant, key); !ok && !strings.ContainsAny(key, "*?") && !slices.Contains(stored, key) {
+			return c.invalid(fmt.Sprintf("/settings/environments/%d", i), "notification.environment",
+				textf("environment %q not found in tenant %q; create it or name another", key, c.Tenant))
+		}
+	}
+	return nil
+}
+
+func (c PutNotificationTarget) invalid(field, code string, detail wording) error {
+	return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Problems: problem(field, code, detail)}, detail)
+}
+
+// findNotificationTarget returns the target of a command, after checking the expected revision.
+func findNotificationTarget(d *draft, c Command) (*NotificationTarget, error) {
+	t, ok := d.state.NotificationTarget(c.target().Tenant, c.target().Key)
+	if !ok {
+		return nil, notFound(c, textf("notification target not found; `hoist notification list` shows those of the tenant"))
+	}
+	return t, d.checkWideRevision(c, t.Revision)
+}
+
+// auditNotificationTarget writes the audit event of a command and marks the draft as changed. One of before and after may be nil.
+func auditNotificationTarget(d *draft, c Command, before, after *NotificationTarget) {
+	row := model.Audit{Index: d.state.index, At: d.state.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
+		Verb: c.Verb(), Reason: d.proposal.Comment}
+	t := after
+	d.object, d.changed = d.state.index, true
+	if before != nil {
+		t, row.Before = before, before.digest().Hex()
+	}
+	if after != nil {
+		d.object, row.After = after.Revision, after.digest().Hex()
+	}
+	row.Tenant, row.Target = t.Tenant, nodeName(model.ObjectNotification, t.Key)
+	d.state.audit.append(row)
+}
+
+// DeleteNotificationTarget deletes a notification target and its queued notifications.
+type DeleteNotificationTarget struct {
+	Tenant string `json:"tenant"`
+	Key    string `json:"key"`
+}
+
+var deleteNotificationTargetDescriptor = descriptor{number: 101, decode: decode[DeleteNotificationTarget],
+	rights: rights{verbDeleteNotificationTarget: manageTargets}}
+
+// Verb returns the name of the command in audit events and permissions.
+func (DeleteNotificationTarget) Verb() string { return verbDeleteNotificationTarget }
+
+func (DeleteNotificationTarget) descriptor() *descriptor     { return &deleteNotificationTargetDescriptor }
+func (DeleteNotificationTarget) since() int                  { return sinceNotificationTargets }
+func (DeleteNotificationTarget) wide() bool                  { return true }
+func (c DeleteNotificationTarget) target() model.Target      { return notificationTargetOf(c.Tenant, c.Key) }
+func (c DeleteNotificationTarget) check() evaluator.Problems { return checkKey("/key", c.Key) }
+
+func (c DeleteNotificationTarget) apply(d *draft) error {
+	t, err := findNotificationTarget(d, c)
+	if err != nil {
+		return err
+	}
+	d.state.dropNotificationTarget(t)
+	auditNotificationTarget(d, c, t, nil)
+	return nil
+}
+
+// TestNotificationTarget queues a test notification, whose Kind is the command's verb. The leader tries it once.
+type TestNotificationTarget struct {
+	Tenant string `json:"tenant"`
+	Key    string `json:"key"`
+}
+
+// maxQueuedTests is the number of tests of one target that may wait for their result.
+const maxQueuedTests = 5
+
+var testNotificationTargetDescriptor = descriptor{number: 102, decode: decode[TestNotificationTarget], rights: rights{verbTestNotificationTarget: manageTargets}}
+
+// Verb returns the name of the command in audit events and permissions.
+func (TestNotificationTarget) Verb() string { return verbTestNotificationTarget }
+
+func (TestNotificationTarget) descriptor() *descriptor     { return &testNotificationTargetDescriptor }
+func (TestNotificationTarget) since() int                  { return sinceNotificationTargets }
+func (TestNotificationTarget) wide() bool                  { return true }
+func (c TestNotificationTarget) target() model.Target      { return notificationTargetOf(c.Tenant, c.Key) }
+func (c TestNotificationTarget) check() evaluator.Problems { return checkKey("/key", c.Key) }
+
+func (c TestNotificationTarget) apply(d *draft) error {
+	t, err := findNotificationTarget(d, c)
+	if err != nil {
+		return err
+	}
+	if r, ok := d.state.Receiver(t.TestQueue()); ok && len(r.waiting) >= maxQueuedTests {
+		return tooMany(c, textf("%d tests of this target have no result yet; try again in a minute", maxQueuedTests))
+	}
+	d.state.enqueueNotice(Notice{Kind: c.Verb(), Tenant: t.Tenant, Subject: nodeName(model.ObjectNotification, t.Key), Actor: d.proposal.Actor},
+		[]string{t.TestQueue()})
+	auditNotificationTarget(d, c, t, t)
+	return nil
+}
+
+// ReencryptNotificationTargets replaces the ciphertexts of targets with those of another key. It changes no revision, so that a key
+// rotation does not look like an edit.
+type ReencryptNotificationTargets struct {
+	Targets []ReencryptedTarget `json:"targets,omitempty"`
+}
+
+// ReencryptedTarget holds the new ciphertexts of a target. They are ignored if the target no longer has the Revision that was read.
+type ReencryptedTarget struct {
+	Tenant   string    `json:"tenant"`
+	Key      string    `json:"key"`
+	Revision uint64    `json:"revision"`
+	URL      Encrypted `json:"url"`
+	Secret   Encrypted `json:"secret,omitzero"`
+}
+
+var reencryptTargetsDescriptor = descriptor{number: 103, decode: decode[ReencryptNotificationTargets],
+	rights: rights{verbReencryptTargets: {Role: model.RoleAdmin, Reach: model.ReachCluster}}}
+
+// Verb returns the name of the command in audit events and permissions.
+func (ReencryptNotificationTargets) Verb() string { return verbReencryptTargets }
+
+func (ReencryptNotificationTargets) descriptor() *descriptor { return &reencryptTargetsDescriptor }
+func (ReencryptNotificationTargets) since() int              { return sinceNotificationTargets }
+func (ReencryptNotificationTargets) wide() bool              { return true }
+func (ReencryptNotificationTargets) target() model.Target    { return model.Target{} }
+
+func (c ReencryptNotificationTargets) check() (problems evaluator.Problems) {
+	for i, x := range c.Targets {
+		problems = append(problems, x.URL.check(fmt.Sprintf("/targets/%d/url", i))...)
+		if x.Secret != (Encrypted{}) {
+			problems = append(problems, x.Secret.check(fmt.Sprintf("/targets/%d/secret", i))...)
+		}
+	}
+	return problems
+}
+
+func (c ReencryptNotificationTargets) apply(d *draft) error {
+	if err := d.checkWideRevision(c, 0); err != nil {
+		return err
+	}
+	for _, x := range c.Targets {
+		old, ok := d.state.NotificationTarget(x.Tenant, x.Key)
+		if !ok || old.Revision != x.Revision {
+			continue
+		}
+		t := *old
+		t.URL, t.Secret = x.URL, x.Secret
+		d.state.putNotificationTarget(&t)
+		auditNotificationTarget(d, c, old, &t)
+	}
+	d.object = 0
+	return nil
+}

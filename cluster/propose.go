@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/valueschema"
 )
 
 const (
@@ -210,7 +211,19 @@ func (w *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Propo
 	if a, ok := w.node.space.writable(); !ok {
 		return a
 	}
-	data := stamped.Encode()
+	var last attempt
+	err := w.node.cfg.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+		last = w.appendAndWait(ctx, validated.Encode())
+		return last.err
+	})
+	if !errors.Is(last.err, err) { // a value is invalid
+		return attempt{err: err}
+	}
+	return last
+}
+
+// appendAndWait appends an entry to this leader's log and waits for its outcome.
+func (w *proposer) appendAndWait(ctx context.Context, data []byte) attempt {
 	if err := w.appends.acquire(len(data)); err != nil {
 		return attempt{err: err}
 	}

@@ -61,7 +61,9 @@ func (s *State) applyEntry(e Entry) Outcome {
 		return out
 	}
 	out := s.executeCommand(p, c)
-	s.storeOutcome(p, key, body, out)
+	if _, repeat := unvalidatedValues(out.Err); !repeat { // the leader validates the values and proposes the same request again
+		s.storeOutcome(p, key, body, out)
+	}
 	return out
 }
 

@@ -258,9 +258,11 @@ func (m *changeMove) schedule(c MoveChange) error {
 		if err := m.d.before.checkConflicts(m.d.state.version, m.cmd, m.c); err != nil {
 			return err
 		}
-		if err := m.d.state.trialMove(m.d.before, m.c, m.by(), c.At).tryContent(); err != nil {
+		trial := m.d.state.trialMove(m.d.before, m.c, m.by(), c.At)
+		if err := trial.tryContent(); err != nil {
 			return err
 		}
+		m.d.newValues = trial.d.newValues
 	}
 	m.noop = m.c.Status == ChangeScheduled && m.c.NotBefore == c.At && m.c.Zone == c.Zone
 	m.c.Status, m.c.NotBefore, m.c.Zone = ChangeScheduled, c.At, c.Zone
@@ -376,6 +378,9 @@ func applyDue(d *draft, c MoveChange) error {
 		attempt.state = d.state
 		*d = *attempt
 		return nil
+	}
+	if _, repeat := unvalidatedValues(err); repeat { // not a failure: the leader validates the values and proposes again
+		return err
 	}
 	if err := d.openEnvironment(c); err != nil {
 		return err

@@ -98,7 +98,11 @@ func (d *draft) dryRun(do func(*draft) error) (evaluator.Changes, error) {
 	if err := do(t); err != nil {
 		return evaluator.Changes{}, err
 	}
-	return t.validate()
+	changes, err := t.validate()
+	if err == nil {
+		d.newValues = append(d.newValues, t.newValues...)
+	}
+	return changes, err
 }
 
 // scratch returns an empty draft on private copies of the state and the environment.

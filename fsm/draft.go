@@ -37,6 +37,7 @@ type draft struct {
 	owner          *evaluator.Owner // owner of the index pages that a batch of entries may edit in place; nil for a draft that may be discarded
 	approvals      string           // comma-separated approvers, for audit events
 	applying       *Change          // the change request whose commands run; nil for a direct write, and before state version 4
+	newValues      []flagValues     // values that need a verdict, including those of successful dry runs; see value_schema.go
 }
 
 // run executes a command. A wide command, such as creating a tenant or freezing all environments, opens no environment and skips the
@@ -159,6 +160,7 @@ func (d *draft) validate() (evaluator.Changes, error) {
 	if err := d.references().checkChanges(); err != nil {
 		return evaluator.Changes{}, err
 	}
+	d.collectNewValues()
 	return d.compile()
 }
 
@@ -170,6 +172,9 @@ func (d *draft) finish(c Command) error {
 	}
 	guard, err := d.guards().prepare(c)
 	if err != nil {
+		return err
+	}
+	if err := d.checkVerdict(c); err != nil {
 		return err
 	}
 	// The command cannot fail after this point.

@@ -98,6 +98,8 @@ func (m *changeMove) collectFindings(p *promotionPlan) {
 		p.addFinding(SeverityError, codeOf(e), "", "", "%s: %s", e.Target, causeText(e))
 	} else if err != nil {
 		p.addFinding(SeverityError, "refused", "", "", "%s", errorText(err))
+	} else if v := m.d.verdict(); v != nil && v.violation != "" {
+		p.addFinding(SeverityError, codeSchemaViolation, "", "", "%s", v.violation)
 	}
 }
 

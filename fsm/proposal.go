@@ -23,6 +23,8 @@ type Proposal struct {
 	Comment     string // at most 512 bytes; the audit event's Reason if the command has none
 
 	Guard *model.GuardOptions // since state version 4; nil selects the guard of the change request or the policy; see guard_start.go
+
+	verdict *valueVerdict // since state version 4; set by State.SubmitValidated
 }
 
 // Entry is one log entry handed to Apply.
@@ -60,6 +62,7 @@ const (
 	proposalHasExpected
 	proposalHasFingerprint
 	proposalHasGuard
+	proposalHasVerdict
 )
 
 // Encode returns the data of a log entry: a version byte, presence bits, then length-prefixed fields.
@@ -78,6 +81,9 @@ func (p *Proposal) Encode() []byte {
 	if p.Guard != nil {
 		bits |= proposalHasGuard
 	}
+	if p.verdict != nil {
+		bits |= proposalHasVerdict
+	}
 	b = append(b, proposalVersion, bits)
 	for _, s := range []string{p.RequestID, p.Actor.Kind, p.Actor.ID, p.Actor.Email, p.Actor.Token, p.Actor.Owner, p.Correlation, p.Comment} {
 		b = appendString(b, s)
@@ -92,7 +98,11 @@ func (p *Proposal) Encode() []byte {
 	if p.Fingerprint != nil {
 		b = appendBytes(b, p.Fingerprint)
 	}
-	return append(appendGuardOptions(b, p.Guard), p.Command...)
+	b = appendGuardOptions(b, p.Guard)
+	if p.verdict != nil {
+		b = appendString(appendBytes(b, p.verdict.digest), p.verdict.violation)
+	}
+	return append(b, p.Command...)
 }
 
 func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
@@ -104,7 +114,7 @@ func appendGuardOptions(b []byte, o *model.GuardOptions) []byte {
 
 // DecodeProposal decodes the output of Encode. The result's Command aliases data.
 func DecodeProposal(data []byte) (*Proposal, error) {
-	if len(data) < 2 || data[0] != proposalVersion || data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard) != 0 {
+	if len(data) < 2 || data[0] != proposalVersion || data[1]&^(proposalHasTerm|proposalHasExpected|proposalHasFingerprint|proposalHasGuard|proposalHasVerdict) != 0 {
 		return nil, errors.New("proposal: unknown version or flag bits")
 	}
 	bits, r := data[1], reader{Rest: data[2:]}
@@ -121,6 +131,9 @@ func DecodeProposal(data []byte) (*Proposal, error) {
 	}
 	if bits&proposalHasGuard != 0 {
 		p.Guard = &model.GuardOptions{For: model.Duration(r.Varint()), Template: r.Text()}
+	}
+	if bits&proposalHasVerdict != 0 {
+		p.verdict = &valueVerdict{digest: r.Bytes(), violation: r.Text()}
 	}
 	if r.Failed {
 		return nil, fmt.Errorf("proposal: truncated at %d bytes", len(data))

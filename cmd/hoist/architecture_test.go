@@ -75,6 +75,7 @@ var architecture = []rule{
 	// Flag file formats, which several layers share.
 	{folder: "internal/shortform", imports: []string{"evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "internal/planfile", imports: []string{"evaluator", "fsm/model"}, modules: []string{strictJSON}},
+	{folder: "internal/valueschema", imports: []string{"evaluator", "internal/spelling"}},
 	{folder: "internal/schema", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// Test support.

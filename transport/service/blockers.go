@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,10 +23,29 @@ func blockersOf(state *fsm.State, env *fsm.Environment, c *fsm.Change, who auth.
 	if receipt != nil && c.Kind == fsm.ChangePromotion && c.Status != fsm.ChangeScheduled {
 		return nil
 	}
-	for _, e := range state.Blockers(env, c, who.Actor) {
+	for _, e := range allBlockers(state, env, c, who) {
 		out = append(out, &hoistv1.ChangeBlocker{Code: string(e.Kind), Message: blockerText(e)})
 	}
 	return out
+}
+
+// allBlockers is State.Blockers, including the schemas of values. The request's own values were validated when it was written, so only
+// the value of a later rollout or schedule can violate one.
+func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, who auth.Caller) []*model.Error {
+	blockers := state.Blockers(env, c, who.Actor)
+	overridesValue := slices.ContainsFunc(env.Scheduled(), func(x model.Override) bool { return x.Schedule.Value != nil }) ||
+		slices.ContainsFunc(env.LiveRollouts(), func(r *model.Rollout) bool { return r.Plan().Target.Value != nil })
+	if len(blockers) > 0 || !overridesValue || c.Oversized() || c.Status == fsm.ChangeDraft || c.Status == fsm.ChangeInvalid {
+		return blockers
+	}
+	after, err := state.AfterChange(env, c.ID)
+	if err != nil { // it has ended, or it can only be applied at its scheduled time
+		return nil
+	}
+	if invalid := invalidValues(context.Background(), env, after); invalid != nil {
+		return []*model.Error{invalid}
+	}
+	return nil
 }
 
 // blockerText returns the detail of an error with the object and the first problem, where the detail omits them.
@@ -80,11 +100,11 @@ func newlyBlocked(before, after *fsm.State, who auth.Caller, launch fsm.Command)
 			continue
 		}
 		for _, c := range scheduled {
-			now := after.Blockers(env, c, who.Actor)
+			now := allBlockers(after, env, c, who)
 			if len(now) == 0 {
 				continue
 			}
-			if was, ok := old.Change(c.ID); ok && len(before.Blockers(old, was, who.Actor)) == 0 {
+			if was, ok := old.Change(c.ID); ok && len(allBlockers(before, old, was, who)) == 0 {
 				noun := "change request"
 				if c.Kind == fsm.ChangePromotion {
 					noun = "promotion"

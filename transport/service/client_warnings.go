@@ -115,6 +115,11 @@ func (s manifestService) reviewDiff(ctx context.Context, state *fsm.State, env *
 			after, err = state.AfterCommands(env, who.Actor, batch.Commands)
 		}
 		if err == nil {
+			if invalid := invalidValues(ctx, env, after); invalid != nil {
+				err = invalid
+			}
+		}
+		if err == nil {
 			warnings = allWarnings(ctx, s.checker.Review, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1})
 		} else {
 			warnings = []string{impact.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}

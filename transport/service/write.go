@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/valueschema"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -195,7 +196,7 @@ func (s *writer) submit(ctx context.Context, req request, p fsm.Proposal, cmd fs
 		return fsm.Receipt{}, err
 	}
 	if req.opts.GetDryRun() {
-		return s.simulate(p, cmd, req.checked)
+		return s.simulate(ctx, p, cmd, req.checked)
 	}
 	ctx, end := trace.Write(ctx, cmd, &p)
 	receipt, err := s.proposeParts(ctx, p, cmd)
@@ -228,12 +229,28 @@ func (s *writer) proposeParts(ctx context.Context, p fsm.Proposal, cmd fsm.Comma
 	return receipt, nil
 }
 
+// validationTimeout limits the validation of values against their schemas in requests that propose nothing.
+const validationTimeout = 10 * time.Second
+
+// invalidValues returns the error of a value that does not match its schema after a previewed write, or nil.
+func invalidValues(ctx context.Context, before, after *fsm.Environment) *model.Error {
+	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
+	defer cancel()
+	return fsm.InvalidValues(before, after, valueschema.Compiler(ctx))
+}
+
 // simulate runs a write against the local state without applying it. Large writes are not split, because only the log limits entry size.
-func (s *writer) simulate(p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
+func (s *writer) simulate(ctx context.Context, p fsm.Proposal, cmd fsm.Command, checked *checkedWrite) (receipt fsm.Receipt, err error) {
 	if p.Command, err = fsm.EncodeCommand(cmd); err != nil {
 		return fsm.Receipt{}, err
 	}
-	checked.simulated, receipt, err = s.store.State().Simulate(&p)
+	ctx, cancel := context.WithTimeout(ctx, validationTimeout)
+	defer cancel()
+	state := s.store.State()
+	err = state.SubmitValidated(&p, valueschema.Compiler(ctx), func(validated *fsm.Proposal) (err error) {
+		checked.simulated, receipt, err = state.Simulate(validated)
+		return err
+	})
 	return receipt, err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/valueschema"
 )
 
 // Load writes the definitions in one atomic batch, staged in parts if it is large.
@@ -84,18 +85,22 @@ func (n *Node) System(t testing.TB, c fsm.Command) {
 	require.NoError(t, err)
 }
 
-func (n *Node) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
 	if n.Fail != nil {
 		return fsm.Receipt{}, n.Fail
 	}
 	n.Proposals = append(n.Proposals, *p)
-	n.Index++
 	stamped := *p
 	stamped.At = time.Now().UnixMilli()
-	out := n.Store.Apply([]fsm.Entry{{Index: n.Index, Term: 1, Data: stamped.Encode()}})[0]
-	return out.Receipt, out.Err
+	var out fsm.Outcome
+	err := n.Store.State().SubmitValidated(&stamped, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+		n.Index++
+		out = n.Store.Apply([]fsm.Entry{{Index: n.Index, Term: 1, Data: validated.Encode()}})[0]
+		return out.Err
+	})
+	return out.Receipt, err
 }
 
 func (n *Node) ReadIndex(context.Context) (uint64, error) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -13,17 +14,18 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/valueschema"
 )
 
 // validateFiles applies the files to an empty in-memory state, so that they pass the same checks as on a server. A single file of a
 // CloudBees tree is only parsed, because its references cannot be resolved.
-func validateFiles(a *command.App, src *flagfiles.Source) error {
+func validateFiles(ctx context.Context, a *command.App, src *flagfiles.Source) error {
 	l, err := flagfiles.Read(a, src)
 	if err != nil {
 		return err
 	}
 	if l.Findings.Errors() == 0 && !l.Alone {
-		if err := tryContent(l.Content); err != nil {
+		if err := tryContent(ctx, l.Content); err != nil {
 			found := l.FindingsOf(err)
 			if len(found) == 0 {
 				return explainRejection(err)
@@ -54,7 +56,7 @@ func validateFiles(a *command.App, src *flagfiles.Source) error {
 }
 
 // tryContent applies the content to an empty environment and returns the state machine's error, if any.
-func tryContent(content fsm.Content) error {
+func tryContent(ctx context.Context, content fsm.Content) error {
 	state, err := freshState()
 	if err != nil {
 		return err
@@ -76,8 +78,11 @@ func tryContent(content fsm.Content) error {
 	if err != nil {
 		return err
 	}
-	_, err = state.Try(&fsm.Proposal{RequestID: "validate", Actor: model.Actor{Kind: "system"}, Command: encoded})
-	return err
+	proposal := &fsm.Proposal{RequestID: "validate", Actor: model.Actor{Kind: "system"}, Command: encoded}
+	return state.SubmitValidated(proposal, valueschema.Compiler(ctx), func(validated *fsm.Proposal) error {
+		_, err := state.Try(validated)
+		return err
+	})
 }
 
 // freshState returns the state of a cluster that has just elected its first leader.
@@ -117,10 +122,10 @@ func Validate(a *command.App) *cobra.Command {
 	var src flagfiles.Source
 	c := &cobra.Command{
 		Use: "validate", Annotations: command.Subject("DIR|FILE", "file"), Short: "Validate a folder or file of flags without a server",
-		Long: `Validate a folder or file of flags as a server would: structure, values, weights, expressions, references and cycles.
+		Long: `Validate a folder or file of flags as a server would: structure, values and their schemas, weights, expressions, references and cycles.
 Nothing is sent to a server. Each finding is one line: file:line:column: severity rule: message.`,
 		Example: "  hoist validate -f examples/shop\n  hoist validate -f examples/cloudbees --format cloudbees -o json", Args: command.Takes(),
-		RunE: func(*cobra.Command, []string) error { return validateFiles(a, &src) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return validateFiles(cmd.Context(), a, &src) },
 	}
 	src.AddFileFlags(c)
 	return command.Required(a.Printing(c, "table", "json", "yaml"), "file")

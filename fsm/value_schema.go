@@ -1,0 +1,340 @@
+package fsm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// This file decides which values a write must have validated against a JSON Schema, and enforces that it did. The state machine never
+// interprets a schema. See "Value schemas" in DESIGN.md.
+
+// SchemaCompiler compiles a JSON Schema to a function that validates one value, or returns why the schema is invalid. The fields of all
+// problems are JSON pointers into the schema or the value.
+type SchemaCompiler func(schema evaluator.Value) (validate func(evaluator.Value) evaluator.Problems, invalid evaluator.Problems)
+
+// valueVerdict is the result of validating the new values of a write. It travels in the proposal.
+type valueVerdict struct {
+	digest    []byte // of the schemas and values that were validated
+	violation string // why they are invalid; empty if they are valid
+}
+
+// flagValues holds a flag's schema and the values that were not yet validated against it.
+type flagValues struct {
+	target string // the flag, as Error.Target names it
+	schema evaluator.Value
+	values []servedValue
+}
+
+// servedValue is a value that a flag serves, or will serve without a further write by an operator.
+type servedValue struct {
+	field  string // JSON pointer in the definition; empty for the value of an override
+	source string // such as `variant "on"` or `rollout r-7`
+	value  evaluator.Value
+}
+
+// unvalidatedError is the cause of a rejection for a missing or outdated verdict.
+type unvalidatedError struct{ flags []flagValues }
+
+func (*unvalidatedError) Error() string { return "unvalidated" }
+
+func unvalidatedValues(err error) ([]flagValues, bool) {
+	if err == nil {
+		return nil, false
+	}
+	cause, ok := errors.AsType[*unvalidatedError](err)
+	if !ok {
+		return nil, false
+	}
+	return cause.flags, true
+}
+
+// mayHaveSchema reports whether a flag's record may have a schema. A false result is conclusive.
+func mayHaveSchema(record []byte) bool { return bytes.Contains(record, []byte(`"schema":{`)) }
+
+// servedValues returns the values of a definition, and those of its rollouts and of the schedules that have not ended.
+func servedValues(f *evaluator.Flag, overrides []model.Override) (values []servedValue) {
+	if f.Value != nil {
+		values = append(values, servedValue{"/value", "value", *f.Value})
+	}
+	for i, v := range f.Variants {
+		if v.Value != nil {
+			values = append(values, servedValue{fmt.Sprintf("/variants/%d/value", i), fmt.Sprintf("variant %q", v.Key), *v.Value})
+		}
+	}
+	for _, x := range overrides {
+		source := strings.Replace(x.Owner, "/", " ", 1)
+		switch {
+		case x.Schedule != nil && x.Schedule.Value != nil && x.ScheduleStatus() != "ended":
+			values = append(values, servedValue{"", source, *x.Schedule.Value})
+		case x.Effect != nil && x.Effect.Candidate != nil:
+			values = append(values, servedValue{"", source, *x.Effect.Candidate})
+		}
+	}
+	return values
+}
+
+// newValues returns what the touch requires to be validated: every value if the schema is new or changed, and otherwise the values that
+// the flag did not have. A kill, a disable or a step of a rollout or schedule adds no value, so no schema can block it.
+func (t *touch) newValues(e *Environment) (flagValues, bool) {
+	if t.kind != model.ObjectFlag || t.now == nil || !mayHaveSchema(t.now.Record) || t.declared().Schema == nil {
+		return flagValues{}, false
+	}
+	now := t.declared()
+	out := flagValues{target: model.Scope{Tenant: e.tenant, Environment: e.key}.Target(t.kind, t.key).String(),
+		schema: *now.Schema, values: servedValues(now, t.overrides)}
+	if t.before == nil {
+		return out, true
+	}
+	old := now
+	if t.before != t.now {
+		old = t.before.Flag()
+	}
+	if old.Schema == nil || !old.Schema.Equal(out.schema) {
+		return out, true
+	}
+	known := servedValues(old, t.oldOverrides)
+	out.values = slices.DeleteFunc(out.values, func(v servedValue) bool {
+		return slices.ContainsFunc(known, func(k servedValue) bool { return k.value.Equal(v.value) })
+	})
+	return out, len(out.values) > 0
+}
+
+// collectNewValues adds the new values of the changed flags to the draft. Call it after flush.
+func (d *draft) collectNewValues() {
+	for _, t := range d.changedTouches {
+		if values, ok := t.newValues(d.env); ok {
+			d.newValues = append(d.newValues, values)
+		}
+	}
+}
+
+// digestOfValues omits the sources, because the ID of a new rollout or schedule depends on the index of its entry.
+func digestOfValues(flags []flagValues) []byte {
+	h, b := sha256.New(), []byte(nil)
+	for _, f := range flags {
+		b = f.schema.AppendJSON(b[:0])
+		for _, v := range f.values {
+			b = v.value.AppendJSON(append(b, ','))
+		}
+		h.Write(append(b, '\n'))
+	}
+	return h.Sum(nil)
+}
+
+// verdict returns the proposal's verdict if it is about exactly the draft's new values, and otherwise nil.
+func (d *draft) verdict() *valueVerdict {
+	if v := d.proposal.verdict; v != nil && len(d.newValues) > 0 && bytes.Equal(v.digest, digestOfValues(d.newValues)) {
+		return v
+	}
+	return nil
+}
+
+// checkVerdict rejects a write with new values unless its proposal has found them valid.
+func (d *draft) checkVerdict(c Command) error {
+	if _, automatic := c.(EndGuard); automatic || len(d.newValues) == 0 { // a guard's revert restores values that were served before
+		return nil
+	}
+	e := &model.Error{Kind: model.KindConflict, Op: c.Verb(), Target: c.target().String()}
+	switch v, move := d.verdict(), changeMoveOf(c); {
+	case v == nil:
+		e.Err = &unvalidatedError{d.newValues}
+		return withDetail(e, "a schema or a value changed while the write was validated; repeat the write")
+	case v.violation == "" || move == ChangeMoveValidate: // the validation of a promotion stores the violation as a finding
+		return nil
+	default:
+		e.Kind, e.Problems = model.KindInvalid, problem("", codeSchemaViolation, textf("%s", v.violation))
+		return withDetail(e, "a value does not match its schema")
+	}
+}
+
+// Codes of the problems that a SchemaCompiler reports.
+const (
+	codeSchemaViolation = "schema.violation"
+	codeSchemaTimeout   = "schema.timeout"
+)
+
+// changeMoveOf returns the action of a MoveChange, and "" for other commands.
+func changeMoveOf(c Command) ChangeMove {
+	move, _ := c.(MoveChange)
+	return move.Move
+}
+
+// maxValidations limits how often a write is validated again because concurrent writes changed its schemas or values.
+const maxValidations = 5
+
+// SubmitValidated validates the values that p adds to flags with a schema, and calls submit with a copy of p that carries the verdict.
+// submit applies or simulates the proposal and returns the error of its outcome. Apply rejects such values in any other proposal.
+//
+// If a value is invalid, SubmitValidated returns INVALID without calling submit. If s turns out to be outdated, it validates again and
+// calls submit again; the earlier call has then changed nothing.
+func (s *State) SubmitValidated(p *Proposal, compile SchemaCompiler, submit func(*Proposal) error) error {
+	own := *p
+	own.verdict = nil
+	var flags []flagValues
+	if c := decodeUnlessStage(own.Command); c != nil && s.mayAddValues(c) {
+		if _, retry := s.Answered(&own); !retry {
+			_, err := s.Try(&own) // submit reports any other error
+			flags, _ = unvalidatedValues(err)
+		}
+	}
+	for attempt := 1; ; attempt++ {
+		if len(flags) > 0 {
+			own.verdict = &valueVerdict{digest: digestOfValues(flags)}
+			if invalid := validateValues(flags, compile); invalid != nil {
+				// These two actions store their failure in the change request, so they must reach the log.
+				if move := changeMoveOf(decodeUnlessStage(own.Command)); move != ChangeMoveDue && move != ChangeMoveValidate {
+					return invalid
+				}
+				if invalid.Problems[0].Code == codeSchemaTimeout { // no verdict; the caller may try again
+					return invalid
+				}
+				text := invalid.Target + ": " + invalid.Problems[0].Message
+				own.verdict.violation = strings.ToValidUTF8(text[:min(len(text), maxReason)], "")
+			}
+		}
+		err, outdated := submit(&own), false
+		if flags, outdated = unvalidatedValues(err); !outdated || attempt == maxValidations {
+			return err
+		}
+	}
+}
+
+// decodeUnlessStage returns nil for a Stage, which is large and changes no flag, and for a malformed command.
+func decodeUnlessStage(data []byte) Command {
+	if len(data) < 2 || uint64(data[1]) == stageDescriptor.number {
+		return nil
+	}
+	c, err := DecodeCommand(data)
+	if err != nil {
+		return nil
+	}
+	return c
+}
+
+// mayAddValues reports whether it is worth a dry run to find the new values of c before it is proposed. A wrong false only costs a log
+// entry, because Apply's rejection names the values.
+func (s *State) mayAddValues(c Command) bool {
+	switch c := c.(type) {
+	case PutFlag:
+		return c.Flag != nil && c.Flag.Schema != nil
+	case preparedPut:
+		return mayHaveSchema(c.ready.item.Record)
+	case PutSchedule:
+		return c.Schedule != nil && c.Schedule.Value != nil
+	case StartRollout:
+		return c.Plan != nil && c.Plan.Target.Value != nil
+	case MoveRollout:
+		return c.Move == model.MoveRetry
+	case Restore:
+		return c.Object == model.ObjectFlag
+	case MoveChange:
+		return s.changeMayAddValues(c)
+	}
+	return slices.ContainsFunc(nestedCommands(s, c), s.mayAddValues)
+}
+
+func (s *State) changeMayAddValues(move MoveChange) bool {
+	e, ok := s.Environment(move.Tenant, move.Environment)
+	if !ok || !slices.Contains([]ChangeMove{ChangeMoveValidate, ChangeMoveApply, ChangeMoveSchedule, ChangeMoveDue, ChangeMoveRollback}, move.Move) {
+		return false
+	}
+	c, ok := e.Change(move.ID)
+	switch {
+	case !ok || c.Oversized():
+		return false
+	case c.Kind != ChangePromotion:
+		return slices.ContainsFunc(c.Commands(), s.mayAddValues)
+	}
+	found := false
+	if source, ok := s.Environment(move.Tenant, c.Promotion.Source); ok {
+		source.flags.All(func(_ string, it *item, _ uint64) bool {
+			found = found || mayHaveSchema(it.Record)
+			return !found
+		})
+	}
+	return found
+}
+
+// InvalidValues returns the error that SubmitValidated would return for the write that turns before into after, or nil. after is a result
+// of AfterChange or AfterCommands.
+func InvalidValues(before, after *Environment, compile SchemaCompiler) *model.Error {
+	var keys []string
+	after.flags.Since(before.revision, func(_ string, it *item, _ uint64) bool {
+		keys = append(keys, it.Key)
+		return true
+	})
+	after.overrides.Since(before.revision, func(key string, _ []model.Override, _ uint64) bool {
+		keys = append(keys, key)
+		return true
+	})
+	slices.Sort(keys)
+	var flags []flagValues
+	for _, key := range slices.Compact(keys) {
+		t := touch{kind: model.ObjectFlag, key: key, oldOverrides: before.Overrides(key), overrides: after.Overrides(key)}
+		t.before, _ = before.item(t.kind, key)
+		t.now, _ = after.item(t.kind, key)
+		if values, ok := t.newValues(after); ok {
+			flags = append(flags, values)
+		}
+	}
+	return validateValues(flags, compile)
+}
+
+// maxInvalidFlags limits how many flags one rejection describes.
+const maxInvalidFlags = 20
+
+// validateValues returns the error of the first flag with an invalid schema or value, or nil. Its Err joins the errors of further flags.
+func validateValues(flags []flagValues, compile SchemaCompiler) *model.Error {
+	var first *model.Error
+	var further []error
+	for _, f := range flags {
+		switch e := f.validate(compile); {
+		case e == nil:
+		case first == nil:
+			first = e
+		default:
+			further = append(further, e)
+		}
+		if len(further) == maxInvalidFlags-1 {
+			break
+		}
+	}
+	if first != nil {
+		first.Err = errors.Join(further...)
+	}
+	return first
+}
+
+func (f flagValues) validate(compile SchemaCompiler) *model.Error {
+	e := &model.Error{Kind: model.KindInvalid, Target: f.target, Detail: "the schema is invalid; correct the named fields"}
+	validate, invalid := compile(f.schema)
+	for _, p := range invalid {
+		p.Field = "/schema" + p.Field
+		e.Problems = append(e.Problems, p)
+	}
+	if len(invalid) > 0 {
+		return e
+	}
+	e.Detail = "a value does not match the schema; correct the value or the schema"
+	for _, v := range f.values {
+		for _, p := range validate(v.value) {
+			p.Message = strings.TrimSuffix(v.source+" at "+p.Field, " at ") + ": " + p.Message
+			if p.Field = v.field + p.Field; v.field == "" {
+				p.Field = ""
+				e.Hint = "correct the value; if the rollout or schedule already exists, end it before you change the schema"
+			}
+			e.Problems = append(e.Problems, p)
+		}
+	}
+	if len(e.Problems) == 0 {
+		return nil
+	}
+	return e
+}

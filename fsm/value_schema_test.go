@@ -1,0 +1,256 @@
+package fsm_test
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/valueschema"
+)
+
+// limited returns a write of the config c with a value and a maximum.
+func limited(t testing.TB, value, maximum int) fsm.Command {
+	return put(t, configOf("number", fmt.Sprint(value), fmt.Sprintf(`,"schema":{"maximum":%d}`, maximum)))
+}
+
+func scheduleValue(t testing.TB, value string) fsm.PutSchedule {
+	return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: at(600), Land: true}}
+}
+
+// submit proposes as the leader does.
+func (n *node) submit(p *fsm.Proposal) error {
+	p.At = n.now
+	return n.store.State().SubmitValidated(p, valueschema.Compiler(n.t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
+}
+
+// valid submits commands that must succeed, and returns the revision of the last.
+func (n *node) valid(commands ...fsm.Command) uint64 {
+	n.t.Helper()
+	for _, c := range commands {
+		require.NoError(n.t, n.submit(n.proposal(c)))
+	}
+	return n.index()
+}
+
+// violates asserts that the command is rejected with the text before it reaches the log, and that Apply rejects it without validation too.
+func (n *node) violates(c fsm.Command, text string) {
+	n.t.Helper()
+	before := n.index()
+	var e *model.Error
+	require.ErrorAs(n.t, n.submit(n.proposal(c)), &e)
+	require.Equal(n.t, model.KindInvalid, e.Kind)
+	require.ErrorContains(n.t, e, text)
+	require.Equal(n.t, before, n.index())
+	n.reject(model.KindConflict, c)
+}
+
+// approvedChange opens a change request in dev and approves it.
+func (n *node) approvedChange(commands ...fsm.Command) string {
+	n.t.Helper()
+	revision := n.valid(fsm.OpenChange{Scope: dev, Title: "t", Commands: commands})
+	change, ok := n.env().Opened(revision)
+	require.True(n.t, ok)
+	if change.Status != fsm.ChangeApproved {
+		n.as("bob", moved(dev, change.ID, fsm.ChangeMoveApprove))
+	}
+	return change.ID
+}
+
+func sampleValueSchemas(n *node) {
+	n.valid(put(n.t, `{"key":"retries","kind":"config","type":"number","value":3,"schema":{"maximum":5}}`))
+	n.reject(model.KindConflict, put(n.t, `{"key":"retries","kind":"config","type":"number","value":4,"schema":{"maximum":5}}`))
+}
+
+func TestValueSchema_CoversEveryWrite(t *testing.T) {
+	tooLarge := "maximum: got 60, want 50"
+	for name, run := range map[string]func(t *testing.T, n *node){
+		"edit": func(t *testing.T, n *node) { n.violates(limited(t, 60, 50), "/value: value: "+tooLarge) },
+		"batch": func(t *testing.T, n *node) {
+			n.violates(devBatch(put(t, boolean("a", "")), limited(t, 60, 50)), tooLarge)
+		},
+		"rollout": func(t *testing.T, n *node) {
+			n.violates(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")}, tooLarge)
+		},
+		"schedule": func(t *testing.T, n *node) { n.violates(scheduleValue(t, "60"), tooLarge) },
+		"variant": func(t *testing.T, n *node) {
+			n.violates(put(t, `{"key":"f","type":"object","schema":{"properties":{"a/b":{"items":{"type":"string"}}}},"default":{"variant":"ok"},
+				"variants":[{"key":"ok","value":{}},{"key":"none"},{"key":"bad","value":{"a/b":["x",1]}}]}`),
+				`/variants/2/value/a~1b/1: variant "bad" at /a~1b/1: got number, want string`)
+		},
+		"invalid schema without values": func(t *testing.T, n *node) {
+			n.violates(put(t, `{"key":"f","type":"string","schema":{"type":"text"},"default":{"variant":"none"},"variants":[{"key":"none"}]}`), "/schema/type")
+		},
+		"staged write": func(t *testing.T, n *node) {
+			batch := devBatch(limited(t, 60, 50))
+			for i := range 200 {
+				batch.Commands = append(batch.Commands, edited(t, fmt.Sprint("f", i), strings.Repeat("x", 1000)))
+			}
+			parts, err := fsm.Split(batch, "large")
+			require.NoError(t, err)
+			require.Greater(t, len(parts), 1)
+			n.valid(parts[:len(parts)-1]...)
+			n.violates(parts[len(parts)-1], tooLarge)
+		},
+		"tightening over the value": func(t *testing.T, n *node) { n.violates(limited(t, 30, 20), "got 30, want 20") },
+		"tightening over a rollout": func(t *testing.T, n *node) {
+			id := model.RolloutID(configPlan(t, "45").Name, n.valid(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
+			n.violates(limited(t, 30, 40), "rollout "+id+": maximum: got 45")
+			n.move(id, model.MoveAbort)
+			n.valid(limited(t, 30, 40))
+			n.violates(fsm.MoveRollout{Scope: dev, ID: id, Move: model.MoveRetry, Reason: "again"}, "got 45")
+		},
+		"tightening over a schedule": func(t *testing.T, n *node) {
+			id := model.ScheduleID(n.valid(scheduleValue(t, "45")), 1)
+			n.violates(limited(t, 30, 40), "schedule "+id+": maximum: got 45")
+			n.until(600, "c", id)
+			requireConfigValue(t, n.env().Snapshot(), "45")
+			n.valid(limited(t, 30, 40))
+		},
+		"restore of a tighter schema": func(t *testing.T, n *node) {
+			old := n.index()
+			n.valid(limited(t, 30, 100), scheduleValue(t, "60"))
+			n.violates(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "c", Revision: old}, tooLarge)
+		},
+		"opening a change request": func(t *testing.T, n *node) {
+			n.violates(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{limited(t, 60, 50)}}, tooLarge)
+			n.violates(fsm.EditChange{Scope: dev, ID: n.approvedChange(limited(t, 31, 50)), Commands: []fsm.Command{scheduleValue(t, "60")}}, tooLarge)
+		},
+		"applying a change request": func(t *testing.T, n *node) {
+			id := n.approvedChange(limited(t, 30, 40))
+			n.valid(scheduleValue(t, "45"))
+			n.violates(moved(dev, id, fsm.ChangeMoveApply), "got 45")
+			n.violates(fsm.MoveChange{Scope: dev, ID: id, Move: fsm.ChangeMoveSchedule, At: n.now + 1000}, "got 45")
+			after, err := n.store.State().AfterChange(n.env(), id)
+			require.NoError(t, err)
+			require.ErrorContains(t, fsm.InvalidValues(n.env(), after, valueschema.Compiler(t.Context())), "got 45")
+		},
+		"promotion": func(t *testing.T, n *node) {
+			there := scheduleValue(t, "60")
+			there.Scope = staging
+			n.valid(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, configOf("number", "1", ""))})
+			id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
+			n.valid(moved(staging, id, fsm.ChangeMoveValidate))
+			n.as("bob", moved(staging, id, fsm.ChangeMoveApprove))
+			schedule := model.ScheduleID(n.valid(there), 1)
+			n.violates(moved(staging, id, fsm.ChangeMoveApply), tooLarge)
+
+			second := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
+			n.valid(moved(staging, second, fsm.ChangeMoveValidate))
+			require.Equal(t, fsm.ChangeInvalid, n.change(staging, second).Status)
+			require.Contains(t, fmt.Sprint(n.change(staging, second).Promotion.Validation.Findings), tooLarge)
+
+			n.valid(fsm.DropSchedule{Scope: staging, Flag: "c", ID: schedule}, moved(staging, id, fsm.ChangeMoveApply))
+			n.violates(there, tooLarge)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.valid(limited(t, 30, 50))
+			run(t, n)
+			replayed := fsm.NewStore()
+			replayed.Apply(n.log)
+			require.Equal(t, n.store.State().FullHash(), replayed.State().FullHash(), "a replay needs no validator")
+		})
+	}
+}
+
+func TestValueSchema_DueChangeAppliesOrFailsWithCause(t *testing.T) {
+	for value, status := range map[string]fsm.ChangeStatus{"35": fsm.ChangeApplied, "45": fsm.ChangeFailed} {
+		n := newNode(t)
+		n.valid(limited(t, 30, 50))
+		id := n.approvedChange(limited(t, 30, 40))
+		n.valid(fsm.MoveChange{Scope: dev, ID: id, Move: fsm.ChangeMoveSchedule, At: n.now + 1000}, scheduleValue(t, value))
+		n.now += 2000
+		require.Error(t, n.due(dev, id).Err, "without a verdict")
+		require.Equal(t, fsm.ChangeScheduled, n.change(dev, id).Status)
+		require.NoError(t, n.submit(&fsm.Proposal{RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
+			ControllerTerm: n.term, Command: n.encode(fsm.MoveChange{Scope: dev, ID: id, Move: fsm.ChangeMoveDue})}))
+		require.Equal(t, status, n.change(dev, id).Status)
+		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.change(dev, id).Cause, "got 45, want 40"))
+	}
+}
+
+func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, concurrent, write fsm.Command
+		invalid                   bool
+	}{
+		"schema tightened":       {limited(t, 30, 50), limited(t, 30, 40), scheduleValue(t, "45"), true},
+		"schema added":           {put(t, configOf("number", "30", "")), limited(t, 30, 40), scheduleValue(t, "45"), true},
+		"schedule added":         {limited(t, 30, 50), scheduleValue(t, "45"), limited(t, 30, 40), true},
+		"schema changed, passes": {limited(t, 30, 50), limited(t, 30, 46), scheduleValue(t, "45"), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.valid(c.before)
+			outdated, p := n.store.State(), n.proposal(c.write)
+			n.valid(c.concurrent)
+			hash := n.store.State().DomainHash()
+			err := outdated.SubmitValidated(p, valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
+			require.Equal(t, c.invalid, hash == n.store.State().DomainHash())
+			if c.invalid {
+				require.ErrorContains(t, err, "got 45, want 40")
+			} else {
+				require.NoError(t, err)
+			}
+		})
+	}
+}
+
+// A later release of the library may reject what was stored. That must not block a retry or any action that reduces exposure.
+func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
+	n := guardNode(t)
+	unblocked := func(p *fsm.Proposal) {
+		t.Helper()
+		require.NoError(t, n.store.State().SubmitValidated(p, func(evaluator.Value) (func(evaluator.Value) evaluator.Problems, evaluator.Problems) {
+			return nil, evaluator.Problems{{Message: "unsupported"}}
+		}, func(p *fsm.Proposal) error { return n.apply(p).Err }))
+	}
+	flag := boolean("f", `,"schema":{"type":"boolean"}`)
+	first := n.proposal(limited(t, 20, 50))
+	require.NoError(t, n.submit(first))
+	n.valid(limited(t, 30, 50), put(t, flag))
+	unblocked(first)
+	unblocked(n.proposal(fsm.Kill{Scope: dev, Key: "f"}))
+	unblocked(n.proposal(put(t, strings.Replace(flag, `"enabled":true,`, "", 1))))
+	unblocked(n.proposal(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}))
+	unblocked(n.proposal(fsm.SetEnabled{Scope: dev, Key: "f"}))
+	for _, end := range []func(id string) *fsm.Proposal{
+		func(id string) *fsm.Proposal { return n.byController(id, model.MoveRollback, "") },
+		func(id string) *fsm.Proposal {
+			return n.proposal(fsm.MoveRollout{Scope: dev, ID: id, Move: model.MoveAbort})
+		},
+		func(string) *fsm.Proposal { return n.proposal(fsm.Kill{Scope: dev, Key: "c"}) },
+	} {
+		id := model.RolloutID(configPlan(t, "45").Name, n.valid(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
+		unblocked(n.byController(id, model.MoveAdvance, ""))
+		unblocked(n.proposal(fsm.MoveRollout{Scope: dev, ID: id, Move: model.MovePause}))
+		unblocked(n.proposal(fsm.MoveRollout{Scope: dev, ID: id, Move: model.MoveResume}))
+		unblocked(end(id))
+		requireConfigValue(t, n.env().Snapshot(), "30")
+	}
+	require.NoError(t, n.submit(n.withGuard(limited(t, 60, 100), model.GuardOptions{For: guardMinute})))
+	require.Equal(t, model.GuardReverted, n.failGuard(model.GuardID(n.index())).Status)
+	requireConfigValue(t, n.env().Snapshot(), "30")
+}
+
+func TestValueSchema_IsStoredButNotServed(t *testing.T) {
+	n := newNode(t)
+	n.valid(limited(t, 30, 50))
+	require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
+	stored, _ := n.env().Flag("c")
+	require.Contains(t, string(stored.Record), `"schema":{"maximum":50}`)
+	served, _, _ := n.env().Snapshot().Flag("c")
+	require.JSONEq(t, configOf("number", "30", ""), string(served.Record()))
+	require.Equal(t, evaluator.FirstForm, served.Form())
+
+	old := oldNode(t)
+	old.raise(3)
+	require.ErrorContains(t, old.store.State().Admit(old.proposal(limited(t, 30, 50))), "cluster version 4")
+}

@@ -1,0 +1,118 @@
+package valueschema_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/valueschema"
+)
+
+func parse(t *testing.T, text string) (v evaluator.Value) {
+	require.NoError(t, v.UnmarshalJSON([]byte(text)))
+	return v
+}
+
+// check returns the first problem as "CODE FIELD: MESSAGE", or "".
+func check(t *testing.T, schema, value string) string {
+	validate, problems := valueschema.Compiler(t.Context())(parse(t, schema))
+	if len(problems) == 0 {
+		problems = validate(parse(t, value))
+	}
+	require.LessOrEqual(t, len(problems), 10)
+	if len(problems) == 0 {
+		return ""
+	}
+	return problems[0].Code + " " + problems[0].Field + ": " + problems[0].Message
+}
+
+// list returns a JSON list of n items. The format gets the index.
+func list(n int, format string) string {
+	items := make([]string, n)
+	for i := range items {
+		items[i] = strings.ReplaceAll(format, "%d", fmt.Sprint(i))
+	}
+	return "[" + strings.Join(items, ",") + "]"
+}
+
+// doubling returns a schema in which each of 40 definitions applies the next one twice.
+func doubling(keyword string) string {
+	var defs strings.Builder
+	for i := range 40 {
+		fmt.Fprintf(&defs, `"d%d":{%q:[{"$ref":"#/$defs/d%d"},{"$ref":"#/$defs/d%[3]d"}]},`, i, keyword, i+1)
+	}
+	return `{"$ref":"#/$defs/d0","$defs":{` + defs.String() + `"d40":{"type":"string"}}}`
+}
+
+func TestCompiler_Results(t *testing.T) {
+	const tree = `{"type":"object","properties":{"name":{"type":"string"},"children":{"items":{"$ref":"#"}}},"additionalProperties":false}`
+	deep := strings.Repeat(`{"a":`, 30) + "1" + strings.Repeat("}", 30)
+	for name, c := range map[string][3]string{
+		"recursive":           {tree, `{"children":[{"children":[{"name":"x"}]}]}`, ""},
+		"path in a tree":      {tree, `{"children":[{},{"children":[{"name":1}]}]}`, "schema.violation /children/1/children/0/name: got number, want string"},
+		"misspelled property": {tree, `{"nmae":"x"}`, "schema.violation : additional properties 'nmae' not allowed"},
+		"decimal multiple":    {`{"multipleOf":0.1}`, "0.3", ""},
+		"integer":             {`{"type":"integer"}`, "1.5", "schema.violation : got number, want integer"},
+		"format":              {`{"format":"email"}`, `"ann"`, "schema.violation : 'ann' is not valid email"},
+		"alternatives":        {`{"anyOf":[{"type":"string"},{"minimum":2}]}`, "1", "schema.violation : no alternative matches: "},
+		"draft 7":             {`{"$schema":"http://json-schema.org/draft-07/schema#","items":[{"type":"string"}]}`, "[1]", "schema.violation /0"},
+		"own id":              {`{"$id":"https://example.com/s","$ref":"https://example.com/s#/$defs/a b","$defs":{"a b":{"maximum":1}}}`, "2", "schema.violation : maximum"},
+		"annotations":         {`{"x-unit":"s","discriminator":{},"properties":{"requird":{"default":{"typ":1}}}}`, "{}", ""},
+		"large honest value":  {`{"items":{"properties":{"id":{"type":"integer"},"tier":{"enum":["a","b"]},"host":{"pattern":"^[a-z0-9]{1,63}$"}}}}`, list(1500, `{"id":%d,"tier":"a","host":"host%d"}`), ""},
+		"many errors":         {`{"items":{"type":"string"}}`, list(5000, "%d"), "schema.violation /0"},
+
+		"invalid keyword value": {`{"properties":{"a":{"minimum":"1"}}}`, "1", "schema.invalid /properties/a/minimum"},
+		"misspelled keyword":    {`{"allOf":[{"properties":{"a/b c":{"maximun":1}}}]}`, "1", `schema.keyword /allOf/0/properties/a~1b c/maximun: unknown keyword "maximun"; did you mean "maximum"`},
+		"dangling reference":    {`{"$ref":"#/$defs/a"}`, "1", "schema.invalid"},
+		"metaschema reference":  {`{"$ref":"https://json-schema.org/draft/2020-12/schema"}`, "1", "schema.reference"},
+		"dynamic reference":     {`{"$dynamicAnchor":"a","items":{"$dynamicRef":"#a"}}`, "1", "schema.reference /items"},
+		"cycle":                 {`{"properties":{"a":{"anyOf":[{"$ref":"#/properties/a"}]}}}`, "1", "schema.reference /properties/a"},
+		"look-ahead":            {`{"pattern":"(?=a)"}`, `"a"`, "schema.invalid /pattern"},
+		"huge pattern":          {`{"pattern":"a{1000}b{1000}c{1000}"}`, `"a"`, "schema.invalid /pattern"},
+		"too many subschemas":   {`{"allOf":` + list(2000, "{}") + `}`, "1", "schema.size"},
+
+		"backtracking pattern":  {`{"pattern":"^(a+)+$"}`, `"` + strings.Repeat("a", 60_000) + `b"`, "schema.violation"},
+		"exponential allOf":     {doubling("allOf"), "1", "schema.cost"},
+		"exponential anyOf":     {doubling("anyOf"), "1", "schema.cost"},
+		"exponential in depth":  {`{"additionalProperties":{"allOf":[{"$ref":"#"},{"$ref":"#"},{"$ref":"#"}]}}`, deep, "schema.cost"},
+		"enumeration and items": {`{"items":{"enum":` + list(4000, "%d") + `}}`, list(10_000, "-1"), "schema.cost"},
+		"pattern and long text": {`{"pattern":"(a?){400}b"}`, `"` + strings.Repeat("a", 60_000) + `"`, "schema.cost"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := check(t, c[0], c[1])
+			assert.True(t, strings.HasPrefix(got, c[2]) && (got == "") == (c[2] == ""), "got %q", got)
+			assert.Less(t, len(got), 400)
+		})
+	}
+}
+
+func TestCompiler_LoadsNothing(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the schema was requested") }))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "schema.json")
+	require.NoError(t, os.WriteFile(file, []byte("{}"), 0o600))
+	for _, address := range []string{server.URL, "file://" + filepath.ToSlash(file), filepath.ToSlash(file), "other.json"} {
+		assert.Contains(t, check(t, fmt.Sprintf(`{"$ref":%q}`, address), "1"), "hoist loads no files or URLs", address)
+		assert.NotEmpty(t, check(t, fmt.Sprintf(`{"$schema":%q}`, address), "1"), address)
+	}
+}
+
+func TestCompiler_StopsWithItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	compile := valueschema.Compiler(ctx)
+	validate, problems := compile(parse(t, "{}"))
+	require.Empty(t, problems)
+	cancel()
+	require.Equal(t, "schema.timeout", validate(evaluator.Number(1))[0].Code)
+	_, problems = compile(parse(t, "{}"))
+	require.Equal(t, "schema.timeout", problems[0].Code)
+}

@@ -65,7 +65,7 @@ func servedValues(f *evaluator.Flag, overrides []model.Override) (values []serve
 	}
 	for i, v := range f.Variants {
 		if v.Value != nil {
-			values = append(values, servedValue{fmt.Sprintf("/variants/%d/value", i), fmt.Sprintf("variant %q", v.Key), *v.Value})
+			values = append(values, servedValue{fmt.Sprintf("/variants/%d/value", i), textf("variant %q", v.Key).Current, *v.Value})
 		}
 	}
 	for _, x := range overrides {

@@ -35,7 +35,7 @@ func (s rolloutService) addProbes(ctx context.Context, req request, c fsm.StartR
 	if !ok || len(metrics) == 0 {
 		return
 	}
-	r, err := s.trialRollout(req, c)
+	r, err := s.trialRollout(ctx, req, c)
 	if err != nil {
 		out.Warnings = append(out.Warnings, "no query was run, because you could not start this plan directly: "+apierror.From(err).Detail)
 		return
@@ -78,8 +78,8 @@ func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, unc
 }
 
 // trialRollout returns the rollout that c would start, at its first weight. It fails if the caller could not run c as a direct write.
-func (s rolloutService) trialRollout(req request, c fsm.StartRollout) (*model.Rollout, error) {
-	receipt, err := s.simulate(fsm.Proposal{RequestID: "probe", Actor: req.who.Actor}, c, &checkedWrite{})
+func (s rolloutService) trialRollout(ctx context.Context, req request, c fsm.StartRollout) (*model.Rollout, error) {
+	receipt, err := s.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.who.Actor}, c, &checkedWrite{})
 	if err != nil {
 		return nil, err
 	}

@@ -35,6 +35,8 @@ type clause struct {
 	negate    bool
 	ifMissing bool
 	scalar    bool      // a list is unusable
+	coerce    bool      // a long integer is read as its decimal string
+	shares    bool      // the operator is share, for which a long integer is a key
 	sized     bool      // the length of a list is compared instead of its elements
 	relation  *relation // set for clauses without a matcher, except exists
 }
@@ -103,6 +105,7 @@ func compileClause(from *Clause, names selectors) clause {
 		c.relation = &relation{clauses: compileClauses(from.Clauses, names), types: textsOf(from.Values)}
 	}
 	c.scalar, c.sized = from.Scalar, from.As == AsSize
+	c.coerce, c.shares = from.Coerce, from.Operator == OpShare
 	c.by = names.get(from.Attribute)
 	c.matcher = newMatcher(from)
 	if in, ok := c.matcher.(*inMatcher); ok && !in.fold {
@@ -150,12 +153,21 @@ func (c *clause) compare(v *Value) clauseState {
 			e := &v.ref.elems[i]
 			if e.kind == KindBool || e.kind == KindNumber || e.kind == KindString {
 				found = max(found, c.matcher.test(e.kind, e.num, e.text))
+			} else if c.coerce && e.isLongInteger() {
+				found = max(found, c.matcher.test(KindString, 0, e.text))
 			}
 			if found == stateHit {
 				return stateHit
 			}
 		}
 		return found
+	case KindUnusable:
+		if c.shares {
+			return c.matcher.test(v.kind, 0, v.text)
+		}
+		if c.coerce && v.isLongInteger() {
+			return c.matcher.test(KindString, 0, v.text)
+		}
 	}
 	return stateUnusable // objects, and numbers that float64 cannot hold
 }

@@ -290,7 +290,7 @@ func (t *trace) closeRule(r *rule, q *evaluation, matched bool, result *Result) 
 		if t.recordBucket(step, r.then.split, q); step.Bucket != nil {
 			step.Why = "every clause is true, but this bucket has no variant, so evaluation continues with the next rule"
 		} else {
-			step.Why = "every clause is true, but the split needs " + r.then.split.name + ", which the context does not have"
+			step.Why = "every clause is true, but " + r.then.split.missingKey(q)
 		}
 		return
 	}
@@ -336,10 +336,18 @@ func (t *trace) recordDefault(f *target, q *evaluation, result *Result) {
 	}
 	if result.ErrorCode != "" {
 		step.Outcome = outcomeNoMatch
-		step.Why = "the split needs " + f.split.name + ", which the context does not have"
+		step.Why = f.split.missingKey(q)
 		return
 	}
 	t.recordBucket(step, f.split, q)
+}
+
+// missingKey explains why the context has no bucketing key for the split.
+func (s *split) missingKey(q *evaluation) string {
+	if v := q.find(s.by); v != nil {
+		return "the split cannot bucket by " + s.name + " " + truncatedJSON(*v) + "; send a non-empty string"
+	}
+	return "the split needs " + s.name + ", which the context does not have"
 }
 
 // recordBucket records the context's bucket in a split, or that the context has no bucketing key.
@@ -347,7 +355,7 @@ func (t *trace) recordBucket(step *Step, s *split, q *evaluation) {
 	var buf [numberBufferSize]byte
 	key, ok := s.profile.key(q.find(s.by), &buf)
 	if !ok {
-		step.Why += "; the context has no " + s.name + ", so the split serves its variant for missing keys"
+		step.Why += "; the context has no usable " + s.name + ", so the split serves its variant for missing keys"
 		return
 	}
 	hash := s.hash(key)

@@ -147,6 +147,8 @@ func keyText(v *Value, buf *[numberBufferSize]byte) (string, bool) {
 		if v.num == math.Trunc(v.num) && math.Abs(v.num) <= maxSafeInteger {
 			return stackText(strconv.AppendInt(buf[:0], int64(v.num), 10)), true
 		}
+	case KindUnusable:
+		return v.text, v.isLongInteger()
 	}
 	return "", false
 }

@@ -17,7 +17,7 @@ const (
 	KindString
 	KindObject
 	KindList
-	KindUnusable // a number that float64 cannot hold without loss; it is kept as text and never compared
+	KindUnusable // a number that float64 cannot hold without loss; it is kept as text and never compared as a number
 )
 
 // maxSafeInteger is the largest integer that float64 distinguishes from its neighbours: 2^53-1.
@@ -154,6 +154,16 @@ func (v Value) Equal(o Value) bool {
 		return slices.EqualFunc(v.Elems(), o.Elems(), Value.Equal)
 	}
 	return true
+}
+
+// maxIntegerDigits is the length of the largest 64-bit integer.
+const maxIntegerDigits = 20
+
+// isLongInteger reports whether v is a 64-bit ID or another integer that is too large to compare. Its text is exact, so it can be a key
+// and can be coerced to a string.
+func (v *Value) isLongInteger() bool {
+	digits := unsigned(v.text)
+	return v.kind == KindUnusable && len(digits) <= maxIntegerDigits && isDigits(digits)
 }
 
 // depth is 0 for scalars and one more than the deepest inner value for objects and lists.

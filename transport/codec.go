@@ -15,8 +15,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/surrogate"
 	"github.com/hoistflags/hoist/transport/limit"
 )
 
@@ -138,6 +140,10 @@ func (strictJSON) Unmarshal(data []byte, message any) error {
 	}
 	if limit.CountJSONValues(data) > limit.MaxValues {
 		return limit.ErrTooManyValues
+	}
+	switch m.(type) {
+	case *hoistv1.EvaluateRequest, *hoistv1.EvaluateAllRequest, *hoistv1.RecordEventsRequest: // they hold the strings of end users
+		data = surrogate.Repair(data)
 	}
 	err = protojson.Unmarshal(data, m)
 	if err == nil {

@@ -89,7 +89,7 @@ func (s *Server) openCursor(ctx context.Context, scope model.Scope, r *hoistv1.F
 	}
 	return s.hub.Follow(ctx, stream.Request{
 		Tenant: scope.Tenant, Environment: scope.Environment, Age: s.streams.Life(), Form: r.GetForm(), MemberEdits: r.GetMemberEdits(),
-		At: stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()}, LastChange: last,
+		At: stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()}, LastChange: last, Poll: r.GetPoll(),
 	})
 }
 

@@ -45,16 +45,17 @@ func TestReporter_SendsOnlyAllowedAndDeclaredAttributes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, expose := newTestReporter(t)
-			p.allowed, p.server = c.allowed, func() *Services { return &Services{Events: &c.sink} }
+			p.allowed = c.allowed
+			server := &Services{Events: &c.sink}
 			buffer := []byte(`{"targetingKey":"ann","spend":12.5,"country":"DE","beta":true,"tags":["a"],"plan":"pro","email":"ann@example.com","long":"` + strings.Repeat("x", 999) + `"}`)
 			var about evaluator.Context
 			require.NoError(t, evaluator.ParseContext(buffer, &about))
 			expose(&about)
 			clear(buffer)
 			c.sink.down = true
-			p.send(t.Context())
+			require.Error(t, p.send(t.Context(), server))
 			c.sink.down = false
-			p.send(t.Context())
+			require.NoError(t, p.send(t.Context(), server))
 			require.Equal(t, []map[string]string{c.want}, c.sink.accepted)
 		})
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ const (
 	ServeError                    // return the caller's default with the error code GENERAL
 )
 
-// Config configures a Client. Only Addr is required.
+// Config configures a Client. Only Addr is required, or else OfflineFile.
 type Config struct {
 	Addr        string   // comma-separated base URLs of servers or edges, such as http://127.0.0.1:7700
 	TLS         TLSFiles // for https:// addresses; not used with a custom HTTPClient
@@ -42,6 +43,9 @@ type Config struct {
 	// is reachable. Each environment needs its own file. If Environment is empty, the file is tied to the token, and a different token
 	// starts with an empty cache.
 	CacheFile string
+	// OfflineFile is the path of a file from hoist export --format sdk. The client serves its flags, never connects to a server, and
+	// discards events. The file's data counts as stale only if StaleAfter is set.
+	OfflineFile string
 	// CacheWait is how long Open and Ready wait for a server before they fall back to the cache file. They do not wait once every
 	// address has refused the connection. nil means 1 s; new(time.Duration(0)) starts from the file at once.
 	CacheWait *time.Duration
@@ -69,17 +73,19 @@ type Config struct {
 	// revision that it serves, evaluation counts, unknown keys, and the names and types of context attributes, but not their values.
 	NoUseReport bool
 	HTTPClient  connect.HTTPClient // nil: the client creates its own
-	Logger      *slog.Logger       // nil: discard
+	Logger      *slog.Logger       // nil: only warnings, through slog.Default
 }
 
 // Client evaluates the flags of one environment in memory. It is safe for concurrent use.
 type Client struct {
-	live         *evaluator.Live  // the snapshot that getters evaluate
-	replica      *Replica         // nil if the caller of Serving updates live
+	live         *evaluator.Live // the snapshot that getters evaluate
+	replica      *Replica        // nil if the client is offline, or the caller of Serving updates live
+	exportedAt   time.Time       // when the offline file was written; zero unless the client is offline
+	warnings     *warnings
 	use          *Use             // nil if usage is not reported
 	counter      *counter.Counter // nil if usage is not reported
 	events       *Reporter        // nil if experiment events are not sent
-	staleAfter   time.Duration
+	staleAfter   time.Duration    // 0: never stale
 	whenStale    Staleness
 	hooks        []func(Exposure)
 	emptyContext evaluator.Context // used when the caller passes a nil context
@@ -87,10 +93,7 @@ type Client struct {
 
 // Open subscribes to the environment and waits as Ready does. ctx limits only this call, not the client's lifetime.
 func Open(ctx context.Context, cfg Config) (*Client, error) {
-	if cfg.StaleAfter == 0 {
-		cfg.StaleAfter = defaultStaleAfter
-	}
-	if cfg.StaleAfter < minStaleAfter || cfg.WhenStale < ServeStale || cfg.WhenStale > ServeError {
+	if cfg.StaleAfter != 0 && cfg.StaleAfter < minStaleAfter || cfg.WhenStale < ServeStale || cfg.WhenStale > ServeError {
 		return nil, fmt.Errorf("Config: StaleAfter must be 0 or at least %s, and WhenStale one of ServeStale, ServeDefault, ServeError", minStaleAfter)
 	}
 	if cfg.CacheWait != nil && *cfg.CacheWait < 0 {
@@ -98,6 +101,12 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	if err := checkExposureAttributes(cfg.ExposureAttributes); err != nil {
 		return nil, fmt.Errorf("Config.ExposureAttributes: %w", err)
+	}
+	if cfg.Logger == nil {
+		cfg.Logger = defaultLogger()
+	}
+	if cfg.OfflineFile != "" {
+		return openOffline(cfg)
 	}
 	replicaConfig := ReplicaConfig{
 		Addresses: strings.FieldsFunc(cfg.Addr, func(r rune) bool { return r == ',' || r == ' ' }), HTTPClient: cfg.HTTPClient, TLS: cfg.TLS,
@@ -114,7 +123,7 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	c := &Client{
 		live: replica.Live(), replica: replica, use: replica.Use(), counter: replica.Reports().Counter(), events: replica.Events(),
-		staleAfter: cfg.StaleAfter, whenStale: cfg.WhenStale, hooks: cfg.Hooks,
+		staleAfter: cmp.Or(cfg.StaleAfter, defaultStaleAfter), whenStale: cfg.WhenStale, hooks: cfg.Hooks, warnings: newWarnings(cfg.Logger),
 	}
 	if cfg.StartEmpty {
 		return c, nil
@@ -151,6 +160,9 @@ func (c *Client) Ready(ctx context.Context) error {
 func (c *Client) Status() Status {
 	if c.replica == nil {
 		s := c.live.Snapshot()
+		if c.offline() {
+			return Status{Position: Position{Epoch: s.Epoch(), Revision: s.Revision(), KnownAt: c.exportedAt}, Err: errOffline}
+		}
 		return Status{Position: Position{Epoch: s.Epoch(), Revision: s.Revision(), KnownAt: time.Now()}, Connected: true}
 	}
 	return c.replica.Status()
@@ -171,7 +183,8 @@ func (c *Client) Snapshot() *evaluator.Snapshot {
 	return c.live.Snapshot()
 }
 
-// Close ends the subscription and saves the cache file, waiting at most 5 s. Getters continue to serve the last known flags.
+// Close ends the subscription, sends pending events and usage, and saves the cache file, waiting at most 5 s. Getters
+// continue to serve the last known flags.
 func (c *Client) Close() error {
 	if c.replica == nil {
 		return nil
@@ -181,5 +194,7 @@ func (c *Client) Close() error {
 
 // stale reports whether the served data is older than Config.StaleAfter.
 func (c *Client) stale(s Status) bool {
-	return c.replica != nil && (s.KnownAt.IsZero() || s.Age() > c.staleAfter)
+	return c.staleAfter > 0 && (s.KnownAt.IsZero() || s.Age() > c.staleAfter)
 }
+
+func (c *Client) offline() bool { return !c.exportedAt.IsZero() }

@@ -37,6 +37,8 @@ func (c *Client) Events(ctx context.Context) iter.Seq[Event] {
 			var wake <-chan struct{}
 			if c.replica != nil {
 				wake = c.replica.state.Load().replaced // read before polling, so that no update is missed
+			} else if c.offline() {
+				wake = ctx.Done() // only its age changes
 			}
 			for _, event := range e.poll() {
 				if !yield(event) {
@@ -69,7 +71,7 @@ func (o *eventCursor) poll() []Event {
 			o.reported = "" // repeat READY after an ERROR
 		}
 	}
-	if status.Err != nil && status.Err != errNotYet && status.Err.Error() != o.failed { //nolint:errorlint // it is never wrapped
+	if status.Err != nil && status.Err != errNotYet && !o.client.offline() && status.Err.Error() != o.failed { //nolint:errorlint // it is never wrapped
 		o.failed = status.Err.Error()
 		out = append(out, Event{Kind: EventError, Revision: now.Revision(), Err: status.Err})
 	}
@@ -106,7 +108,7 @@ func (o *eventCursor) wait(ctx context.Context, wake <-chan struct{}) {
 		return
 	}
 	var stale <-chan time.Time
-	if o.reported == EventReady {
+	if o.reported == EventReady && o.client.staleAfter > 0 {
 		timer := time.NewTimer(o.client.staleAfter - o.client.Status().Age() + time.Millisecond)
 		defer timer.Stop()
 		stale = timer.C

@@ -99,7 +99,7 @@ const (
 	detailNotReady = "no flags have arrived yet"
 	detailNotFound = "flag not found"
 	detailKey      = "the flag has a split, but the context has no targeting key"
-	detailContext  = "the flag has a split, but the context lacks its bucketing attribute"
+	detailContext  = "the flag has a split, but its bucketing attribute is missing or is not a string, integer or boolean"
 	detailType     = "the flag serves a value of another type"
 	detailStale    = "the flag data is older than Config.StaleAfter"
 )
@@ -143,6 +143,9 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 	}
 	if d.ErrorCode != "" {
 		d.Detail = errorDetail(d.ErrorCode)
+		if r != resultNotReady && r != resultStaleError { // the stream's failure is logged instead
+			c.warnings.evaluationFailed(key, d.ErrorCode, d.Detail)
+		}
 	} else if evaluated { // after an error the user got the caller's default, not a variant
 		c.events.Exposed(flag, r, about)
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -16,13 +15,12 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/evaluator"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/report"
 )
 
 const (
 	idleTimeout       = 15 * time.Second       // a stream without frames for this long is considered dead
-	firstFrameTimeout = 5 * time.Second        // shorter limit for the first frame after a go-away, or while other servers are untried
+	firstFrameTimeout = 5 * time.Second        // shorter limit until the first progress mark; see Replica.follow
 	initialBackoff    = 500 * time.Millisecond // upper bound of the first retry delay; doubles with every failure
 	maxBackoff        = 30 * time.Second       // upper bound of any retry delay
 	closeWait         = 5 * time.Second        // how long Close waits for the goroutines
@@ -63,7 +61,10 @@ type Replica struct {
 	ownedClient *http.Client                  // closed by Close; nil if the caller supplied the HTTP client
 	unread      atomic.Pointer[[]string]      // see Unreadable; nil if all flags are readable
 
-	needsSnapshot bool // the next stream must start with a snapshot; owned by the stream goroutine
+	// Owned by the stream goroutine.
+	needsSnapshot bool // the next stream must start with a snapshot
+	polling       polling
+	warnedOf      connect.Code // the last rejection that was logged as a warning during this outage
 
 	start          startup
 	fallbackLogged sync.Once
@@ -118,7 +119,7 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 		r.use = &Use{}
 		r.reports = r.newUsageReporter(cfg)
 	}
-	r.events = newReporter(r.live, r.upstream.Load, cfg.Logger)
+	r.events = newReporter(r.live, r.failoverOrder, cfg.Logger)
 	r.events.allowed = slices.Clone(cfg.ExposureAttributes)
 	if cfg.CacheFile != "" {
 		r.cache = newCache(cfg)
@@ -240,222 +241,4 @@ func (r *Replica) Close() error {
 		r.ownedClient.CloseIdleConnections()
 	}
 	return nil
-}
-
-// run keeps one stream open, failing over to each address in turn. It starts at a random address to spread clients across the cluster.
-func (r *Replica) run(ctx context.Context) {
-	failures, refusals := 0, 0
-	for node := rand.IntN(len(r.nodes)); ctx.Err() == nil; {
-		timeout := idleTimeout
-		if r.Status().Connected || failures < len(r.nodes)-1 {
-			timeout = firstFrameTimeout
-		}
-		progressed, pause, err := r.follow(ctx, r.nodes[node], timeout)
-		if progressed {
-			failures = 0
-		}
-		if errors.Is(err, errReconnect) {
-			if r.ownedClient != nil {
-				r.ownedClient.CloseIdleConnections() // they may have died while the process was frozen
-			}
-			continue
-		}
-		if err != nil && ctx.Err() == nil {
-			pause = Backoff(failures)
-			if r.start.awaitingFirstResponse() && failures < len(r.nodes)-1 {
-				pause = 0 // try every address before the cache wait ends
-			}
-			r.recordDisconnect(ctx, r.nodes[node], failures, pause, err)
-			if connectionRefused(err) {
-				refusals++
-			}
-			if failures++; failures == len(r.nodes) && r.start.awaitingFirstResponse() {
-				r.start.failed.open()
-				if refusals == failures {
-					r.fallBack(slog.LevelWarn, "every address refused the connection")
-				}
-			}
-		}
-		select {
-		case <-time.After(pause):
-		case <-r.reconnect:
-		case <-ctx.Done():
-		}
-		node = (node + 1) % len(r.nodes)
-	}
-}
-
-// resume returns the request for the next stream, and an assembly that continues from the served state.
-func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
-	s, at := r.live.Snapshot(), r.Position()
-	a := &assembly{snapshot: s, unread: r.Unreadable(), unverified: r.needsSnapshot}
-	if !r.needsSnapshot {
-		a.epoch, a.revision = at.Epoch, at.Revision
-	}
-	request := &hoistv1.FollowRequest{
-		Epoch: a.epoch, Revision: at.Revision, ReportsUse: r.use != nil, Form: evaluator.NewestForm, MemberEdits: true, Client: r.reports.Client(),
-	}
-	if at.Epoch != "" {
-		request.LastChange = &hoistv1.LastChange{Epoch: at.Epoch, Revision: s.Revision(), ChangedAt: s.ChangedAt()}
-	}
-	return request, a
-}
-
-// setUnreadable stores the names of the unreadable flags, and logs those that are new.
-func (r *Replica) setUnreadable(unread []string) {
-	known := r.Unreadable()
-	if slices.Equal(known, unread) {
-		return
-	}
-	r.unread.Store(&unread)
-	added := slices.DeleteFunc(slices.Clone(unread), func(name string) bool { _, ok := slices.BinarySearch(known, name); return ok })
-	if len(added) > 0 {
-		r.logger.Warn("some flags require a newer release of the SDK; serving their last known definition or the caller's default",
-			slog.Int("count", len(added)), slog.Any("flags", added[:min(len(added), 20)]))
-	}
-}
-
-// recordDisconnect logs a stream failure and updates the status. Only the first of consecutive failures is logged as a warning.
-func (r *Replica) recordDisconnect(ctx context.Context, node *Services, failures int, pause time.Duration, err error) {
-	level := slog.LevelDebug
-	if failures == 0 {
-		level = slog.LevelWarn
-	}
-	r.logger.Log(ctx, level, "flag stream failed; serving the last known flags",
-		slog.String("upstream", node.address), slog.Any("error", err), slog.Duration("pause", pause))
-	status := r.Status()
-	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)
-	r.setStatus(status)
-}
-
-// Backoff returns a jittered retry delay, given the number of earlier consecutive failures. The delay is random up to 0.5 s, 1 s, 2 s and
-// so on, capped at 30 s. The jitter keeps subscribers that lost the same server from reconnecting together.
-func Backoff(failures int) time.Duration {
-	limit := maxBackoff
-	if failures < 6 {
-		limit = min(maxBackoff, initialBackoff<<failures)
-	}
-	return rand.N(limit)
-}
-
-// follow reads one stream until it ends. A nil error means that the server sent a go-away or that another server should be tried; pause is
-// then the delay before the next stream. A timer cancels an idle stream, because a half-open connection can persist for hours. timeout
-// applies to the first frame.
-func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Duration) (progressed bool, pause time.Duration, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	began := time.Now()
-	alarm := time.AfterFunc(timeout, func() { cancel(errIdle) })
-	defer alarm.Stop()
-	r.upstream.Store(node)
-	request, a := r.resume()
-	covered, confirmed := r.confirmRequests.Load(), false
-	stream, err := node.Sync.Follow(ctx, request)
-	if err != nil {
-		return false, 0, streamError(ctx, timeout, err)
-	}
-	defer stream.Close() //nolint:errcheck // the stream is over, why is returned
-	reports := r.reports.NewStream()
-	for stream.Receive() {
-		timeout = idleTimeout
-		alarm.Reset(timeout)
-		m := stream.Msg()
-		if away := m.GetGoAway(); away != nil {
-			return progressed, rand.N(max(time.Duration(away.GetRetryWithinMs())*time.Millisecond, time.Millisecond)), nil
-		}
-		r.reports.Negotiate(m)
-		published, err := r.applyFrame(a, m, covered)
-		if err != nil {
-			if gap := (*gapError)(nil); errors.As(err, &gap) {
-				r.needsSnapshot = true
-			}
-			return progressed, 0, err
-		}
-		reports.Observe(m, published)
-		if published && m.GetProgress() != nil && !confirmed {
-			confirmed = true
-			go r.reconnectOnRequest(ctx, covered, cancel)
-		}
-		progressed = progressed || r.Status().Connected // the backoff resets only after a stream has published data
-		// The server responds, but has had no leader contact for a long time.
-		if len(r.nodes) > 1 && time.Since(began) > maxBackoff && r.Position().Age() > idleTimeout {
-			return progressed, rand.N(initialBackoff), nil // it may be partitioned, so try another
-		}
-	}
-	if errors.Is(context.Cause(ctx), errReconnect) {
-		return progressed, 0, errReconnect
-	}
-	return progressed, 0, streamError(ctx, timeout, cmp.Or(stream.Err(), errEnded))
-}
-
-var (
-	errIdle  = errors.New("silent")
-	errEnded = errors.New("the stream ended without a go-away")
-)
-
-// streamError returns a timeout error if the idle timer cancelled the stream, and otherwise err.
-func streamError(ctx context.Context, timeout time.Duration, err error) error {
-	if errors.Is(context.Cause(ctx), errIdle) {
-		return fmt.Errorf("no data received for %s", timeout)
-	}
-	return err
-}
-
-// applyFrame applies one frame and publishes the result, unless it is older than the served state in the same history. covered is the
-// number of WaitCurrent calls that preceded the stream.
-//
-// Histories are unordered. A server with another epoch, or one that sent a Reset, may belong to a cluster that was restored or rolled back,
-// or may have missed such an event. Its next progress mark decides: the side that was confirmed current more recently wins.
-func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uint64) (published bool, err error) {
-	served := r.Position()
-	known := served.KnownAt // only a progress mark carries the server's age
-	switch frame := m.GetFrame().(type) {
-	case *hoistv1.FollowResponse_Reset_:
-		a.applyReset()
-	case *hoistv1.FollowResponse_Snapshot:
-		err = a.addSnapshotPart(frame.Snapshot)
-	case *hoistv1.FollowResponse_Difference:
-		err = a.addDifference(frame.Difference)
-	case *hoistv1.FollowResponse_Progress:
-		err = a.applyProgress(frame.Progress)
-		known = time.Now().Add(-time.Duration(frame.Progress.GetAgeMs()) * time.Millisecond)
-	default:
-		return false, nil // frame types from later releases are safe to ignore
-	}
-	if err != nil {
-		return false, err
-	}
-	otherHistory, mark := a.epoch != served.Epoch || a.reset, m.GetProgress() != nil
-	switch {
-	case a.epoch == "" || len(a.records) > 0 || !otherHistory && a.revision < served.Revision, otherHistory && !mark:
-		return false, nil
-	case otherHistory && known.Before(served.KnownAt):
-		return false, fmt.Errorf("it serves another history (epoch %s) and is less up to date than epoch %s, which is served here", a.epoch, served.Epoch)
-	case known.Before(served.KnownAt):
-		known = served.KnownAt // the earlier confirmation still holds
-	}
-	if a.reset {
-		r.logger.Warn("the server could not verify that the served flags are from its history; they were replaced with a snapshot",
-			slog.Uint64("from", served.Revision), slog.Uint64("to", a.revision))
-		// Readers take the position before the snapshot, and must not pair the old revision with the new content.
-		status := r.Status()
-		status.Revision = min(served.Revision, a.revision)
-		r.setStatus(status)
-	}
-	a.reset, r.needsSnapshot = false, false
-	if a.snapshot != r.live.Snapshot() {
-		r.live.Publish(a.snapshot)
-	}
-	r.setUnreadable(a.unread)
-	if before := r.Status(); !before.Connected {
-		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
-	}
-	if mark {
-		r.confirmed.Store(covered)
-	}
-	r.setStatus(Status{Position: Position{Epoch: a.epoch, Revision: a.revision, KnownAt: known}, Connected: true})
-	if mark && r.start.synced.open() && r.cache == nil {
-		r.start.ready.open()
-	}
-	return true, nil
 }

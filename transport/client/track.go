@@ -3,6 +3,8 @@ package client
 import (
 	"context"
 	"crypto/rand"
+	"errors"
+	"fmt"
 	"hash/maphash"
 	"log/slog"
 	"slices"
@@ -24,13 +26,26 @@ func (c *Client) Track(event string, about *evaluator.Context, value float64) {
 	c.events.Track(event, about, value)
 }
 
+// Flush sends the pending exposures, outcomes and evaluation counts, and returns once a server has accepted them. Call it before a
+// process is frozen, such as at the end of a serverless invocation. After a transient error they stay pending.
+func (c *Client) Flush(ctx context.Context) error {
+	if c.replica == nil {
+		return nil
+	}
+	if err := errors.Join(c.events.flush(ctx), c.replica.reports.Flush(ctx)); err != nil {
+		return fmt.Errorf("flush: %w", err)
+	}
+	return nil
+}
+
 // Reporter sends exposures and outcomes to the upstream in batches. Its queue is bounded: events that overflow it while no server responds
 // are dropped, and their number is logged. A nil Reporter discards all events.
 type Reporter struct {
-	live   *evaluator.Live
-	server func() *Services
-	logger *slog.Logger
-	full   chan struct{} // signals a full batch, which is sent without waiting for the next tick
+	live    *evaluator.Live
+	servers func() []*Services // in failover order
+	logger  *slog.Logger
+	full    chan struct{} // signals a full batch, which is sent without waiting for the next tick
+	sending chan struct{} // a lock that is held while the queue is drained, so that flush also waits for a batch in flight
 
 	allowed []string // context attributes that exposures may carry
 
@@ -65,8 +80,8 @@ const experimentLabelPrefix = "experiment/"
 
 var seed = maphash.MakeSeed()
 
-func newReporter(live *evaluator.Live, server func() *Services, logger *slog.Logger) *Reporter {
-	return &Reporter{live: live, server: server, logger: logger, full: make(chan struct{}, 1)}
+func newReporter(live *evaluator.Live, servers func() []*Services, logger *slog.Logger) *Reporter {
+	return &Reporter{live: live, servers: servers, logger: logger, full: make(chan struct{}, 1), sending: make(chan struct{}, 1)}
 }
 
 // Exposed queues an exposure for the flag, and for each prerequisite that its evaluation reached, if an experiment decided the variant.
@@ -245,48 +260,70 @@ func (p *Reporter) nextBatch() (r *hoistv1.RecordEventsRequest, more bool) {
 func (p *Reporter) run(ctx context.Context) {
 	tick := time.NewTicker(sendEvery)
 	defer tick.Stop()
-	again := time.NewTicker(seenRotation)
-	defer again.Stop()
-	for {
+	for rotated := time.Now(); ctx.Err() == nil; {
 		select {
 		case <-tick.C:
 		case <-p.full:
-		case <-again.C:
-			p.rotateSeen()
 		case <-ctx.Done():
-			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSend)
-			defer cancel()
-			p.send(last)
-			return
+			continue
 		}
-		p.send(ctx)
+		if time.Since(rotated) >= seenRotation {
+			p.rotateSeen()
+			rotated = time.Now()
+		}
+		if err := p.send(ctx, p.servers()[0]); err != nil {
+			p.logger.Debug("experiment events were not accepted", slog.Any("error", err))
+		}
 	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSend)
+	defer cancel()
+	if err := p.flush(last); err != nil && p.pending() > 0 {
+		p.logger.Warn("experiment events were dropped: no server accepted them before the client was closed",
+			slog.Int("events", p.pending()), slog.Any("error", err))
+	}
+}
+
+func (p *Reporter) pending() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.exposures) + len(p.outcomes)
+}
+
+// flush drains the queue, trying each upstream in turn.
+func (p *Reporter) flush(ctx context.Context) (err error) {
+	for _, server := range p.servers() {
+		if err = p.send(ctx, server); err == nil || !isRetryable(err) || ctx.Err() != nil {
+			break
+		}
+	}
+	return err
 }
 
 // send drains the queue. Events that arrive during the last batch wait for the next call, so that a busy application does not send a stream
 // of tiny batches. A batch that fails with a retryable error is requeued; the server deduplicates it by IDs and times.
-func (p *Reporter) send(ctx context.Context) {
+func (p *Reporter) send(ctx context.Context, server *Services) error {
+	select {
+	case p.sending <- struct{}{}:
+		defer func() { <-p.sending }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	for more := true; more; {
-		server := p.server()
-		if server == nil {
-			return
-		}
 		var batch *hoistv1.RecordEventsRequest
 		if batch, more = p.nextBatch(); len(batch.GetExposures())+len(batch.GetOutcomes()) == 0 {
-			return
+			break
 		}
 		sending, cancel := context.WithTimeout(ctx, sendWait)
 		response, err := p.record(sending, server, batch)
 		cancel()
 		if err != nil {
-			level := slog.LevelDebug
 			if isRetryable(err) {
 				p.requeue(batch)
-			} else if !p.rejected.Swap(true) {
-				level = slog.LevelWarn // warn once, or experiments would stay empty without explanation
+			} else if !p.rejected.Swap(true) { // warn once, or experiments would stay empty without explanation
+				p.logger.Warn("experiment events were not accepted; sending them requires a token of kind server",
+					slog.String("upstream", server.address), slog.Any("error", err))
 			}
-			p.logger.Log(ctx, level, "experiment events were not accepted; sending them requires a token of kind server", slog.String("upstream", server.address), slog.Any("error", err))
-			return
+			return fmt.Errorf("sending events to %s: %w", server.address, err)
 		}
 		for _, r := range response.GetResults() {
 			if r.GetDetail() != "" {
@@ -294,6 +331,7 @@ func (p *Reporter) send(ctx context.Context) {
 			}
 		}
 	}
+	return nil
 }
 
 // isRetryable reports whether a retry may succeed. Errors such as a missing service or permission are permanent.

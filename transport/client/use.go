@@ -64,9 +64,17 @@ func (cfg ReplicaConfig) identity() report.Identity {
 
 // upstreams returns all upstreams, starting with the current or most recent one. It returns nil before the first connection attempt.
 func (r *Replica) upstreams() (all []hoistv1connect.SyncServiceClient) {
-	current := slices.Index(r.nodes, r.upstream.Load())
-	for i := 0; current >= 0 && i < len(r.nodes); i++ {
-		all = append(all, r.nodes[(current+i)%len(r.nodes)].Sync)
+	if r.upstream.Load() == nil {
+		return nil
+	}
+	for _, node := range r.failoverOrder() {
+		all = append(all, node.Sync)
 	}
 	return all
+}
+
+// failoverOrder returns all upstreams, starting with the current or most recent one if there is one.
+func (r *Replica) failoverOrder() []*Services {
+	current := max(0, slices.Index(r.nodes, r.upstream.Load()))
+	return slices.Concat(r.nodes[current:], r.nodes[:current])
 }

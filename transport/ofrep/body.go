@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/internal/surrogate"
 	"github.com/hoistflags/hoist/transport/limit"
 )
 
@@ -142,9 +143,9 @@ func trim(b []byte) []byte {
 func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
 // ContextMember validates the whole body and returns the raw value of its "context" field, or nil if there is none. It rejects duplicate
-// fields, because parsers disagree on which one wins.
+// fields, because parsers disagree on which one wins. It replaces unpaired surrogates with U+FFFD.
 func ContextMember(body []byte) (context []byte, err error) {
-	d := jsontext.NewDecoder(bytes.NewReader(body))
+	d := jsontext.NewDecoder(bytes.NewReader(surrogate.Repair(body)))
 	if start, err := d.ReadToken(); err != nil {
 		return nil, err
 	} else if start.Kind() != '{' {

@@ -24,6 +24,7 @@ type Cursor struct {
 	needsFirstMark bool      // the first catch-up ends with a progress mark
 	leaving        bool      // the pending frame is the last one
 	closed         bool
+	poll           bool // see Request.Poll
 
 	transitional bool // the pending frames have a transitional epoch; see resetReleased
 
@@ -133,6 +134,9 @@ func (c *Cursor) wait(ctx context.Context) error {
 		return nil
 	case <-c.life.Done():
 		if errors.Is(c.life.Err(), context.DeadlineExceeded) {
+			if c.poll {
+				return c.goAway("the poll is complete", pollWithin)
+			}
 			return c.goAway("the stream has reached its maximum age", retryWithin)
 		}
 		return c.goAway("the server is shutting down", retryWithin)

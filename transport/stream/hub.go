@@ -26,6 +26,8 @@ const (
 	rebuildEvery   = 10 * time.Second       // minimum age of the shared snapshot before it is rebuilt
 	buildersMax    = 8                      // maximum concurrent snapshot encodings
 	retryWithin    = 3 * time.Second        // reconnect window of a go-away
+	pollDuration   = time.Second            // see Request.Poll
+	pollWithin     = 100 * time.Millisecond // reconnect window after a poll
 )
 
 // Observer receives stream metrics. Its methods must not block.
@@ -68,6 +70,7 @@ type Request struct {
 	Age         time.Duration
 	MemberEdits bool    // the subscriber supports segment member edits
 	LastChange  *Change // identifies the content at At.Revision; nil for subscribers of released versions
+	Poll        bool    // end the stream after a second, so that a buffering proxy delivers it; overrides Age
 }
 
 // feedKey identifies a feed. Subscribers of one environment that support different formats need different frames, and so use different
@@ -123,6 +126,9 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 	c := &Cursor{feed: f, own: start.from.Revision, needsFirstMark: true}
 	if start.from.Epoch != "" {
 		c.history = historyOf(verified)
+	}
+	if c.poll = r.Poll; r.Poll {
+		r.Age = pollDuration
 	}
 	if r.Age > 0 {
 		c.life, c.end = context.WithTimeout(h.open, r.Age)

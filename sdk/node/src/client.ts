@@ -1,10 +1,12 @@
+import { forClient, type ClientFlags } from "./client-flags.js";
 import { checkContext, type Context } from "./evaluator/context.js";
 import type { FlagDefinition, JsonObject } from "./evaluator/definition.js";
 import type { LabelledPrerequisite } from "./evaluator/evaluation.js";
 import { NO_METADATA, NOT_FOUND } from "./evaluator/flag.js";
 import { failure, messageOf, success, type Result } from "./evaluator/result.js";
 import type { ClientEvent, EventKind } from "./events.js";
-import type { Details, Options } from "./options.js";
+import { Offline } from "./offline.js";
+import { checkOptions, isOffline, type Details, type OfflineOptions, type Options } from "./options.js";
 import type { Source } from "./source.js";
 import { settlesWithin } from "./timing.js";
 import { Upstream } from "./upstream.js";
@@ -39,7 +41,7 @@ export class Client {
   readonly #startTimeoutMs: number;
 
   /** Starts a client and waits until it has flags. On timeout, closes the client and rejects with the cause. */
-  static async open(options: Options): Promise<Client> {
+  static async open(options: Options | OfflineOptions): Promise<Client> {
     const client = new Client(options);
     try {
       await client.ready();
@@ -51,7 +53,7 @@ export class Client {
   }
 
   /** Subscribes in the background. Until flags arrive, evaluations return your default. `source` is for hoisttest. */
-  constructor(options: Options, source: Source = new Upstream(options)) {
+  constructor(options: Options | OfflineOptions, source: Source = sourceOf(options)) {
     this.#source = source;
     this.#whenStale = WHEN_STALE[options.whenStale ?? "stale"];
     this.#hooks = options.hooks?.length ? [...options.hooks] : undefined;
@@ -120,6 +122,31 @@ export class Client {
   /** Like `object`, with evaluation details. */
   objectDetails<T = JsonObject>(key: string, otherwise: T, context?: Context): Details<T> {
     return this.#details(key, "object", otherwise, context);
+  }
+
+  /**
+   * Evaluates all client-visible flags for server-side rendering. The result is the bootstrap value of the browser SDK, and reveals no
+   * rules. It records no exposures and calls no hooks, because the browser reports the flags that it reads. Returns undefined if no flags
+   * have arrived, `whenStale` withholds them, or the context is invalid; the browser then fetches the flags itself.
+   */
+  clientFlags(context?: Context): ClientFlags | undefined {
+    const source = this.#source;
+    const { copy } = source;
+    if (copy.epoch === "" || (this.#whenStale && source.stale)) return undefined;
+    try {
+      const wrong = checkContext(context ?? {});
+      if (wrong) throw new TypeError(wrong.errorMessage);
+    } catch (error) {
+      source.events.warn("clientFlags", `clientFlags returns nothing: ${messageOf(error)}`, { errorCode: "INVALID_CONTEXT" });
+      return undefined;
+    }
+    const visible = [...copy.flags.values()].filter((flag) => flag.clientVisible).sort((a, b) => (a.key < b.key ? -1 : 1));
+    const flags = visible.map((flag) => {
+      const result = copy.evaluateFlag(flag, context);
+      source.count(flag.key, result.variant ?? "", context);
+      return forClient(flag, result);
+    });
+    return { flags, metadata: { "hoist.revision": copy.changed } };
   }
 
   /** Reports an outcome and its value for experiments, dated now. The event is sent within a second. Never throws. */
@@ -207,6 +234,11 @@ export class Client {
     const metadata = copy.flags.get(key)?.metadata ?? NO_METADATA;
     return { key, value: value as T, variant, reason, ruleId, label, errorCode, errorMessage, revision, ageMs, stale, metadata };
   }
+}
+
+function sourceOf(options: Options | OfflineOptions): Source {
+  checkOptions(options);
+  return isOffline(options) ? new Offline(options) : new Upstream(options);
 }
 
 /** Formats a name for a message. JavaScript callers may pass a value of any type. */

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { ApplicationUsageSchema, type ApplicationUsage } from "./api/hoist/v1/sync_pb.js";
-import { checkContext, plain, type Context } from "./evaluator/context.js";
+import { checkContext, plain, typeName, type Context } from "./evaluator/context.js";
 
 // The limits are those of ApplicationUsage in sync.proto.
 const MAX_VARIANTS = 100_000;
@@ -102,7 +102,7 @@ export class Counter {
         }
         this.#attributes.set(name, (types = new Set()));
       }
-      types.add(Array.isArray(value) ? "list" : typeof value);
+      types.add(typeName(value));
     }
   }
 
@@ -111,7 +111,7 @@ export class Counter {
     try {
       const key = context.targetingKey;
       if (key && this.#contexts.has(key)) return;
-      const text = JSON.stringify(context, (_, value: unknown) => (typeof value === "bigint" ? plain(value) : value));
+      const text = JSON.stringify(context, (_, value: unknown) => (typeof value === "bigint" ? sampledInteger(value) : value));
       if (Buffer.byteLength(text) > MAX_CONTEXT_BYTES) this.#attempts -= 100;
       else if (text !== "{}") this.#contexts.set(key || text, new TextEncoder().encode(text));
     } catch {
@@ -119,6 +119,11 @@ export class Counter {
     }
     if (this.#contexts.size === MAX_CONTEXTS) this.#attempts = 0;
   }
+}
+
+/** JSON.stringify cannot write a long ID as a number. As a string it has the same bucket. */
+function sampledInteger(value: bigint): number | string {
+  return Number.isSafeInteger(Number(value)) ? Number(value) : String(value);
 }
 
 /** Returns the text as valid UTF-8 of at most `limit` bytes. */

@@ -9,8 +9,10 @@ import { deferred, pause, settlesWithin } from "./timing.js";
 
 /** A connection without a frame for this long is dead. A half-open connection could otherwise last for hours. */
 const SILENCE_MS = 15_000;
-/** The timeout for the first frame while other addresses are untried, so that one dead host cannot exhaust the startup. */
+/** The timeout until the first progress mark, so that a dead host or a buffering proxy cannot exhaust the startup. */
 const FIRST_FRAME_MS = 5000;
+/** Servers end a poll after a second. If its first progress mark arrives this long before the end, nothing buffers the response. */
+const UNBUFFERED_LEAD_MS = 500;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
 /** Ends a stream because `waitCurrent` needs a new one. */
@@ -28,6 +30,10 @@ export class Follower {
   /** The error causes that were reported since the last successful stream. */
   readonly #reported = new Set<string>();
   #econnrefusedCount = 0;
+  /** Whether the next request is a poll: a stream that the server ends after a second, which makes a buffering proxy deliver it. */
+  #polling = false;
+  /** Consecutive polls that arrived all at once. */
+  #bufferedPolls = 0;
   readonly #first = { synced: deferred(), failed: deferred(), connectionRefused: deferred() };
   /** Resolves at the first progress mark. */
   readonly synced = this.#first.synced.promise;
@@ -65,6 +71,7 @@ export class Follower {
   /** Keeps a stream open until the signal aborts. It never rejects. */
   async run(closed: AbortSignal): Promise<void> {
     while (!closed.aborted) {
+      const polled = this.#polling;
       const wait = await this.#follow(closed).catch((error: unknown) =>
         closed.aborted || error === SUPERSEDED ? undefined : this.#lost(error),
       );
@@ -74,7 +81,8 @@ export class Follower {
       closed.addEventListener("abort", end);
       if (!closed.aborted) await pause(wait, pausing.signal);
       closed.removeEventListener("abort", end);
-      if (!closed.aborted) this.#turn++;
+      const stay = polled && this.#failures === 0 && this.replica.ageMs <= SILENCE_MS; // a poll ends without a reason to leave its server
+      if (!closed.aborted && !stay) this.#turn++;
     }
     for (const resolve of this.#waiting.keys()) resolve();
   }
@@ -108,19 +116,27 @@ export class Follower {
   async #follow(closed: AbortSignal): Promise<number> {
     const stream = new AbortController();
     const stop = () => stream.abort();
-    const giveUpAfter = (ms: number) => setTimeout(() => stream.abort(new Error(`no data received for ${ms / 1000} s`)), ms);
-    let alarm = giveUpAfter(this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
+    const poll = this.#polling;
+    let firstMarkAt: number | undefined;
+    const giveUpAfter = (ms: number) =>
+      setTimeout(() => {
+        this.#polling ||= firstMarkAt === undefined;
+        stream.abort(new Error(`no data received for ${ms / 1000} s${firstMarkAt ? "" : "; a proxy may be buffering the stream"}`));
+      }, ms);
+    let alarm = giveUpAfter(!poll || this.#failures < this.servers.length - 1 ? FIRST_FRAME_MS : SILENCE_MS);
     closed.addEventListener("abort", stop);
     const began = performance.now();
     this.#interrupt = undefined;
     for (const resolve of this.#waiting.keys()) this.#waiting.set(resolve, true);
     const reporting = this.status && { reportsUse: true, client: this.status.client };
-    const request = { ...this.replica.begin(), ...reporting, form: FORM, memberEdits: true };
+    const request = { ...this.replica.begin(), ...reporting, form: FORM, memberEdits: true, poll };
     this.status?.begin();
     try {
       for await (const { frame } of this.server.stream(SyncService.method.follow, request, stream.signal)) {
+        if (frame.case === "progress") firstMarkAt ??= performance.now();
+        if (frame.case === "goAway" && poll) this.#finishPoll(firstMarkAt);
         if (frame.case === "goAway") return Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs)));
-        const served = this.replica.take(frame);
+        const served = this.replica.take(frame, poll ? began : performance.now()); // a poll may have waited in a buffer
         this.status?.observe(frame, served);
         if (served) {
           this.#failures = 0;
@@ -128,7 +144,7 @@ export class Follower {
           if (frame.case === "progress") this.#confirm(() => stream.abort(SUPERSEDED));
         }
         clearTimeout(alarm);
-        alarm = giveUpAfter(SILENCE_MS);
+        alarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);
         // The server responds but has been without a leader for a long time. Another server may be more current.
         const cutOff = frame.case === "progress" && performance.now() - began > LONGEST_PAUSE_MS && this.replica.ageMs > SILENCE_MS;
         if (cutOff && this.servers.length > 1) return backoff(0);
@@ -140,6 +156,13 @@ export class Follower {
       clearTimeout(alarm);
       closed.removeEventListener("abort", stop);
     }
+  }
+
+  /** Decides after a completed poll whether to return to streaming. One buffered poll may be due to a pause of this process. */
+  #finishPoll(firstMarkAt = Infinity): void {
+    this.#polling = performance.now() - firstMarkAt < UNBUFFERED_LEAD_MS;
+    this.#bufferedPolls = this.#polling ? this.#bufferedPolls + 1 : 0;
+    if (this.#bufferedPolls === 2) this.events.log("a proxy buffers the flag stream; polling every second instead");
   }
 
   /** Reports an outage once, and again only for a rejection that needs an operator's attention. Returns the backoff. */

@@ -1,5 +1,6 @@
 /** hoist feature flags, evaluated in process. */
 export { Client, type Status } from "./client.js";
+export type { ClientFlag, ClientFlags } from "./client-flags.js";
 export type { Context, ErrorCode, JsonObject, JsonValue, Reason, Value } from "./evaluator/index.js";
 export type { ClientEvent, EventKind } from "./events.js";
-export type { Details, Exposure, Logger, Options } from "./options.js";
+export type { Details, Exposure, Logger, OfflineOptions, Options } from "./options.js";

@@ -10,7 +10,7 @@ import type {
 } from "@openfeature/server-sdk";
 import { Client } from "./client.js";
 import type { ClientEvent, EventKind } from "./events.js";
-import { checkOptions, type Details, type Options } from "./options.js";
+import { checkOptions, type Details, type OfflineOptions, type Options } from "./options.js";
 
 const STATES = [
   ["READY", ProviderEvents.Ready],
@@ -23,12 +23,12 @@ export class HoistProvider implements Provider {
   readonly metadata = { name: "hoist" };
   readonly runsOn = "server";
   readonly events = new OpenFeatureEventEmitter();
-  readonly #from: Options | Client;
+  readonly #from: Options | OfflineOptions | Client;
   #client: Client | undefined;
   #subscriptions: (() => void)[] = [];
 
   /** Accepts options, or an existing client that the caller closes, such as `Flags` from hoisttest. */
-  constructor(from: Options | Client) {
+  constructor(from: Options | OfflineOptions | Client) {
     if (!(from instanceof Client)) checkOptions(from);
     this.#from = from;
   }

@@ -53,6 +53,17 @@ export interface Options {
   logger?: Logger | undefined;
 }
 
+/** The options of a client that serves a file and never connects. Its data counts as stale only if `staleAfterMs` is set. */
+export interface OfflineOptions extends Omit<Options, "addr" | "cacheFile"> {
+  /** A file from `hoist export --format sdk`. It is read once. */
+  offlineFile: string;
+}
+
+/** Whether the options select offline mode. */
+export function isOffline(options: Options | OfflineOptions): options is OfflineOptions {
+  return (options as Partial<OfflineOptions> | undefined)?.offlineFile !== undefined;
+}
+
 /** Receives one-line warnings. The console, pino and winston are compatible. */
 export interface Logger {
   warn(message: string): void;
@@ -103,12 +114,13 @@ const milliseconds = (least: number): Check => [
   (value) => typeof value === "number" && value >= least && value <= 2e9,
 ];
 
-const CHECKS: Record<keyof Options, Check> = {
+const CHECKS: Record<keyof Options | "offlineFile", Check> = {
   addr: ["a URL or a list of URLs", (value) => [value].flat().every(isText)],
   token: header,
   tenant: header,
   environment: header,
   cacheFile: ["a path", isText],
+  offlineFile: ["a path", isText],
   cacheWaitMs: milliseconds(0),
   startTimeoutMs: milliseconds(0),
   staleAfterMs: milliseconds(5000), // servers send a progress mark every 2 s
@@ -128,8 +140,10 @@ const CHECKS: Record<keyof Options, Check> = {
 };
 
 /** Throws a TypeError that names the invalid option. It omits the value, which may be a secret. */
-export function checkOptions(options: Options): void {
-  if (!options?.addr) throw new TypeError('hoist: addr is required, as in { addr: "http://127.0.0.1:7700" }');
+export function checkOptions(options: Options | OfflineOptions): void {
+  const { addr, cacheFile } = (options ?? {}) as Partial<Options>;
+  if (isOffline(options) && (addr || cacheFile)) throw new TypeError("hoist: offlineFile cannot be combined with addr or cacheFile");
+  if (!isOffline(options) && !addr) throw new TypeError('hoist: addr is required, as in { addr: "http://127.0.0.1:7700" }');
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(CHECKS, name)) {
       throw new TypeError(`hoist: the option ${JSON.stringify(name)} is unknown; there are ${Object.keys(CHECKS).join(", ")}`);

@@ -74,8 +74,8 @@ export class Replica implements Kept {
     };
   }
 
-  /** Handles a frame, and returns whether its result is served. Throws if the stream is unusable. */
-  take(frame: FollowResponse["frame"]): boolean {
+  /** Handles a frame that the server sent at `sentAt`, and returns whether its result is served. Throws if the stream is unusable. */
+  take(frame: FollowResponse["frame"], sentAt = performance.now()): boolean {
     try {
       switch (frame.case) {
         case "reset":
@@ -89,7 +89,7 @@ export class Replica implements Kept {
         }
         case "progress":
           this.#assembly.progress(frame.value);
-          return this.#publish([], performance.now() - Math.max(0, Number(frame.value.ageMs)));
+          return this.#publish([], sentAt - Math.max(0, Number(frame.value.ageMs)));
         default:
           return false; // ignore frame types of later releases; the known types carry all required data
       }
@@ -170,7 +170,7 @@ export class Replica implements Kept {
   #awaitStale(): void {
     clearTimeout(this.#staleTimer);
     if (this.stale) this.#announce("STALE");
-    else this.#staleTimer = setTimeout(() => this.#awaitStale(), this.staleAfterMs - this.ageMs + 1).unref();
+    else this.#staleTimer = setTimeout(() => this.#awaitStale(), Math.min(this.staleAfterMs - this.ageMs + 1, 2e9)).unref();
   }
 
   #announce(kind: "READY" | "STALE"): void {

@@ -9,7 +9,7 @@ import type { Result } from "./evaluator/result.js";
 import { Events } from "./events.js";
 import { Follower } from "./follower.js";
 import { identify } from "./identity.js";
-import { checkOptions, type Options } from "./options.js";
+import type { Options } from "./options.js";
 import { Replica } from "./replica.js";
 import { Server } from "./server.js";
 import type { Source } from "./source.js";
@@ -46,7 +46,6 @@ export class Upstream implements Source {
   readonly #done: Promise<void>;
 
   constructor(options: Options) {
-    checkOptions(options);
     const { reportUse = true, sampleContexts = false, cacheFile, cacheWaitMs = 1000 } = options;
     const closing = this.#closing.signal;
     const events = (this.events = new Events(options.logger));

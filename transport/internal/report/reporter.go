@@ -66,6 +66,8 @@ type Reporter struct {
 	acceptsContexts atomic.Bool
 
 	statusDue chan struct{}
+	flushes   chan flush
+	stopped   chan struct{} // closes when Run no longer accepts flushes
 
 	mu               sync.Mutex // guards the fields below
 	usageSource      func() (*hoistv1.UsageBatch, bool)
@@ -78,7 +80,7 @@ type Reporter struct {
 
 // New returns a Reporter that sends nothing until Run is called.
 func New(cfg Config) *Reporter {
-	r := &Reporter{cfg: cfg, client: cfg.Identity.clientInfo(), statusDue: make(chan struct{}, 1)}
+	r := &Reporter{cfg: cfg, client: cfg.Identity.clientInfo(), statusDue: make(chan struct{}, 1), flushes: make(chan flush), stopped: make(chan struct{})}
 	if cfg.SampleContexts {
 		r.counter.SampleContexts()
 	}
@@ -154,7 +156,7 @@ func (r *Reporter) Run(ctx context.Context) {
 	if r.cfg.Identity.Edge {
 		interval = edgeInterval
 	}
-	for sleep(ctx, interval-rand.N(interval/5)) {
+	for r.awaitReport(ctx, interval-rand.N(interval/5), usage) {
 		if r.hasDownstream() {
 			r.ReportStatus()
 		}
@@ -162,6 +164,7 @@ func (r *Reporter) Run(ctx context.Context) {
 			r.logFailure(usage.sendPeriodic(sending, upstreams[0]))
 		}
 	}
+	close(r.stopped)
 	wg.Wait()
 
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
@@ -184,13 +187,40 @@ func (r *Reporter) logFailure(err error) {
 	}
 }
 
-// sleep waits for d, and reports false if ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+// flush is a call of Flush, which Run executes because it owns the outstanding batch.
+type flush struct {
+	ctx  context.Context
+	done chan<- error
+}
+
+// Flush sends the pending usage now. It does nothing before the first progress mark, or after Run has begun its final report.
+func (r *Reporter) Flush(ctx context.Context) error {
+	if r == nil || !r.marked.Load() {
+		return nil
 	}
-	return ctx.Err() == nil
+	done := make(chan error, 1)
+	select {
+	case r.flushes <- flush{ctx, done}:
+		return <-done
+	case <-r.stopped:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// awaitReport executes flushes for the duration d, and reports false if ctx has ended.
+func (r *Reporter) awaitReport(ctx context.Context, d time.Duration, usage *usageSender) bool {
+	for due := time.After(d); ; {
+		select {
+		case f := <-r.flushes:
+			f.done <- usage.send(f.ctx, r.cfg.Upstreams()[0], false)
+		case <-due:
+			return ctx.Err() == nil
+		case <-ctx.Done():
+			return false
+		}
+	}
 }
 
 func (r *Reporter) hasDownstream() bool { return locked(r, &r.downstreamSource) != nil }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -143,7 +144,21 @@ func (e *evalOptions) buildContext(cmd *cobra.Command) (*structpb.Struct, error)
 		}
 		evalContext.Fields[name] = value
 	}
+	for _, name := range slices.Sorted(maps.Keys(evalContext.GetFields())) {
+		if hasLongInteger(evalContext.GetFields()[name]) {
+			return nil, failure.Usage(cmd, "attribute %q is an integer beyond 2^53, which this command would round; pass it as a string, "+
+				"such as -c %s:string=ID. Splits and segments treat both alike", name, name)
+		}
+	}
 	return evalContext, nil
+}
+
+// hasLongInteger reports whether v contains a number in the range of 64-bit IDs. The API carries numbers as float64, so it has lost digits.
+func hasLongInteger(v *structpb.Value) bool {
+	if size := math.Abs(v.GetNumberValue()); size >= 1<<53 && size < 1e20 {
+		return true
+	}
+	return slices.ContainsFunc(slices.AppendSeq(slices.Clone(v.GetListValue().GetValues()), maps.Values(v.GetStructValue().GetFields())), hasLongInteger)
 }
 
 // parsePair reads name=value or name:type=value.

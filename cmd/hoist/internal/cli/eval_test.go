@@ -52,6 +52,7 @@ func TestEval_ExplainShowsEveryStep(t *testing.T) {
 
 	got = mustRun(t, "eval", "buy-button", "-c", "targetingKey=user-1", "--explain")
 	require.Contains(t, got, `salt "buy-button/default"`)
+	mustFail(t, failure.ExitUsage, "-c account:string=ID", "eval", "-c", "account=1234567890123456789")
 	mustFail(t, failure.ExitUsage, "--explain needs a KEY", "eval", "--explain")
 }
 

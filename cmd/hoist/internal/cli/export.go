@@ -29,13 +29,25 @@ func Export(a *command.App) *cobra.Command {
 		Use: "export", Annotations: command.Subject("ENV", "env"), Short: "Export all flags of an environment in the format that apply reads",
 		Long: `Print all flags, segments and templates of an environment, or write them to a file or folder. A CloudBees tree is written to a folder, one file per flag,
 and a flag that already has a file stays in that file. Anything that the CloudBees format cannot express is reported with its flag and field,
-and nothing is written unless --skip-invalid is set.`,
+and nothing is written unless --skip-invalid is set.
+
+--format sdk writes the file from which SDKs evaluate in offline mode. It holds what is served now, including kills and rollouts.`,
 		Example: "  hoist export > flags.yaml\n  hoist export -e production -o json\n" +
-			"  hoist export -f tree --format cloudbees --prune", Args: command.Takes(),
+			"  hoist export -f tree --format cloudbees --prune\n  hoist export --format sdk -f flags.json", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			n, err := a.Connect()
 			if err != nil {
 				return err
+			}
+			if src.Format == formatSDK {
+				if prune || src.SkipInvalid || cmd.Flags().Changed("hash") || cmd.Flags().Changed("attribute") || cmd.Flags().Changed("output") && a.Output != "json" {
+					return failure.Usage(cmd, "--format sdk always writes JSON, and takes none of the options for CloudBees trees")
+				}
+				out, err := encodeSDKFile(cmd.Context(), a, n)
+				if err != nil {
+					return err
+				}
+				return writeExport(a, src.Path, "flags.json", out)
 			}
 			content, err := flagfiles.Declared(cmd.Context(), a, n)
 			if err != nil {
@@ -56,6 +68,7 @@ and nothing is written unless --skip-invalid is set.`,
 	}
 	src.AddFlags(c)
 	c.Flags().Lookup("file").Usage = "file or folder to write; required for a CloudBees tree"
+	c.Flags().Lookup("format").Usage = "hoist, cloudbees for a CloudBees/Rollout tree, or sdk for the offline mode of SDKs"
 	c.Flags().BoolVar(&prune, "prune", false, "cloudbees: delete the files of flags and groups that no longer exist")
 	return a.Printing(a.Scoped(c), "yaml", "json")
 }
@@ -69,13 +82,17 @@ func exportNative(a *command.App, src *flagfiles.Source, content fsm.Content) er
 	if err != nil {
 		return err
 	}
-	if src.Path == "" || src.Path == "-" {
-		_, err = a.Stdout.Write(out)
+	return writeExport(a, src.Path, "flags."+a.Output, out)
+}
+
+// writeExport writes out to standard output, to the file called name, or to defaultName in that folder.
+func writeExport(a *command.App, name, defaultName string, out []byte) error {
+	if name == "" || name == "-" {
+		_, err := a.Stdout.Write(out)
 		return err
 	}
-	name := src.Path
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		name = filepath.Join(name, "flags."+a.Output)
+		name = filepath.Join(name, defaultName)
 	}
 	if err := os.WriteFile(name, out, 0o644); err != nil {
 		return failure.New("another file", "%v", err)

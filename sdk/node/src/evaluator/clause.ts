@@ -1,6 +1,7 @@
-import { isScalar, plain, selector, type Selector } from "./context.js";
+import { isScalar, plain, selector, typeName, type Selector } from "./context.js";
 import { members, reject, textValues, type Clause } from "./definition.js";
 import { matcher, type Matcher } from "./matchers.js";
+import { bucketsLongIds } from "./profiles.js";
 import type { Scope } from "./scope.js";
 
 /** The compiled clauses of a rule. */
@@ -53,7 +54,7 @@ function comparison(clause: Clause, references: string[]): Comparison {
       return hasType(selector(clause.attribute), textValues(clause));
   }
   const [find, matches] = [selector(clause.attribute), matcher(clause)];
-  return clause.as === "size" ? hasSize(find, matches) : compares(find, matches, clause.scalar);
+  return clause.as === "size" ? hasSize(find, matches) : compares(find, matches, clause);
 }
 
 function inSegments(keys: string[], references: string[]): Comparison {
@@ -88,7 +89,7 @@ function exists(find: Selector): Comparison {
 function hasType(find: Selector, types: string[]): Comparison {
   return ({ context }) => {
     const value = find(context);
-    return value === undefined ? undefined : types.includes(Array.isArray(value) ? "list" : typeof value);
+    return value === undefined ? undefined : types.includes(typeName(value));
   };
 }
 
@@ -99,20 +100,23 @@ function hasSize(find: Selector, matches: Matcher): Comparison {
   };
 }
 
-function compares(find: Selector, matches: Matcher, onlyScalars = false): Comparison {
+function compares(find: Selector, matches: Matcher, { operator, hash, coerce = false, scalar = false }: Clause): Comparison {
+  const takesLongIds = coerce || (operator === "share" && bucketsLongIds(hash));
   return ({ context }) => {
     const value = find(context);
     if (isScalar(value)) return matches(value);
-    return Array.isArray(value) && !onlyScalars ? matchesAny(value, matches) : undefined;
+    if (typeof value === "bigint") return takesLongIds ? matches(String(value)) : undefined;
+    return Array.isArray(value) && !scalar ? matchesAny(value, matches, coerce) : undefined;
   };
 }
 
 /** Returns whether any element matches, or undefined if no element is usable. */
-function matchesAny(list: unknown[], matches: Matcher): boolean | undefined {
+function matchesAny(list: unknown[], matches: Matcher, coerce: boolean): boolean | undefined {
   let found: boolean | undefined;
   for (let i = 0; i < list.length && !found; i++) {
     const element = plain(list[i]);
     if (isScalar(element)) found = matches(element) ?? found;
+    else if (coerce && typeof element === "bigint") found = matches(String(element)) ?? found;
   }
   return found;
 }

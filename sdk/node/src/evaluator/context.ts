@@ -13,6 +13,9 @@ export type Selector = (context: Context) => unknown;
 /** The default attribute of splits and segments. */
 export const TARGETING_KEY = "targetingKey";
 
+/** A long ID has at most 20 digits. */
+const ID_LIMIT = 10n ** 20n;
+
 const NO_OBJECT = failure("INVALID_CONTEXT", 'the context must be a plain object such as { targetingKey: "user-1" }');
 const NO_STRING = failure("INVALID_CONTEXT", "targetingKey must be a string");
 
@@ -52,15 +55,21 @@ function member(object: Context, name: string): unknown {
   return Object.hasOwn(object, name) ? plain(object[name]) : undefined;
 }
 
-/** Returns the value as JSON would encode it, so a Date becomes a string. */
+/** Returns the value as JSON would encode it, so a Date becomes a string. A bigint remains only if it is a long ID, which is exact. */
 export function plain(value: unknown): unknown {
   if (typeof value === "string") return value;
   if (typeof value === "object") {
     const object = value as { toJSON?: () => unknown } | null;
     return (typeof object?.toJSON === "function" ? object.toJSON() : object) ?? undefined;
   }
-  if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : NaN;
+  if (typeof value === "bigint")
+    return Number.isSafeInteger(Number(value)) ? Number(value) : -ID_LIMIT < value && value < ID_LIMIT ? value : NaN;
   return typeof value === "function" || typeof value === "symbol" ? undefined : value;
+}
+
+/** Returns the JSON type of a result of `plain`, as the operator `type` calls it. */
+export function typeName(value: unknown): string {
+  return Array.isArray(value) ? "list" : typeof value === "bigint" ? "number" : typeof value;
 }
 
 /** Whether clauses can compare the value. Integers beyond 2^53 may have lost digits; from 1e21 on JSON writes them as floats. */
@@ -73,5 +82,5 @@ export function isScalar(value: unknown): value is Scalar {
 /** Returns a value as a key for splits and segments. Only integers, booleans and non-empty strings are valid keys. */
 export function keyText(value: unknown): string | undefined {
   if (typeof value === "string") return value || undefined;
-  return typeof value === "boolean" || Number.isSafeInteger(value) ? String(value) : undefined;
+  return typeof value === "boolean" || typeof value === "bigint" || Number.isSafeInteger(value) ? String(value) : undefined;
 }

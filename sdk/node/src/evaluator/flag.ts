@@ -33,6 +33,8 @@ const always = () => true;
 export class Flag {
   readonly key: string;
   readonly metadata: Readonly<Record<string, Scalar>>;
+  /** Whether browsers and apps may evaluate it. False if it is archived. */
+  readonly clientVisible: boolean;
   /** Whether it can satisfy a prerequisite: it is not a config, and is not disabled, killed or archived. */
   readonly enabled: boolean = false;
   /** The result for every context, if it does not depend on the context. */
@@ -46,6 +48,7 @@ export class Flag {
     const flag = JSON.parse(record) as FlagDefinition;
     this.key = flag.key || reject("a flag needs a key");
     this.metadata = freeze(flag.metadata ?? NO_METADATA);
+    this.clientVisible = flag.clientVisible === true && !flag.archived;
     // This precedes validation, so that a kill or disable works even if the flag has fields that this release does not know.
     if ((this.constant = switchedOff(flag))) return;
     checkFlag(flag);

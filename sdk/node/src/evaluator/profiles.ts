@@ -37,6 +37,11 @@ const PROFILES = new Map<string, Profile>([
   ["goff", { key: onlyText, hash: (text) => fnv(utf8(text)), buckets: 100_000 }],
 ]);
 
+/** Whether a hash accepts an integer beyond 2^53 as a key. The other systems would have rounded it. */
+export function bucketsLongIds(hash: string | undefined): boolean {
+  return !hash || hash === "murmur3-32" || hash === "rox-md5";
+}
+
 /** Compiles a profile. Two of them may name their number of buckets, as in goff/90000. */
 export function profileBucketing(hash: string, salt: string): Bucketing {
   const [, name = hash, count] = /^(unleash-variants|goff)\/([1-9]\d*)$/.exec(hash) ?? [];
@@ -45,7 +50,7 @@ export function profileBucketing(hash: string, salt: string): Bucketing {
   const at = salt.lastIndexOf(KEY_MARK);
   const [prefix, suffix] = at < 0 ? [salt, ""] : [salt.slice(0, at), salt.slice(at + KEY_MARK.length)];
   return (value) => {
-    const key = isScalar(value) ? profile.key(value) : undefined;
+    const key = isScalar(value) ? profile.key(value) : bucketsLongIds(name) ? keyText(value) : undefined;
     if (key === undefined) return undefined;
     const sum = profile.hash(prefix + key + suffix, salt, key);
     // Map a bucket to the middle of its part of the hash space, so that a rounded boundary still separates the same two buckets.

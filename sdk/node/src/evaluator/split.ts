@@ -53,7 +53,10 @@ export class Splitter {
 
 function lacking(by: string): Result {
   if (by === TARGETING_KEY || by === `/${TARGETING_KEY}`) return NO_KEY;
-  return failure("INVALID_CONTEXT", `a split decides this flag and the context lacks ${JSON.stringify(by)}`);
+  return failure(
+    "INVALID_CONTEXT",
+    `a split decides this flag and ${JSON.stringify(by)} is missing or is not a string, safe integer or bigint`,
+  );
 }
 
 /** Returns the ranges in hash order. Without stored ranges, uses the layout that a server would first assign. */

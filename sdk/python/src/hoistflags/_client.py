@@ -20,10 +20,11 @@ from ._connect import Server, disown_calls
 from ._evaluator import Context, scalar
 from ._events import Observer, Subscription, stream
 from ._follower import Follower
-from ._getters import Getters, Hook, WhenStale, context_problem, is_plain_function
+from ._getters import ContextLike, Getters, Hook, WhenStale, context_of, context_problem, is_plain_function
 from ._identity import identify
 from ._json import Fields
 from ._live import Event, Live, Status, log
+from ._offline import read_offline_file
 from ._reporter import Reporter
 from ._start import Start
 from ._status import Session
@@ -83,14 +84,15 @@ class Client(Getters):
 
     def __init__(
         self,
-        addr: str | Iterable[str],
+        addr: str | Iterable[str] | None = None,
         *,
         token: str | None = None,
         tenant: str | None = None,
         environment: str | None = None,
         cache_file: str | os.PathLike[str] | None = None,
+        offline_file: str | os.PathLike[str] | None = None,
         cache_wait: float = 1,
-        stale_after: float = 15,
+        stale_after: float | None = None,
         when_stale: WhenStale = "serve",
         hooks: Iterable[Hook] = (),
         application: str | None = None,
@@ -109,9 +111,10 @@ class Client(Getters):
             tenant: needed only if the token is valid in several tenants.
             environment: defaults to the token's environment.
             cache_file: stores the last known flags, so that the application can start while no server responds.
+            offline_file: instead of addr, a file from `hoist export --format sdk`. The client never connects, and discards events.
             cache_wait: seconds that wait_ready and ready wait for a server before they fall back to the cache file; 0 for none.
                 They do not wait once every address has refused the connection.
-            stale_after: the age in seconds at which data counts as stale, at least 5.
+            stale_after: the age in seconds at which data counts as stale, at least 5. The default is 15, and no limit for offline_file.
             when_stale: what getters return for stale data: the last known value ("serve"), your "default", or your default with an "error".
             hooks: called after every evaluation, in the caller's thread; they must not block.
             application: names this application in usage reports and lists of clients. The default is $HOIST_APPLICATION, then
@@ -125,12 +128,17 @@ class Client(Getters):
                 declare it as their covariate or breakdown.
             tls: for https:// with a private CA or a client certificate.
         """
+        if stale_after is None:
+            stale_after = 15 if offline_file is None else math.inf
         if not (isinstance(stale_after, (int, float)) and stale_after >= _LEAST_STALE_AFTER):
             raise ValueError(f"stale_after must be a number of seconds, at least {_LEAST_STALE_AFTER}, not {stale_after!r}")
         if tls is not None and not isinstance(tls, ssl.SSLContext):
             raise ValueError("tls must be an SSLContext, such as ssl.create_default_context(cafile='ca.pem')")
-        if cache_file is not None and not isinstance(cache_file, (str, os.PathLike)):
-            raise ValueError(f"cache_file must be a path such as '/var/lib/shop/flags', not {cache_file!r}")
+        for name, path in {"cache_file": cache_file, "offline_file": offline_file}.items():
+            if path is not None and not isinstance(path, (str, os.PathLike)):
+                raise ValueError(f"{name} must be a path such as '/var/lib/shop/flags', not {path!r}")
+        if offline_file is not None and (addr or cache_file):
+            raise ValueError("offline_file cannot be combined with addr or cache_file")
         if isinstance(cache_wait, bool) or not (isinstance(cache_wait, (int, float)) and cache_wait >= 0):
             raise ValueError(f"invalid cache_wait {cache_wait!r}: expected a number of seconds, 0 or more")
         for name, value in {"report_use": report_use, "sample_contexts": sample_contexts}.items():
@@ -139,9 +147,13 @@ class Client(Getters):
         identity = identify(application, application_version, instance)
         attributes = check_attribute_names(exposure_attributes)
         token, tenant, environment = _header("token", token), _header("tenant", tenant), _header("environment", environment)
+        live = Live(stale_after)
+        if offline_file is not None:
+            live.publish(read_offline_file(offline_file, environment))
+            self._setup(live, None, when_stale, hooks)
+            return
         headers = {"Authorization": token and f"Bearer {token}", "X-Tenant-ID": tenant, "X-Hoist-Environment": environment}
         servers = [Server(address, {name: text for name, text in headers.items() if text}, tls) for address in _addresses(addr)]
-        live = Live(stale_after)
         cache = Cache(live, cache_file, tenant, environment, token) if cache_file else None
         start = Start(live, cache, cache_wait) if cache else None
         self._setup(live, _Source(servers, cache, start, identity if report_use else None, sample_contexts, attributes), when_stale, hooks)
@@ -200,6 +212,8 @@ class Client(Getters):
         frames on the old one may have waited in a buffer. After NotReadyError, getters continue with the last known flags.
         """
         if not self._source:
+            if error := self._live.state.error:
+                raise NotReadyError(f"flags are not current: {error}")
             return
         live, threads = self._live, self._threads
         request = threads.follower.request_confirmation() if threads else math.inf
@@ -238,20 +252,23 @@ class Client(Getters):
         """Like subscribe, for `async for`. It ends when the client is closed."""
         return stream(Observer(self._live))
 
-    def track(self, event: str, context: Context, value: float = 0) -> None:
+    def track(self, event: str, context: ContextLike, value: float = 0) -> None:
         """Report an outcome for experiments, dated now. It never blocks or raises; events are sent within a second."""
         try:
             if not event or not isinstance(event, str):
                 raise ValueError("the event must be a name such as 'purchase'")
             if not isinstance(number := scalar(value), float):
                 raise ValueError(f"the value must be a finite number, not {value!r:.40}")
-            if problem := context_problem(context):
+            about = context_of(context)
+            if problem := context_problem(None if context is None else about):
                 raise ValueError(problem)
-            self._track(event, context, number)
+            self._track(event, about, number)
         except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
             self._live.warn(f"track {event!r:.80}", f"event {event!r:.80} is not reported: {error}", limited=True)
 
     def _track(self, event: str, context: Context, value: float) -> None:
+        if not self._source:  # offline
+            return
         if not (reporter := self._reporter):
             raise ValueError("the client is closed")
         reporter.track(event, context, value)

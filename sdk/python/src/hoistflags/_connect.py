@@ -8,7 +8,7 @@ import socket
 import ssl
 import struct
 import urllib.request
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import closing, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from ipaddress import ip_address
@@ -118,8 +118,8 @@ class Stream:
         self._connection = self._server.post(self._procedure, self._CONTENT_TYPE, _ENVELOPE.pack(0, len(body)) + body, self._timeout)
         self._socket: socket.socket = self._connection.sock
 
-    def messages(self, silence: float) -> Generator[Fields, None, None]:
-        """Yield messages until the stream ends. After the response begins, `silence` seconds without data raise TimeoutError."""
+    def messages(self, silence: Callable[[], float]) -> Generator[Fields, None, None]:
+        """Yield messages until the stream ends. After the response begins, `silence()` seconds without data raise TimeoutError."""
         while not self._interrupted:  # an interrupt may have reached the previous connection
             try:
                 yield from self._receive(silence)
@@ -132,11 +132,11 @@ class Stream:
             self.close()
             self._open()
 
-    def _receive(self, silence: float) -> Generator[Fields, None, None]:
+    def _receive(self, silence: Callable[[], float]) -> Generator[Fields, None, None]:
         with self._connection.getresponse() as response:
             _check(response, self._CONTENT_TYPE)
-            self._socket.settimeout(silence)
             while True:
+                self._socket.settimeout(silence())
                 flags, size = _ENVELOPE.unpack(_read(response, _ENVELOPE.size))
                 if flags not in (0, _END_OF_STREAM) or size > _MAX_MESSAGE:
                     raise ValueError("the response is not a hoist stream")

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from typing import TypeAlias
 
 from ._evaluator import TARGETING_KEY, Context, scalar, utf8
-from ._evaluator.values import LISTS, type_name
+from ._evaluator.values import as_list, as_mapping, long_integer, type_name
 from ._json import Fields
 
 # The limits are those of ApplicationUsage in sync.proto, except that JSON fits fewer counts into a request.
@@ -135,7 +135,11 @@ class _Interval:
 
 def _plain(value: object) -> object:
     """Convert a value that json does not know, as the evaluator does."""
-    return dict(value) if isinstance(value, Mapping) else list(value) if isinstance(value, LISTS) else scalar(value)
+    if (members := as_mapping(value)) is not None:
+        return dict(members)
+    if (elements := as_list(value)) is not None:
+        return list(elements)
+    return int(digits) if (digits := long_integer(value)) else scalar(value)
 
 
 def clip(text: str, limit: int) -> str:

@@ -1,6 +1,7 @@
 """Keeps one stream open, fails over between servers, and publishes the received state."""
 
 import logging
+import math
 import socket
 import threading
 import time
@@ -17,7 +18,8 @@ from ._status import Confirmer, Session
 
 # All in seconds.
 SILENCE = 15.0  # a connection without a frame for this long is dead; servers send one every 2 s
-FIRST_ANSWER = 5.0  # the timeout after a go-away and while addresses are untried, so that one dead host cannot exhaust the startup
+FIRST_ANSWER = 5.0  # the timeout until the first progress mark, so that a dead host or a buffering proxy cannot exhaust the startup
+UNBUFFERED_LEAD = 0.5  # servers end a poll after 1 s; if its first progress mark arrives this much earlier, nothing buffers the response
 FIRST_PAUSE = 0.5
 LONGEST_PAUSE = 30.0
 
@@ -43,6 +45,9 @@ class Follower:
         self._stopped = Stop()
         self._publishing = threading.RLock()  # nothing is published once stop has returned
         self._failures = self._refusals = 0
+        self._polling = False  # the next request is a poll: a stream that the server ends, which makes a buffering proxy deliver it
+        self._buffered_polls = 0  # consecutive polls that arrived all at once
+        self._first_mark = math.inf  # when the first progress mark of the open stream arrived
         self._logged: set[str] = set()  # the error kinds that were logged since the last success
 
     def upstream(self) -> Server:
@@ -57,6 +62,7 @@ class Follower:
         """Keep a stream open until stop is called."""
         # With gevent, wait yields. The child of a fork must not connect before gevent has reset its event loop.
         while not self._stopped.wait(0):
+            polled = self._polling
             try:
                 pause = self._follow()
             except Exception as error:  # noqa: BLE001 - whatever a server sends, this thread must survive to receive the next kill
@@ -64,9 +70,10 @@ class Follower:
                     continue
                 untried = self._live.starting and self._failures < len(self._servers) - 1
                 pause = 0 if untried else backoff(self._failures)  # try every address before the cache wait ends
-                self._lost(error)
+                self._lost(self._diagnose(error))
             if not self._stopped.is_set():  # when stopping, keep the server that worked for the final reports
-                self._servers = self._servers[1:] + self._servers[:1]
+                if not polled or self._failures or self._live.state.age > SILENCE:  # a poll ends without a reason to leave its server
+                    self._servers = self._servers[1:] + self._servers[:1]
                 self._wake.wait(pause)
 
     def stop(self) -> None:
@@ -100,7 +107,7 @@ class Follower:
     def _follow(self) -> float:
         """Read one stream until the client should switch servers, and return the delay before reconnecting."""
         served, began = self._live.state, time.monotonic()
-        self._assembly = Assembly(served)
+        self._assembly, self._first_mark, poll = Assembly(served), math.inf, self._polling
         with self._publishing:
             self._covered, self._confirmed, self._superseded = self._requests, None, None
             self._wake.clear()
@@ -110,27 +117,48 @@ class Follower:
             request["client"] = self._session.client
         if (last := served.snapshot).epoch:
             request["lastChange"] = {"epoch": last.epoch, "revision": str(last.revision), "changedAt": str(last.changed_at)}
-        hurried = self._live.state.connected or self._failures < len(self._servers) - 1
+        if poll:
+            request["poll"] = True
+        hurried = not poll or self._live.state.connected or self._failures < len(self._servers) - 1
         self._stream = Stream(self.upstream(), "SyncService/Follow", request, FIRST_ANSWER if hurried else SILENCE)
         confirmer = self._session and Confirmer(self._session, self.upstream())
-        with closing(self._stream), closing(self._stream.messages(SILENCE)) as frames, closing(confirmer) if confirmer else nullcontext():
+        messages = self._stream.messages(lambda: SILENCE if poll or self._first_mark < math.inf else FIRST_ANSWER)
+        with closing(self._stream), closing(messages) as frames, closing(confirmer) if confirmer else nullcontext():
             if self._stopped.is_set():  # stop was called while there was no stream to interrupt
                 return 0
             for frame in frames:
+                if "progress" in frame:
+                    self._first_mark = min(self._first_mark, time.monotonic())
                 if "goAway" in frame:
+                    if poll:
+                        self._finish_poll()
                     within = whole(get(frame, "goAway", dict), "retryWithinMs") / 1000
                     return chance.uniform(0, min(LONGEST_PAUSE, within if within > 0 else FIRST_PAUSE))
                 if self._session:
                     self._session.negotiate(frame)  # before the frame is served, so that an early close sends the right final report
-                served_now = self._take(frame)
+                served_now = self._take(frame, began if poll else time.monotonic())  # a poll may have waited in a buffer
                 if confirmer:
                     confirmer.observe(frame, served_now, self._live.state.revision)
                 if len(self._servers) > 1 and time.monotonic() - began > LONGEST_PAUSE and self._live.state.age > SILENCE:
                     return backoff(0)  # the server responds but has lost its leader; another may be more current
         raise ConnectionError("the stream ended without a go-away")
 
-    def _take(self, frame: Fields) -> bool:
-        """Apply a frame, and return whether its result is served."""
+    def _diagnose(self, error: Exception) -> Exception:
+        """Switch to polling if the stream timed out before its first progress mark, and return the error to report."""
+        if not isinstance(error, TimeoutError) or self._first_mark < math.inf:
+            return error
+        self._polling = True
+        return TimeoutError("timed out: no data received; a proxy may be buffering the stream")
+
+    def _finish_poll(self) -> None:
+        """Decide after a completed poll whether to return to streaming. One buffered poll may be due to a pause of this process."""
+        self._polling = time.monotonic() - self._first_mark < UNBUFFERED_LEAD
+        self._buffered_polls = self._buffered_polls + 1 if self._polling else 0
+        if self._buffered_polls == 2:
+            log.warning("a proxy buffers the flag stream; polling every second instead")
+
+    def _take(self, frame: Fields, sent_at: float) -> bool:
+        """Apply a frame that the server sent at the given time, and return whether its result is served."""
         assembly, served = self._assembly, self._live.state
         known_at = served.known_at
         if "reset" in frame:
@@ -141,7 +169,7 @@ class Follower:
             assembly.difference(get(frame, "difference", dict))
         elif "progress" in frame:
             progress = get(frame, "progress", dict)
-            known_at = time.monotonic() - max(0, whole(progress, "ageMs")) / 1000
+            known_at = sent_at - max(0, whole(progress, "ageMs")) / 1000
             assembly.progress(progress)
         else:
             return False  # ignore frame types of later releases; the known types carry all required data

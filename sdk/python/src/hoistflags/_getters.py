@@ -2,11 +2,12 @@
 
 import inspect
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeAlias, TypeVar
+from typing import Any, ClassVar, Generic, Literal, Protocol, TypeAlias, TypeVar
 
 from . import _json
-from ._evaluator import NO_METADATA, TARGETING_KEY, Context, ErrorCode, Evaluation, Reason, Result
+from ._evaluator import NO_METADATA, TARGETING_KEY, Context, ErrorCode, Evaluation, Flag, Reason, Result, as_mapping
 from ._live import Live, State
 from ._reporter import Reporter
 
@@ -14,6 +15,19 @@ K = TypeVar("K")
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
 WhenStale: TypeAlias = Literal["serve", "default", "error"]
+
+
+class _Dataclass(Protocol):
+    __dataclass_fields__: ClassVar[dict[str, Any]]
+
+
+class _Model(Protocol):
+    @property
+    def model_fields_set(self) -> set[str]: ...
+
+
+ContextLike: TypeAlias = Context | _Dataclass | _Model
+"""A context, or a dataclass or pydantic model whose fields are the attributes."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +52,7 @@ class Details(Generic[T_co]):
 class Exposure(Details[object]):
     """One evaluation with its context, as passed to hooks."""
 
-    context: Context  # the caller's object, not a copy
+    context: Context  # the caller's mapping, not a copy; or the fields of its dataclass or model
 
 
 Hook: TypeAlias = Callable[[Exposure], object]
@@ -54,6 +68,16 @@ _UNREADABLE = _error("FLAG_NOT_FOUND", "this release of hoistflags cannot read i
 _WHEN_STALE = {"serve": None, "default": Result("DEFAULT"), "error": _error("GENERAL", "the flags are older than stale_after")}
 
 
+def context_of(given: Any) -> Context:
+    """Return the fields of a dataclass or model, whose targeting key may be called targeting_key. Return anything else as it is."""
+    if type(given) is dict:
+        return given
+    with suppress(Exception):  # a property failed; context_problem then reports the object
+        if not isinstance(given, Mapping) and (members := as_mapping(given)) is not None:
+            return {TARGETING_KEY if name == "targeting_key" else name: value for name, value in members.items()}
+    return {} if given is None else given
+
+
 def context_problem(context: object) -> str:
     """Return why a context is invalid, or an empty string if it is valid."""
     if type(context) is not dict and not isinstance(context, Mapping):
@@ -65,6 +89,17 @@ def context_problem(context: object) -> str:
 def is_plain_function(value: object) -> bool:
     """Return whether value is a synchronous callable. A coroutine would never be awaited."""
     return callable(value) and not inspect.iscoroutinefunction(value)
+
+
+def _for_client(flag: Flag, result: Result) -> dict[str, Any]:
+    """Return a result as a client token would receive it. It keeps an experiment's label, which browsers need to report exposures."""
+    if result.error_code:
+        details = "the flag has a split, but the context has no usable key for it"
+        return {"key": flag.key, "errorCode": result.error_code, "errorDetails": details}
+    value = {} if result.value is None else {"value": _json.copy(result.value)}
+    reason = "DEFAULT" if result.reason == "PREREQUISITE_FAILED" else result.reason
+    label = {"hoist.label": result.label} if result.label.startswith("experiment/") else {}
+    return {"key": flag.key, **value, "reason": reason, "variant": result.variant or "default", "metadata": {**flag.metadata, **label}}
 
 
 def _convert(value: object, kind: type) -> object:
@@ -85,55 +120,78 @@ class Getters:
         self._live, self._when_stale, self._hooks = live, _WHEN_STALE[when_stale], hooks
         self._reporter: Reporter | None = None
 
-    def boolean(self, key: str, default: bool, context: Context | None = None) -> bool:
+    def boolean(self, key: str, default: bool, context: ContextLike | None = None) -> bool:
         """Return the value of a boolean flag, or the default."""
         return self._value(bool, key, default, context)
 
-    def string(self, key: str, default: str, context: Context | None = None) -> str:
+    def string(self, key: str, default: str, context: ContextLike | None = None) -> str:
         """Return the value of a string flag, or the default."""
         return self._value(str, key, default, context)
 
-    def integer(self, key: str, default: int, context: Context | None = None) -> int:
+    def integer(self, key: str, default: int, context: ContextLike | None = None) -> int:
         """Return the value of a number flag, or the default. A value with a fraction is a type mismatch."""
         return self._value(int, key, default, context)
 
-    def number(self, key: str, default: float, context: Context | None = None) -> float:
+    def number(self, key: str, default: float, context: ContextLike | None = None) -> float:
         """Return the value of a number flag, or the default."""
         return self._value(float, key, default, context)
 
-    def object(self, key: str, default: T, context: Context | None = None) -> dict[str, Any] | T:
+    def object(self, key: str, default: T, context: ContextLike | None = None) -> dict[str, Any] | T:
         """Return a copy of the value of an object flag, or the default."""
         return self._value(dict, key, default, context)
 
-    def boolean_details(self, key: str, default: bool, context: Context | None = None) -> Details[bool]:
+    def boolean_details(self, key: str, default: bool, context: ContextLike | None = None) -> Details[bool]:
         """Like boolean, with evaluation details."""
         return self._details(bool, key, default, context)
 
-    def string_details(self, key: str, default: str, context: Context | None = None) -> Details[str]:
+    def string_details(self, key: str, default: str, context: ContextLike | None = None) -> Details[str]:
         """Like string, with evaluation details."""
         return self._details(str, key, default, context)
 
-    def integer_details(self, key: str, default: int, context: Context | None = None) -> Details[int]:
+    def integer_details(self, key: str, default: int, context: ContextLike | None = None) -> Details[int]:
         """Like integer, with evaluation details."""
         return self._details(int, key, default, context)
 
-    def number_details(self, key: str, default: float, context: Context | None = None) -> Details[float]:
+    def number_details(self, key: str, default: float, context: ContextLike | None = None) -> Details[float]:
         """Like number, with evaluation details."""
         return self._details(float, key, default, context)
 
-    def object_details(self, key: str, default: T, context: Context | None = None) -> Details[dict[str, Any] | T]:
+    def object_details(self, key: str, default: T, context: ContextLike | None = None) -> Details[dict[str, Any] | T]:
         """Like object, with evaluation details."""
         return self._details(dict, key, default, context)
 
-    def _value(self, kind: type[K], key: str, default: T, context: Context | None) -> K | T:
+    def client_flags(self, context: ContextLike | None = None) -> dict[str, Any] | None:
+        """Evaluate all client-visible flags for server-side rendering, and return the bootstrap value of the browser SDK.
+
+        The result reveals no rules. It records no exposures and calls no hooks, because the browser reports the flags that it reads. It
+        is None if no flags have arrived, when_stale withholds them, or the context is invalid; the browser then fetches the flags itself.
+        """
+        state, about = self._live.state, context_of(context)
+        snapshot = state.snapshot
+        if not snapshot.epoch or (self._when_stale and state.age > self._live.stale_after):
+            return None
+        visible = [snapshot.flags[key] for key in sorted(key for key, flag in snapshot.flags.items() if flag.client_visible)]
+        try:
+            if problem := context_problem(about):
+                raise ValueError(problem)
+            results = [(flag, flag.constant or Evaluation(snapshot, about).flag(flag)) for flag in visible]
+        except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
+            self._live.warn("client_flags", f"client_flags returns None: {error}")
+            return None
+        if (reporter := self._reporter) and reporter.counter:
+            for flag, result in results:
+                reporter.counter.count(flag.key, result.variant, about)
+        return {"flags": [_for_client(flag, result) for flag, result in results], "metadata": {"hoist.revision": snapshot.revision}}
+
+    def _value(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> K | T:
         if self._hooks:
             return self._details(kind, key, default, context).value
-        value = self._evaluate_safely(self._live.state, kind, key, context).value
+        value = self._evaluate_safely(self._live.state, kind, key, context if type(context) is dict else context_of(context)).value
         return value if isinstance(value, kind) else default
 
-    def _details(self, kind: type[K], key: str, default: T, context: Context | None) -> Details[K | T]:
-        state = self._live.state
-        result, age = self._evaluate_safely(state, kind, key, context), state.age
+    def _details(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> Details[K | T]:
+        state, about = self._live.state, context_of(context)
+        result, age = self._evaluate_safely(state, kind, key, about), state.age
         flag = state.snapshot.flags.get(key) if isinstance(key, str) and not result.error_code else None
         details: Details[K | T] = Details(
             key=key,
@@ -151,14 +209,14 @@ class Getters:
         )
         for hook in self._hooks:
             try:
-                hook(Exposure(**vars(details), context={} if context is None else context))
+                hook(Exposure(**vars(details), context=about))
             except Exception as error:  # noqa: BLE001 - getters never raise
                 self._live.warn(f"hook {id(hook)}", f"hook {hook!r} failed: {error!r}")
         return details
 
-    def _evaluate_safely(self, state: State, kind: type, key: str, context: Context | None) -> Result:
+    def _evaluate_safely(self, state: State, kind: type, key: str, context: Context) -> Result:
         try:
-            result = self._evaluate(state, kind, key, {} if context is None else context)
+            result = self._evaluate(state, kind, key, context)
         except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
             result = _error("INVALID_CONTEXT", f"the context could not be read: {error!r}") if isinstance(key, str) else _NOT_FOUND
         if (reporter := self._reporter) and reporter.counter and result is not _NOT_READY:
@@ -186,6 +244,10 @@ class Getters:
             return _error("INVALID_CONTEXT", problem)
         evaluation = None
         result = flag.constant or (evaluation := Evaluation(snapshot, context)).flag(flag)
+        if evaluation and evaluation.unsupported:
+            name, found = evaluation.unsupported
+            message = f"attribute {name!r} has the unsupported type {found}, so rules treat it as missing; convert it to a JSON value"
+            self._live.warn(message, message, limited=True)
         if (type(result.value) is not kind or kind is dict) and result.value is not None:
             if (value := _convert(result.value, kind)) is None:
                 return _error("TYPE_MISMATCH", f"it serves {type(result.value).__name__}, not {kind.__name__}; use another getter")

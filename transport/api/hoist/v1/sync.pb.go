@@ -948,7 +948,10 @@ type FollowRequest struct {
 	// real one.
 	LastChange *LastChange `protobuf:"bytes,7,opt,name=last_change,json=lastChange,proto3" json:"last_change,omitempty"`
 	// Set if the subscriber sends ClientStatus and responds to ConfirmRequest. Absent if its reporting is turned off.
-	Client        *ClientInfo `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
+	Client *ClientInfo `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
+	// The server ends the stream with GoAway after about a second, so that a proxy that buffers responses delivers it. Earlier releases
+	// ignore this field.
+	Poll          bool `protobuf:"varint,9,opt,name=poll,proto3" json:"poll,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1037,6 +1040,13 @@ func (x *FollowRequest) GetClient() *ClientInfo {
 		return x.Client
 	}
 	return nil
+}
+
+func (x *FollowRequest) GetPoll() bool {
+	if x != nil {
+		return x.Poll
+	}
+	return false
 }
 
 // LastChange is the most recent snapshot or difference that a subscriber applied. A cluster whose disks were rolled back uses
@@ -2031,7 +2041,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"<\n" +
 	"\x10ContextAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05types\x18\x02 \x03(\tR\x05types\"\xa0\x02\n" +
+	"\x05types\x18\x02 \x03(\tR\x05types\"\xb4\x02\n" +
 	"\rFollowRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -2042,7 +2052,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\fmember_edits\x18\x06 \x01(\bR\vmemberEdits\x125\n" +
 	"\vlast_change\x18\a \x01(\v2\x14.hoist.v1.LastChangeR\n" +
 	"lastChange\x12,\n" +
-	"\x06client\x18\b \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\"]\n" +
+	"\x06client\x18\b \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x12\n" +
+	"\x04poll\x18\t \x01(\bR\x04poll\"]\n" +
 	"\n" +
 	"LastChange\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +

@@ -4,7 +4,7 @@ from .clauses import segment_name
 from .definitions import FORM, NO_METADATA, ErrorCode, Flag, Reason, Result, Segment
 from .evaluate import Evaluation
 from .snapshot import Snapshot
-from .values import TARGETING_KEY, Context, Selector, as_text, key_text, scalar, utf8
+from .values import TARGETING_KEY, Context, Selector, as_mapping, as_text, key_text, scalar, utf8
 
 __all__ = [
     "FORM",
@@ -19,6 +19,7 @@ __all__ = [
     "Segment",
     "Selector",
     "Snapshot",
+    "as_mapping",
     "as_text",
     "key_text",
     "scalar",

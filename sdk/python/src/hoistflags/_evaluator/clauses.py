@@ -3,8 +3,9 @@
 from collections.abc import Iterable, Iterator
 
 from .._json import Fields, each, get, only
+from .hashes import buckets_long_ids
 from .operators import matcher_of
-from .values import LISTS, TARGETING_KEY, scalar, selector
+from .values import TARGETING_KEY, as_list, long_integer, scalar, selector
 
 _MEMBERS = {"attribute", "operator", "values", "negate", "ifMissing", "coerce", "ignoreCase", "salt", "hash", "as", "scalar", "clauses"}
 _WITHOUT_ATTRIBUTE = {"segment", "any", "all"}
@@ -15,7 +16,7 @@ _MAX_DEPTH = 8
 class Clause:
     """One compiled clause."""
 
-    __slots__ = ("_scalar", "_sized", "by", "clauses", "if_missing", "keys", "matcher", "negate", "operator")
+    __slots__ = ("_coerce", "_scalar", "_sized", "_takes_long_ids", "by", "clauses", "if_missing", "keys", "matcher", "negate", "operator")
 
     def __init__(self, fields: Fields, depth: int = 0) -> None:
         only(fields, _MEMBERS)
@@ -28,18 +29,25 @@ class Clause:
         self.by = selector(TARGETING_KEY if self.operator in _WITHOUT_ATTRIBUTE else get(fields, "attribute", str))
         self.negate, self.if_missing = get(fields, "negate", bool), get(fields, "ifMissing", bool)
         self._scalar, self._sized = get(fields, "scalar", bool), fields.get("as") == "size"
+        self._coerce = get(fields, "coerce", bool)
+        self._takes_long_ids = self._coerce or (self.operator == "share" and buckets_long_ids(get(fields, "hash", str)))
 
     def compare(self, attribute: object) -> bool | None:
         """Apply the matcher. A list matches if any element does. Return None if neither the value nor any element is usable."""
         assert self.matcher
-        if not isinstance(attribute, LISTS):
-            value = scalar(attribute)
+        if attribute is None:
+            return None
+        if (elements := as_list(attribute)) is None:
+            if (value := scalar(attribute)) is None and self._takes_long_ids:
+                value = long_integer(attribute) or None
             return None if value is None or self._sized else self.matcher(value)
         if self._sized:
-            return self.matcher(float(len(attribute)))
+            return self.matcher(float(len(elements)))
         found = None
-        for element in () if self._scalar else attribute:
-            if (value := scalar(element)) is not None and (fits := self.matcher(value)) is not None:
+        for element in () if self._scalar else elements:
+            if (value := scalar(element)) is None and self._coerce:
+                value = long_integer(element) or None
+            if value is not None and (fits := self.matcher(value)) is not None:
                 if fits:
                     return True
                 found = False

@@ -20,8 +20,21 @@ ErrorCode: TypeAlias = Literal[
     "FLAG_NOT_FOUND", "TARGETING_KEY_MISSING", "INVALID_CONTEXT", "TYPE_MISMATCH", "PROVIDER_NOT_READY", "GENERAL"
 ]
 
-_UNUSED = {"name", "description", "owner", "tags", "annotations", "temporary", "expires", "clientVisible", "type"}
-_FLAG = {"key", "kind", "metadata", "archived", "value", "enabled", "variants", "off", "prerequisites", "rules", "default"} | _UNUSED
+_UNUSED = {"name", "description", "owner", "tags", "annotations", "temporary", "expires", "type"}
+_FLAG = {
+    "key",
+    "kind",
+    "metadata",
+    "archived",
+    "clientVisible",
+    "value",
+    "enabled",
+    "variants",
+    "off",
+    "prerequisites",
+    "rules",
+    "default",
+} | _UNUSED
 _SEGMENT = {"key", "name", "description", "annotations", "by", "include", "exclude", "rules"}
 _RULE = {"id", "description", "if", "then"}
 _SERVE = {"variant", "split", "label"}
@@ -93,7 +106,9 @@ class Split:
     def lacking(self) -> Result:
         """Return the error for a context without a key."""
         code: ErrorCode = "TARGETING_KEY_MISSING" if self.by.name == TARGETING_KEY and not self.by.steps else "INVALID_CONTEXT"
-        return Result("ERROR", error_code=code, error=f"a split decides this flag; add {self.by.reference!r} to the context")
+        return Result(
+            "ERROR", error_code=code, error=f"a split decides this flag; add {self.by.reference!r} to the context, as a str or int"
+        )
 
 
 def _pieces(split: Fields) -> list[tuple[int, str]]:
@@ -113,12 +128,26 @@ def _pieces(split: Fields) -> list[tuple[int, str]]:
 class Flag:
     """A compiled flag."""
 
-    __slots__ = ("archived", "constant", "default", "enabled", "key", "metadata", "prerequisites", "record", "references", "rules", "unmet")
+    __slots__ = (
+        "archived",
+        "client_visible",
+        "constant",
+        "default",
+        "enabled",
+        "key",
+        "metadata",
+        "prerequisites",
+        "record",
+        "references",
+        "rules",
+        "unmet",
+    )
 
     def __init__(self, record: bytes) -> None:
         fields = parse(record)
         only(fields, _FLAG)
         self.record, self.key, self.archived = record, get(fields, "key", str), get(fields, "archived", bool)
+        self.client_visible = get(fields, "clientVisible", bool) and not self.archived
         metadata = get(fields, "metadata", dict)
         self.metadata: Mapping[str, Scalar] = MappingProxyType(metadata) if metadata else NO_METADATA
         self.enabled = False  # whether it can satisfy a prerequisite: enabled and not killed

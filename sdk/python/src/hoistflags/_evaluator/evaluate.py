@@ -3,7 +3,7 @@
 from .clauses import Clause
 from .definitions import Flag, Result, Segment
 from .snapshot import Snapshot
-from .values import LISTS, Context, key_text, type_name
+from .values import Context, as_list, key_text, type_name
 
 # Servers reject cycles and deep chains. Beyond these limits, a prerequisite is unmet and a context is not a segment member.
 _MAX_FLAG_DEPTH = 8
@@ -17,11 +17,12 @@ class Evaluation:
     `depth` is the prerequisite nesting depth of the current flag, and `level` the segment nesting depth of a clause.
     """
 
-    __slots__ = ("_context", "_snapshot", "_visits", "prerequisites")
+    __slots__ = ("_context", "_snapshot", "_visits", "prerequisites", "unsupported")
 
     def __init__(self, snapshot: Snapshot, context: Context) -> None:
         self._snapshot, self._context, self._visits = snapshot, context, 0
         self.prerequisites: tuple[tuple[Flag, Result], ...] = ()  # evaluated prerequisites whose result has a label
+        self.unsupported: tuple[str, str] | None = None  # the name and type of an attribute that has no JSON equivalent
 
     def flag(self, flag: Flag, depth: int = 0) -> Result:
         """Return what a flag serves."""
@@ -54,12 +55,19 @@ class Evaluation:
             if matcher := clause.matcher:
                 value = clause.by.find(self._context)
                 found = matcher(value) if type(value) is str else clause.compare(value)
+                if found is None and value is not None:
+                    self._check_type(clause.by.reference, value)
             else:
                 found = self._relation(clause, depth, level)
             # negate does not apply to a missing or unusable attribute.
             if not (clause.if_missing if found is None else found is not clause.negate):
                 return False
         return True
+
+    def _check_type(self, name: str, value: object) -> None:
+        for element in as_list(value) or (value,):
+            if element is not None and not type_name(element):
+                self.unsupported = name, type(element).__name__
 
     def _relation(self, clause: Clause, depth: int, level: int) -> bool | None:
         if clause.operator == "segment":
@@ -78,17 +86,19 @@ class Evaluation:
             return value is not None
         if clause.operator == "type":
             return name in clause.keys if (name := type_name(value)) else None
-        if not isinstance(value, LISTS):
+        if (items := as_list(value)) is None:
             return None
         # Clauses inside `some` see one list element, as the attribute `item`.
-        return any(Evaluation(self._snapshot, {"item": item})._match(clause.clauses, depth, level) for item in value if item is not None)
+        return any(Evaluation(self._snapshot, {"item": item})._match(clause.clauses, depth, level) for item in items if item is not None)
 
     def _is_member(self, segment: Segment | None, depth: int, level: int) -> bool:
         if segment is None or level >= _MAX_SEGMENT_DEPTH or not self._visit():
             return False
-        if key := key_text(segment.by.find(self._context)):
+        if key := key_text(value := segment.by.find(self._context)):
             if segment.includes(key):
                 return True
             if key in segment.exclude:
                 return False
+        elif value is not None:
+            self._check_type(segment.by.reference, value)
         return any(self._match(clauses, depth, level + 1) for clauses in segment.rules)

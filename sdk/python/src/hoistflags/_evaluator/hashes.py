@@ -28,6 +28,11 @@ def salted(name: str, salt: str) -> Hash:
     return _own(utf8(salt)) if name in ("", "murmur3-32") else _imported(name, utf8(salt))
 
 
+def buckets_long_ids(name: str) -> bool:
+    """Return whether a hash accepts an integer beyond 2^53 as a key. The other systems would have rounded it."""
+    return name in ("", "murmur3-32", "rox-md5")
+
+
 def _own(salt: bytes) -> Hash:
     prefix = len(salt).to_bytes(4, "little") + salt
 
@@ -46,7 +51,9 @@ def _imported(full_name: str, salt: bytes) -> Hash:
     buckets = int(count) if counted else profile.buckets
 
     def place(attribute: object) -> int | None:
-        if (value := scalar(attribute)) is None or (key := profile.key(value)) is None:
+        if (value := scalar(attribute)) is None and buckets_long_ids(name):
+            value = key_text(attribute)
+        if value is None or (key := profile.key(value)) is None:
             return None
         number = profile.hash(hashed(utf8(key)))
         # Map a bucket to the middle of its part of the hash space, so that a rounded boundary still separates the same two buckets.

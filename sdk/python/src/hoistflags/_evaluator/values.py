@@ -3,13 +3,14 @@
 import math
 import re
 from collections.abc import Mapping
+from dataclasses import fields, is_dataclass
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from enum import Enum
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv6Address
 from numbers import Integral, Real
-from typing import TypeAlias
+from typing import Any, TypeAlias
 from uuid import UUID
 
 Context: TypeAlias = Mapping[str, object]
@@ -20,6 +21,7 @@ Scalar: TypeAlias = str | bool | float
 TARGETING_KEY = "targetingKey"
 LISTS = (list, tuple, set, frozenset)
 MAX_SAFE_INTEGER = 2**53 - 1
+_ID_LIMIT = 10**20  # a long ID has at most 20 digits
 
 
 class Selector:
@@ -37,11 +39,42 @@ class Selector:
         """Return the attribute, or None."""
         value = context.get(self.name)
         for step in self.steps:
-            value = value.get(step) if isinstance(value, Mapping) else None
+            value = members.get(step) if (members := as_mapping(value)) else None
         return value
 
 
 selector = lru_cache(maxsize=1024)(Selector)  # thousands of flags reference the same few attributes
+
+
+def as_mapping(value: object) -> Context | None:
+    """Return a mapping, or the fields of a dataclass or pydantic model. Return None for any other value."""
+    if isinstance(value, Mapping):
+        return value
+    if isinstance(value, type):
+        return None
+    if is_dataclass(value):
+        return {field.name: getattr(value, field.name, None) for field in fields(value)}
+    model: Any = value
+    return dict(model) if hasattr(value, "__pydantic_fields_set__") or hasattr(value, "__fields_set__") else None
+
+
+def as_list(value: object) -> "list[object] | tuple[object, ...] | set[object] | frozenset[object] | None":
+    """Return a collection, or the elements of a numpy array. Return None for any other value."""
+    if isinstance(value, LISTS):
+        return value
+    array: Any = value
+    return list(array) if _is_numpy(value) and getattr(value, "ndim", 0) > 0 else None
+
+
+def _is_numpy(value: object) -> bool:
+    return type(value).__module__ == "numpy"
+
+
+def long_integer(value: object) -> str:
+    """Return the decimal text of an ID that is too large to compare, or an empty string for any other value."""
+    if type(value) is not int:
+        value = _as_json(value)
+    return str(value) if type(value) is int and MAX_SAFE_INTEGER < abs(value) < _ID_LIMIT else ""
 
 
 def scalar(value: object) -> Scalar | None:
@@ -70,10 +103,18 @@ def _as_json(value: object) -> object:
     if isinstance(value, date):
         return f"{value.isoformat()}T00:00:00Z"
     if isinstance(value, Decimal):
-        return parse_number(str(value))
+        return int(value) if value.as_tuple().exponent == 0 else parse_number(str(value))
+    if _is_numpy(value) and getattr(value, "ndim", None) == 0:
+        found: Any = value
+        return _as_json_item((found.astype("datetime64[us]") if found.dtype.kind == "M" else found).item())
     if isinstance(value, Integral):
         return int(value)
     return float(value) if isinstance(value, Real) else None
+
+
+def _as_json_item(item: object) -> object:
+    """Convert the Python value of a numpy scalar. A long double has none, and remains a numpy scalar."""
+    return item if isinstance(item, bool) else None if _is_numpy(item) else _as_json(item)
 
 
 def type_name(value: object) -> str | None:
@@ -81,7 +122,9 @@ def type_name(value: object) -> str | None:
     for kind, name in ((bool, "boolean"), (str, "string"), ((int, float), "number"), (LISTS, "list"), (Mapping, "object")):
         if isinstance(value, kind):
             return name
-    return None if value is None else type_name(_as_json(value))
+    if value is None:
+        return None
+    return "object" if as_mapping(value) is not None else "list" if as_list(value) is not None else type_name(_as_json(value))
 
 
 def is_whole(number: float) -> bool:
@@ -109,9 +152,9 @@ def key_text(value: object) -> str:
     if type(value) is str:
         return value
     found = scalar(value)
-    if found is None or (isinstance(found, float) and not is_whole(found)):
-        return ""
-    return as_text(found)
+    if found is None:
+        return long_integer(value)
+    return "" if isinstance(found, float) and not is_whole(found) else as_text(found)
 
 
 _NUMBER = re.compile(r"-?(?:0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?")

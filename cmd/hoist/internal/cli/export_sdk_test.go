@@ -1,0 +1,57 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/transport/client"
+)
+
+func TestExport_SDKFileServesKillsAndSegmentsOffline(t *testing.T) {
+	dev(t)
+	mustRun(t, "apply", "-f", file(t, "flags.yaml", `
+segments: [{key: accounts, by: account, include: ["1234567890123456789"]}]
+flags:
+  - {key: killed, type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off", default: {variant: "on"}}
+  - key: beta
+    type: string
+    enabled: true
+    clientVisible: true
+    variants: [{key: new, value: "</script>"}, {key: old, value: old}]
+    rules: [{id: listed, if: [{operator: segment, values: [accounts]}], then: {variant: new}}]
+    default: {variant: old}`))
+	mustRun(t, "flag", "kill", "killed")
+	path := filepath.Join(t.TempDir(), "flags.json")
+	mustRun(t, "export", "--format", "sdk", "-f", path)
+
+	flags, err := client.Open(t.Context(), client.Config{OfflineFile: path, Environment: "dev"})
+	require.NoError(t, err)
+	account, err := client.ContextFrom(map[string]any{"account": int64(1234567890123456789)})
+	require.NoError(t, err)
+	require.Equal(t, "kill", flags.BoolDetails("killed", true, nil).Label)
+	page, err := flags.ClientFlags(account)
+	require.NoError(t, err)
+	require.Contains(t, string(page), `{"flags":[{"key":"beta","value":"\u003c/script\u003e","reason":"TARGETING_MATCH","variant":"new","metadata":{}}],`)
+	require.ErrorContains(t, flags.WaitCurrent(t.Context()), "offline")
+	for event := range flags.Events(t.Context()) {
+		require.Equal(t, client.EventReady, event.Kind)
+		break
+	}
+
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	for want, cfg := range map[string]client.Config{
+		`holds environment "dev"`:   {OfflineFile: path, Environment: "production"},
+		"cannot be combined":        {OfflineFile: path, Addr: "127.0.0.1:1"},
+		"hoist export --format sdk": {OfflineFile: file(t, "declared.json", mustRun(t, "export", "-o", "json"))},
+		`duplicate key "beta"`:      {OfflineFile: file(t, "twice.json", strings.Replace(string(content), `"killed"`, `"beta"`, 1))},
+		"/flags/0":                  {OfflineFile: file(t, "newer.json", strings.Replace(string(content), `"clientVisible"`, `"unknown"`, 1))},
+	} {
+		_, err := client.Open(t.Context(), cfg)
+		require.ErrorContains(t, err, want)
+	}
+}

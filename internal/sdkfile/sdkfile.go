@@ -1,0 +1,20 @@
+// Package sdkfile defines the file from which SDKs evaluate in offline mode. hoist export --format sdk writes it.
+package sdkfile
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// Format is the version of the file format.
+const Format = 1
+
+// File holds the effective definitions of one environment, as stream records carry them: kills and rollouts are applied.
+type File struct {
+	Format      int               `json:"sdkFormat"`
+	Environment string            `json:"environment"`
+	Revision    uint64            `json:"revision"`
+	ExportedAt  time.Time         `json:"exportedAt"`
+	Flags       []json.RawMessage `json:"flags"`
+	Segments    []json.RawMessage `json:"segments"`
+}

@@ -1,0 +1,254 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"github.com/hoistflags/hoist/evaluator"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// run keeps one stream open, failing over to each address in turn. It starts at a random address to spread clients across the cluster.
+func (r *Replica) run(ctx context.Context) {
+	failures, refusals := 0, 0
+	for node := rand.IntN(len(r.nodes)); ctx.Err() == nil; {
+		timeout := idleTimeout
+		if !r.polling.active || r.Status().Connected || failures < len(r.nodes)-1 {
+			timeout = firstFrameTimeout
+		}
+		polled := r.polling.active
+		progressed, pause, err := r.follow(ctx, r.nodes[node], timeout)
+		if progressed {
+			failures = 0
+		}
+		if errors.Is(err, errReconnect) {
+			if r.ownedClient != nil {
+				r.ownedClient.CloseIdleConnections() // they may have died while the process was frozen
+			}
+			continue
+		}
+		if err != nil && ctx.Err() == nil {
+			pause = Backoff(failures)
+			if r.start.awaitingFirstResponse() && failures < len(r.nodes)-1 {
+				pause = 0 // try every address before the cache wait ends
+			}
+			r.recordDisconnect(ctx, r.nodes[node], failures, pause, err)
+			if connectionRefused(err) {
+				refusals++
+			}
+			if failures++; failures == len(r.nodes) && r.start.awaitingFirstResponse() {
+				r.start.failed.open()
+				if refusals == failures {
+					r.fallBack(slog.LevelWarn, "every address refused the connection")
+				}
+			}
+		}
+		select {
+		case <-time.After(pause):
+		case <-r.reconnect:
+		case <-ctx.Done():
+		}
+		if !polled || err != nil || r.Position().Age() > idleTimeout { // a poll ends without a reason to leave its server
+			node = (node + 1) % len(r.nodes)
+		}
+	}
+}
+
+// resume returns the request for the next stream, and an assembly that continues from the served state.
+func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
+	s, at := r.live.Snapshot(), r.Position()
+	a := &assembly{snapshot: s, unread: r.Unreadable(), unverified: r.needsSnapshot}
+	if !r.needsSnapshot {
+		a.epoch, a.revision = at.Epoch, at.Revision
+	}
+	request := &hoistv1.FollowRequest{
+		Epoch: a.epoch, Revision: at.Revision, ReportsUse: r.use != nil, Form: evaluator.NewestForm, MemberEdits: true, Client: r.reports.Client(),
+		Poll: r.polling.active,
+	}
+	if at.Epoch != "" {
+		request.LastChange = &hoistv1.LastChange{Epoch: at.Epoch, Revision: s.Revision(), ChangedAt: s.ChangedAt()}
+	}
+	return request, a
+}
+
+// setUnreadable stores the names of the unreadable flags, and logs those that are new.
+func (r *Replica) setUnreadable(unread []string) {
+	known := r.Unreadable()
+	if slices.Equal(known, unread) {
+		return
+	}
+	r.unread.Store(&unread)
+	added := slices.DeleteFunc(slices.Clone(unread), func(name string) bool { _, ok := slices.BinarySearch(known, name); return ok })
+	if len(added) > 0 {
+		r.logger.Warn("some flags require a newer release of the SDK; serving their last known definition or the caller's default",
+			slog.Int("count", len(added)), slog.Any("flags", added[:min(len(added), 20)]))
+	}
+}
+
+// recordDisconnect logs a stream failure and updates the status. Of consecutive failures, it logs as a warning only the first, and
+// a rejection that needs an operator's attention.
+func (r *Replica) recordDisconnect(ctx context.Context, node *Services, failures int, pause time.Duration, err error) {
+	level := slog.LevelDebug
+	if code := connect.CodeOf(err); failures == 0 || !isRetryable(err) && code != r.warnedOf {
+		level, r.warnedOf = slog.LevelWarn, code
+	}
+	r.logger.Log(ctx, level, "flag stream failed; serving the last known flags",
+		slog.String("upstream", node.address), slog.Any("error", err), slog.Duration("pause", pause))
+	status := r.Status()
+	status.Connected, status.Err = false, fmt.Errorf("following %s: %w", node.address, err)
+	r.setStatus(status)
+}
+
+// Backoff returns a jittered retry delay, given the number of earlier consecutive failures. The delay is random up to 0.5 s, 1 s, 2 s and
+// so on, capped at 30 s. The jitter keeps subscribers that lost the same server from reconnecting together.
+func Backoff(failures int) time.Duration {
+	limit := maxBackoff
+	if failures < 6 {
+		limit = min(maxBackoff, initialBackoff<<failures)
+	}
+	return rand.N(limit)
+}
+
+// follow reads one stream until it ends. A nil error means that the server sent a go-away or that another server should be tried; pause is
+// then the delay before the next stream. A timer cancels an idle stream, because a half-open connection can persist for hours. timeout
+// applies to the first frame, and unless the request is a poll, to every frame up to the first progress mark.
+func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Duration) (progressed bool, pause time.Duration, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	began := time.Now()
+	alarm := time.AfterFunc(timeout, func() { cancel(errIdle) })
+	defer alarm.Stop()
+	r.upstream.Store(node)
+	request, a := r.resume()
+	covered, confirmed := r.confirmRequests.Load(), false
+	var firstMark time.Time
+	failed := func(err error) error {
+		if !errors.Is(context.Cause(ctx), errIdle) {
+			return err
+		}
+		if !firstMark.IsZero() {
+			return fmt.Errorf("no data received for %s", timeout)
+		}
+		r.polling.active = true
+		return fmt.Errorf("no data received for %s; a proxy may be buffering the stream", timeout)
+	}
+	stream, err := node.Sync.Follow(ctx, request)
+	if err != nil {
+		return false, 0, failed(err)
+	}
+	defer stream.Close() //nolint:errcheck // the stream is over, why is returned
+	reports := r.reports.NewStream()
+	for stream.Receive() {
+		m, sentAt := stream.Msg(), time.Now()
+		if firstMark.IsZero() && m.GetProgress() != nil {
+			firstMark = sentAt
+		}
+		if request.GetPoll() {
+			sentAt = began // the frame may have waited in a buffer since then
+		}
+		if request.GetPoll() || !firstMark.IsZero() {
+			timeout = idleTimeout
+		}
+		alarm.Reset(timeout)
+		if away := m.GetGoAway(); away != nil {
+			if request.GetPoll() {
+				r.polling.finish(firstMark, r.logger)
+			}
+			return progressed, rand.N(max(time.Duration(away.GetRetryWithinMs())*time.Millisecond, time.Millisecond)), nil
+		}
+		r.reports.Negotiate(m)
+		published, err := r.applyFrame(a, m, covered, sentAt)
+		if err != nil {
+			if gap := (*gapError)(nil); errors.As(err, &gap) {
+				r.needsSnapshot = true
+			}
+			return progressed, 0, err
+		}
+		reports.Observe(m, published)
+		if published && m.GetProgress() != nil && !confirmed {
+			confirmed = true
+			go r.reconnectOnRequest(ctx, covered, cancel)
+		}
+		progressed = progressed || r.Status().Connected // the backoff resets only after a stream has published data
+		// The server responds, but has had no leader contact for a long time.
+		if len(r.nodes) > 1 && time.Since(began) > maxBackoff && r.Position().Age() > idleTimeout {
+			return progressed, rand.N(initialBackoff), nil // it may be partitioned, so try another
+		}
+	}
+	if errors.Is(context.Cause(ctx), errReconnect) {
+		return progressed, 0, errReconnect
+	}
+	return progressed, 0, failed(cmp.Or(stream.Err(), errEnded))
+}
+
+var (
+	errIdle  = errors.New("silent")
+	errEnded = errors.New("the stream ended without a go-away")
+)
+
+// applyFrame applies one frame and publishes the result, unless it is older than the served state in the same history. covered is the
+// number of WaitCurrent calls that preceded the stream, and sentAt is when the server sent the frame.
+//
+// Histories are unordered. A server with another epoch, or one that sent a Reset, may belong to a cluster that was restored or rolled back,
+// or may have missed such an event. Its next progress mark decides: the side that was confirmed current more recently wins.
+func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uint64, sentAt time.Time) (published bool, err error) {
+	served := r.Position()
+	known := served.KnownAt // only a progress mark carries the server's age
+	switch frame := m.GetFrame().(type) {
+	case *hoistv1.FollowResponse_Reset_:
+		a.applyReset()
+	case *hoistv1.FollowResponse_Snapshot:
+		err = a.addSnapshotPart(frame.Snapshot)
+	case *hoistv1.FollowResponse_Difference:
+		err = a.addDifference(frame.Difference)
+	case *hoistv1.FollowResponse_Progress:
+		err = a.applyProgress(frame.Progress)
+		known = sentAt.Add(-time.Duration(frame.Progress.GetAgeMs()) * time.Millisecond)
+	default:
+		return false, nil // frame types from later releases are safe to ignore
+	}
+	if err != nil {
+		return false, err
+	}
+	otherHistory, mark := a.epoch != served.Epoch || a.reset, m.GetProgress() != nil
+	switch {
+	case a.epoch == "" || len(a.records) > 0 || !otherHistory && a.revision < served.Revision, otherHistory && !mark:
+		return false, nil
+	case otherHistory && known.Before(served.KnownAt):
+		return false, fmt.Errorf("it serves another history (epoch %s) and is less up to date than epoch %s, which is served here", a.epoch, served.Epoch)
+	case known.Before(served.KnownAt):
+		known = served.KnownAt // the earlier confirmation still holds
+	}
+	if a.reset {
+		r.logger.Warn("the server could not verify that the served flags are from its history; they were replaced with a snapshot",
+			slog.Uint64("from", served.Revision), slog.Uint64("to", a.revision))
+		// Readers take the position before the snapshot, and must not pair the old revision with the new content.
+		status := r.Status()
+		status.Revision = min(served.Revision, a.revision)
+		r.setStatus(status)
+	}
+	a.reset, r.needsSnapshot = false, false
+	if a.snapshot != r.live.Snapshot() {
+		r.live.Publish(a.snapshot)
+	}
+	r.setUnreadable(a.unread)
+	if before := r.Status(); !before.Connected {
+		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
+	}
+	if mark {
+		r.confirmed.Store(covered)
+	}
+	r.setStatus(Status{Position: Position{Epoch: a.epoch, Revision: a.revision, KnownAt: known}, Connected: true})
+	if mark && r.start.synced.open() && r.cache == nil {
+		r.start.ready.open()
+	}
+	return true, nil
+}

@@ -307,6 +307,7 @@ func appendSegment(dst []byte, s *Segment, prose bool) []byte {
 	if prose {
 		w.optionalString("name", s.Name, "")
 		w.optionalString("description", s.Description, "")
+		w.optionalString("owner", s.Owner, "")
 		w.annotations(s.Annotations)
 	}
 	w.optionalString("by", s.By, targetingKey)

@@ -350,6 +350,7 @@ func (s *Segment) Check() Problems {
 	c.checkKey(root.at("key"), s.Key)
 	c.checkLine(root.at("name"), s.Name)
 	c.checkText(root.at("description"), s.Description, "\n\r\t")
+	c.checkLine(root.at("owner"), s.Owner)
 	c.checkAnnotations(root.at("annotations"), s.Annotations)
 	if s.By != "" {
 		c.checkAttribute(root.at("by"), s.By)

@@ -136,6 +136,7 @@ type Segment struct {
 	Key         string            `json:"key"`                   // Unique in the environment.
 	Name        string            `json:"name,omitempty"`        // Display name.
 	Description string            `json:"description,omitempty"` // What the segment is for.
+	Owner       string            `json:"owner,omitempty"`       // Responsible team.
 	Annotations map[string]string `json:"annotations,omitempty"` // Facts about the source, written by importers.
 	By          string            `json:"by,omitempty"`          // Attribute that is looked up in the lists. Default: targetingKey.
 	Include     []string          `json:"include,omitempty"`     // Keys that are members, regardless of the rules.

@@ -273,6 +273,9 @@ func (r *reader) segment(s *Segment) {
 	if r.field("description") {
 		s.Description = r.text()
 	}
+	if r.field("owner") {
+		s.Owner = r.text()
+	}
 	if r.field("annotations") {
 		s.Annotations = r.annotations()
 	}

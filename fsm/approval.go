@@ -32,6 +32,9 @@ func (m *changeMove) countingApprovals() int {
 
 // enoughApprovals checks that the required number of approvals still count.
 func (m *changeMove) enoughApprovals() error {
+	if err := m.checkScopedApprovals(); err != nil {
+		return err
+	}
 	if n := m.countingApprovals(); n < m.c.Required {
 		return m.fail(model.KindState, "%s requires %d approvals, and only %d of those given are still valid; request more", m.d.env.key, m.c.Required, n)
 	}
@@ -48,7 +51,7 @@ func (m *changeMove) authorizeContent(who model.Actor) error {
 	for _, inner := range m.c.Commands() {
 		err = cmp.Or(err, Can(m.d.state, who, inner.Verb(), inner.target()))
 	}
-	return err
+	return cmp.Or(err, m.checkScope(who, ""))
 }
 
 // approvalValid reports whether the approver still has permission to approve.
@@ -61,11 +64,13 @@ func (m *changeMove) approvalValid(a Consent) bool {
 // only if its actor still has the permission and the items have not changed since.
 func (m *changeMove) collectRollbackConsent(c MoveChange) bool {
 	s, needed := m.d.state, m.d.policies().governance().RequiredApprovals
-	if needed == 0 || canBypassApprovals(s, m.by(), model.Scope{Tenant: m.d.env.tenant, Environment: m.d.env.key}) {
+	if needed == 0 || canBypassApprovals(s, m.by(), model.Scope{Tenant: m.d.env.tenant, Environment: m.d.env.key}) && m.checkScope(m.by(), verbOverride) == nil {
 		return true
 	}
 	stand := m.c.itemsHash(m.d.env)
-	may := func(a Consent) bool { return Can(s, a.By, c.Verb(), c.target()) == nil }
+	may := func(a Consent) bool {
+		return Can(s, a.By, c.Verb(), c.target()) == nil && m.checkScope(a.By, c.Verb()) == nil
+	}
 	same := func(a Consent) bool { return a.Hash == stand && s.samePerson(a.By, m.by()) }
 	if m.noop = slices.ContainsFunc(m.c.Undo, func(a Consent) bool { return a.Hash == stand && a.By == m.by() }); !m.noop {
 		m.c.Undo = append(slices.DeleteFunc(slices.Clone(m.c.Undo), same), Consent{By: m.by(), At: s.now, Comment: c.Comment, Hash: stand})
@@ -74,7 +79,7 @@ func (m *changeMove) collectRollbackConsent(c MoveChange) bool {
 		those := Change{Hash: stand, Approvals: slices.DeleteFunc(slices.Clone(m.c.Undo), func(a Consent) bool { return !may(a) || !counts(a) })}
 		return those.valid(s.samePerson)
 	}
-	if count(may) <= needed || count(m.approvalValid) < needed {
+	if count(may) <= needed || count(func(a Consent) bool { return m.approvalValid(a) && m.coversAll(a.By) }) < needed {
 		m.verb = "promotion.rollback-requested"
 		return false
 	}

@@ -134,6 +134,8 @@ type Promotion struct {
 	FlagIDs     []string      `json:"flagIds,omitempty"`     // keys of flags, with SELECTIVE
 	KeyPatterns []string      `json:"keyPatterns,omitempty"` // with PATTERN; * matches any characters, ? matches one
 	Validation  *Validation   `json:"validation,omitzero"`   // the latest; nil before the first validation
+
+	Scope model.Selector `json:"scope,omitempty"` // of the author; items outside it are not promoted
 }
 
 // PromotionType specifies how a promotion selects its items.

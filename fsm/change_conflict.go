@@ -112,6 +112,8 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	// A pending request lacks approvals as a matter of course. That is a blocker only if one that was given no longer counts.
 	if c.Status == ChangeApproved || c.Status == ChangeScheduled || m.countingApprovals() < c.valid(s.samePerson) {
 		add(m.enoughApprovals())
+	} else if m.c.Valid() >= m.c.Required { // the count alone suggests that it is approved
+		add(m.checkScopedApprovals())
 	}
 	_, err := s.RequestedGuard(m.cmd, nil)
 	add(err)

@@ -115,6 +115,9 @@ func beginChange(d *draft, cmd Command, id string, move ChangeMove, why string) 
 	if !slices.Contains(c.Allowed(), move) {
 		return nil, m.illegalActionError()
 	}
+	if err := m.checkActorScope(); err != nil {
+		return nil, err
+	}
 	return m, nil
 }
 
@@ -145,7 +148,7 @@ func (m *changeMove) fail(kind model.Kind, format string, args ...any) *model.Er
 	if target.Object == model.ObjectChange {
 		target.Object = model.ObjectKind(m.c.noun())
 	}
-	return withDetail(&model.Error{Kind: kind, Op: m.c.noun() + "." + m.c.nameOf(m.move), Target: target.String(), Revision: m.old.Revision}, textf(format, args...))
+	return withDetail(&model.Error{Kind: kind, Op: m.c.noun() + "." + m.c.nameOf(m.move), Target: target.String(), Revision: m.c.Revision}, textf(format, args...))
 }
 
 // illegalActionError lists the available actions and, for a premature apply, the number of approvals.
@@ -211,13 +214,15 @@ func (m *changeMove) approve(c MoveChange) error {
 		return err
 	}
 	same := func(a Consent) bool { return a.Hash == m.c.Hash && m.d.state.samePerson(a.By, m.by()) }
-	if slices.ContainsFunc(m.c.Approvals, func(a Consent) bool { return same(a) && m.approvalValid(a) }) {
+	if slices.ContainsFunc(m.c.Approvals, func(a Consent) bool {
+		return same(a) && m.approvalValid(a) && (a.By == m.by() || !m.limitsApprovals(a.By, m.by()))
+	}) {
 		m.noop = true
 		return nil
 	}
 	m.c.Approvals = slices.DeleteFunc(slices.Clone(m.c.Approvals), same) // drop an earlier approval by the same approver that is no longer valid
 	m.c.Approvals = append(slices.Clip(m.c.Approvals), Consent{By: m.by(), At: m.d.state.now, Comment: c.Comment, Hash: m.c.Hash})
-	if (m.c.Status == ChangeValidated || m.c.Status == ChangePending) && m.c.valid(m.d.state.samePerson) >= m.c.Required {
+	if (m.c.Status == ChangeValidated || m.c.Status == ChangePending) && m.c.valid(m.d.state.samePerson) >= m.c.Required && m.checkScopedApprovals() == nil {
 		m.c.Status = ChangeApproved
 	}
 	return nil
@@ -233,13 +238,16 @@ func (c *Change) isAuthor(a model.Actor, same func(a, b model.Actor) bool) bool 
 	return same(a, c.Author)
 }
 
-// checkApprover rejects the request's authors, and actors outside the policy's approver groups.
+// checkApprover rejects the request's authors, and actors outside the policy's approver groups unless their team must approve.
 func (m *changeMove) checkApprover() error {
 	if m.c.isAuthor(m.by(), m.d.state.samePerson) {
 		return m.fail(model.KindSelfApproval, "you cannot approve or reject your own request, not even with another token; ask another approver")
 	}
-	if m.d.state.Eligible(m.by(), m.d.policies().governance().Approvers) {
+	if m.representsDependent(m.by()) {
 		return nil
+	}
+	if m.d.state.Eligible(m.by(), m.d.policies().governance().Approvers) {
+		return m.checkApproverScope()
 	}
 	return m.fail(model.KindDenied, "the policy of %s allows only members of %s to approve", m.d.env.key, strings.Join(m.d.policies().governance().Approvers, ", "))
 }

@@ -66,7 +66,7 @@ func (m *changeMove) setCommands(commands []Command, since uint64) error {
 	m.c.Hash = digest(hash).Hex()
 	m.c.detail = newDetail(batch.(Batch).Commands, encoded, nil) // encodeAsBatch encoded a Batch
 	m.c.Status, m.c.Approvals = ChangePending, nil
-	if m.c.Required == 0 {
+	if m.c.Required == 0 && m.checkScopedApprovals() == nil {
 		m.c.Status = ChangeApproved
 	}
 	if err := m.d.policies().checkLaunchOrder(m.c.detail.commands); err != nil {

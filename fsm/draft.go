@@ -33,6 +33,7 @@ type draft struct {
 	alsoChanged    bool             // other data of the environment changed, such as a rollout or the policy; it is stored without a new environment revision
 	emergency      bool             // the write uses a break-glass token or permission
 	reduceOnly     bool             // the write may only reduce exposure
+	asksTeams      bool             // the write needs the approval of other teams that use a changed item; see checkTeams
 	object         uint64           // revision of the touched object, for the receipt
 	owner          *evaluator.Owner // owner of the index pages that a batch of entries may edit in place; nil for a draft that may be discarded
 	approvals      string           // comma-separated approvers, for audit events
@@ -49,15 +50,19 @@ func (d *draft) run(c Command) error {
 	return d.runInEnvironment(c)
 }
 
-// runInEnvironment executes a command in its environment. The cheap checks come first: the expected revision and protection. An emergency
-// write is checked afterwards, because only the result shows whether it reduces exposure.
+// runInEnvironment executes a command in its environment. The cheap checks come first: the scope, the expected revision and protection.
+// An emergency write is checked afterwards, because only the result shows whether it reduces exposure.
 func (d *draft) runInEnvironment(c Command) error {
 	if err := d.openEnvironment(c); err != nil {
+		return err
+	}
+	if err := d.state.CheckScope(d.before, d.proposal.Actor, c); err != nil {
 		return err
 	}
 	if err := d.checkExpectedRevision(c); err != nil {
 		return err
 	}
+	d.asksTeams = d.policies().mayNeedTeams(c)
 	if err := d.policies().protect(c); err != nil {
 		return err
 	}
@@ -168,6 +173,9 @@ func (d *draft) validate() (evaluator.Changes, error) {
 func (d *draft) finish(c Command) error {
 	changes, err := d.validate()
 	if err != nil {
+		return err
+	}
+	if err := cmp.Or(d.checkTouchedScope(c), d.policies().checkTeams(c)); err != nil {
 		return err
 	}
 	guard, err := d.guards().prepare(c)

@@ -315,6 +315,9 @@ func (c PutSegment) since() int {
 	if c.Segment == nil {
 		return OldestStateVersion
 	}
+	if c.Segment.Owner != "" { // subscribers never receive the owner, so it does not affect the form
+		return max(model.VersionScopes, c.Segment.Form())
+	}
 	return c.Segment.Form()
 }
 

@@ -80,8 +80,9 @@ func Verbs() []string {
 	return list
 }
 
-// Can returns nil if the actor may perform verb on target. It is the only authorization check: Apply calls it for every command, including
-// nested ones, the leader before proposing, and the API before reads. The error has kind KindUnknownToken, KindDenied, or KindNotFound for
+// Can returns nil if the actor may perform verb on target. Apply calls it for every command, including nested ones, the leader
+// before proposing, and the API before reads. Only the items of a scoped token are checked elsewhere, in scope.go.
+// The error has kind KindUnknownToken, KindDenied, or KindNotFound for
 // another tenant, whose existence must not be revealed.
 //
 // The system actor may do everything. An actor without a token may do everything that is not reserved for the system; only a server with
@@ -110,7 +111,7 @@ func Can(s *State, actor model.Actor, verb string, target model.Target) error {
 	return t.Allows(verb, target)
 }
 
-// Allows returns nil if the token has the permission. It does not check expiry or revocation.
+// Allows returns nil if the token has the permission. It does not check expiry or revocation, nor whether an item is in scope.
 func (t *Token) Allows(verb string, target model.Target) error {
 	p := permissions[verb]
 	switch p.Reach {
@@ -123,7 +124,11 @@ func (t *Token) Allows(verb string, target model.Target) error {
 				textf("there is no tenant %q for this token; correct --tenant or X-Tenant-ID, or use a token of that tenant", target.Tenant))
 		}
 	}
-	if role := t.roleFor(p, target.Environment); !role.Includes(p.Role) && !slices.Contains(p.Also, t.Kind) {
+	role := t.roleFor(p, target.Environment)
+	if scoped := t.scopedRole(p, target.Environment); scoped.Includes(role) {
+		role = scoped
+	}
+	if !role.Includes(p.Role) && !slices.Contains(p.Also, t.Kind) {
 		return denied(verb, target, t.missingPermissionText(p, role))
 	}
 	switch {
@@ -134,6 +139,9 @@ func (t *Token) Allows(verb string, target model.Target) error {
 		return denied(verb, target, "the token is limited to some environments; this needs one for all of the tenant")
 	case p.Reach == model.ReachCluster && !t.Everywhere:
 		return denied(verb, target, "the token is for one tenant; this needs one for the whole cluster, as the bootstrap token is")
+	}
+	if scope := t.scopeFor(verb, target.Environment); len(scope) > 0 && scopeRules[verb] == scopeDenied {
+		return denied(verb, target, needsUnscopedText(scope))
 	}
 	return nil
 }

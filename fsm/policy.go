@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/go-json-experiment/json"
@@ -34,6 +35,9 @@ func (c SetPolicy) check() evaluator.Problems { return c.Policy.Check() }
 func (c SetPolicy) apply(d *draft) error      { return d.policies().set(c) }
 
 func (c SetPolicy) since() int {
+	if c.Policy.ApproverScopes != nil || c.Policy.TeamApproval != nil {
+		return model.VersionScopes
+	}
 	if c.Policy.Rollouts != nil {
 		return sinceLaunchApproval
 	}
@@ -102,6 +106,14 @@ func (d policies) set(c SetPolicy) error {
 					Problems: problem(fmt.Sprintf("/policy/allowFrom/%d", i), "policy.source",
 						textf("%q is not another environment of tenant %s", key, c.Tenant))}, "the policy is invalid; correct the named fields")
 			}
+		}
+	}
+	g := next.InForce(c.Environment, "")
+	for _, group := range slices.Sorted(maps.Keys(g.ApproverScopes)) {
+		if !slices.Contains(g.Approvers, group) {
+			return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(),
+				Problems: problem("/policy/approverScopes", "policy.approvers",
+					textf("group %q has a scope but is not an approver group; add it to approvers, or remove its scope", group))}, "the policy is invalid; correct the named fields")
 		}
 	}
 	before, after := digest{}, policyDigest(&next)

@@ -68,8 +68,9 @@ func (c OpenPromotion) apply(d *draft) error {
 			"the promotion lists a flag as a config, or a config as a flag; correct the named fields")
 	}
 	m, err := newChange(d, c, &Change{Kind: ChangePromotion, Status: ChangeDraft, Notes: c.Notes, Author: d.proposal.Actor,
-		Title:     recordf("%s promotion from %s to %s", strings.ToLower(string(c.Type)), c.Source, c.Environment),
-		Promotion: &Promotion{Source: c.Source, Type: c.Type, ConfigIDs: c.ConfigIDs, FlagIDs: c.FlagIDs, KeyPatterns: c.KeyPatterns}})
+		Title: recordf("%s promotion from %s to %s", strings.ToLower(string(c.Type)), c.Source, c.Environment),
+		Promotion: &Promotion{Source: c.Source, Type: c.Type, ConfigIDs: c.ConfigIDs, FlagIDs: c.FlagIDs, KeyPatterns: c.KeyPatterns,
+			Scope: d.state.scopeFor(d.proposal.Actor, verbOpenPromotion, d.env.key)}})
 	if err != nil {
 		return err
 	}
@@ -186,6 +187,7 @@ func planPromotion(s *State, target *Environment, c *Change) (*promotionPlan, bo
 	} else {
 		p.selectItems()
 	}
+	p.narrow()
 	return p, true
 }
 

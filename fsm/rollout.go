@@ -102,11 +102,14 @@ func (s rolloutTable) updateAllVisibility() {
 type gateFacts struct {
 	state *State
 	env   *Environment // the rollout's environment
+	key   string       // of the rollout's flag
 }
 
-// Approves reports whether the actor may approve and is in one of the groups.
+// Approves reports whether the actor may approve and is in one of the groups, with the flag in the scope of both.
 func (f gateFacts) Approves(by model.Actor, groups []string) bool {
-	return Can(f.state, by, moveVerb(model.MoveApprove), model.Target{Tenant: f.env.tenant, Environment: f.env.key}) == nil && f.state.Eligible(by, groups)
+	verb, flag := moveVerb(model.MoveApprove), subject{kind: model.ObjectFlag, key: f.key, owner: f.env.lastOwner(model.ObjectFlag, f.key)}
+	return Can(f.state, by, verb, model.Target{Tenant: f.env.tenant, Environment: f.env.key}) == nil && f.state.Eligible(by, groups) &&
+		f.state.approverOf(f.env, by, verb, groups).covers(flag)
 }
 
 // Governance returns the effective policy of the rollout's environment.
@@ -192,7 +195,7 @@ func (d rollouts) checkGates(c StartRollout) error {
 		if err := Can(d.state, d.proposal.Actor, VerbReadConfig, model.Target{Tenant: d.env.tenant, Environment: where}); err != nil {
 			return err // the gate's verdict would reveal that environment's state
 		}
-		switch _, record := (gateFacts{d.state, d.env}).flag(other); {
+		switch _, record := (gateFacts{state: d.state, env: d.env}).flag(other); {
 		case record == nil:
 			reject("/rollout/flag", "there is no flag %q in %q; check the key and the environment", other.Flag, where)
 		case other.Flag == c.Plan.Flag && where == d.env.key:

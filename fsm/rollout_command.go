@@ -165,7 +165,7 @@ func (c JudgeGates) check() evaluator.Problems {
 func (c JudgeGates) Verdicts(s *State) model.GateVerdicts {
 	if env, ok := s.Environment(c.Tenant, c.Environment); ok {
 		if r, ok := env.Rollout(c.ID); ok {
-			return model.JudgeGates(r, gateFacts{s, env}, c.Observed)
+			return model.JudgeGates(r, gateFacts{s, env, r.Flag}, c.Observed)
 		}
 	}
 	return nil

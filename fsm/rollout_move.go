@@ -160,7 +160,7 @@ func withCommandInfo(c Command, err error) error {
 // transitionContext collects the inputs of a transition other than the rollout: time, actor, freezes and error budget.
 func (d rollouts) transitionContext(c Command, flag string) model.Surroundings {
 	in := model.Surroundings{Now: d.state.now, Version: d.state.version, Actor: d.requester(), Frozen: d.env.FrozenFor(flag),
-		FrozenSince: d.env.frozenSince(flag), Facts: gateFacts{d.state, d.env}, RolloutRules: rolloutRules{d.draft, c}}
+		FrozenSince: d.env.frozenSince(flag), Facts: gateFacts{d.state, d.env, flag}, RolloutRules: rolloutRules{d.draft, c}}
 	if b := d.env.budget; b != nil && b.Burn.Tier != model.BurnNone {
 		in.Burn = &b.Burn
 	}
@@ -175,7 +175,7 @@ type rolloutRules struct {
 
 // MayApprove reports whether the actor has the permission at the current entry.
 func (r rolloutRules) MayApprove(by model.Actor) bool {
-	return Can(r.d.state, by, r.c.Verb(), r.c.target()) == nil
+	return Can(r.d.state, by, r.c.Verb(), r.c.target()) == nil && r.d.state.CheckScope(r.d.before, by, r.c) == nil
 }
 
 // Fits validates the plan against the flag's current definition.

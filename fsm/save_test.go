@@ -174,6 +174,7 @@ func sampleLog(t *testing.T) *node {
 	sampleTemplates(n)
 	sampleRevert(n)
 	sampleGuards(n)
+	sampleScopes(n)
 	sampleValueSchemas(n)
 	n.fillShop()
 	n.do(dropShop)

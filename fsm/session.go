@@ -174,6 +174,8 @@ type SignIn struct {
 	Roles   map[string]model.Role `json:"roles,omitempty"` // higher roles for specific environments
 	Session Session               `json:"session"`         // apply sets its times
 	For     model.Duration        `json:"for"`
+
+	ScopedRoles []model.ScopedRole `json:"scopedRoles,omitempty"` // higher roles for specific flags and segments
 }
 
 var signInDescriptor = descriptor{number: 54, decode: decode[SignIn], rights: rights{verbSignIn: {Reach: model.ReachSystem}}}
@@ -183,9 +185,15 @@ func (SignIn) Verb() string { return verbSignIn }
 
 func (SignIn) descriptor() *descriptor { return &signInDescriptor }
 func (SignIn) wide() bool              { return true }
-func (c SignIn) since() int            { return grantSince(&c.Grant, 3) }
 func (c SignIn) target() model.Target {
 	return model.Target{Tenant: c.Tenant, Object: model.ObjectToken, Key: c.ID}
+}
+
+func (c SignIn) since() int {
+	if len(c.ScopedRoles) > 0 {
+		return model.VersionScopes
+	}
+	return grantSince(&c.Grant, 3)
 }
 
 func (c SignIn) check() evaluator.Problems {
@@ -199,6 +207,9 @@ func (c SignIn) check() evaluator.Problems {
 		if problems = append(problems, checkKey("/roles", key)...); !slices.Contains(model.Roles(), c.Roles[key]) {
 			problems = append(problems, problem("/roles", "token.role", textf("invalid role %q", c.Roles[key]))...)
 		}
+	}
+	for _, r := range c.ScopedRoles {
+		problems = append(problems, r.Check("/scopedRoles")...)
 	}
 	return append(problems, OpenSession{ID: c.Session.ID, Digest: c.Session.Digest, Name: c.Session.Name, For: c.For}.check()...)
 }
@@ -225,6 +236,7 @@ func (c SignIn) apply(d *draft) error {
 		return denied(c.Verb(), c.target(), textf("another account of the issuer signed in as %s before; if it is gone, an admin revokes token %s", c.Owner, other.ID))
 	}
 	t.Grant, t.Roles, t.Issuer, t.Subject, t.Revision = c.Grant, c.Roles, c.Issuer, c.Subject, s.index
+	t.ScopedRoles = c.ScopedRoles
 	person := *d.proposal // the audit event names the user who signed in, not the server
 	person.Actor = t.Actor("", "")
 	d.proposal = &person

@@ -34,13 +34,15 @@ type Token struct {
 	Subject string                `json:"subject,omitempty"`
 	Roles   map[string]model.Role `json:"roles,omitempty"` // higher roles for specific environments
 
+	ScopedRoles []model.ScopedRole `json:"scopedRoles,omitempty"` // higher roles of an SSO user for specific flags and segments
+
 	Received model.AlertHistory `json:"received,omitzero"` // alerts of a trigger token; changes do not affect Revision
 }
 
 // Ended reports whether the token is revoked, or has expired at a time in unix ms.
 func (t *Token) Ended(now int64) bool { return t.RevokedAt > 0 || t.Expires > 0 && now >= t.Expires }
 
-// Covers reports whether the token's scope includes an environment of its tenant.
+// Covers reports whether the token is valid in an environment of its tenant.
 func (t *Token) Covers(environment string) bool {
 	return len(t.Environments) == 0 || slices.Contains(t.Environments, environment)
 }
@@ -264,6 +266,10 @@ func (c CreateToken) apply(d *draft) error {
 			return notFound(c, textf("environment %q not found in tenant %q; create it or name another", key, c.Tenant))
 		}
 	}
+	grant, err := d.limitGrant(c)
+	if err != nil {
+		return err
+	}
 	if err := checkTriggerFlags(s, c); err != nil {
 		return err
 	}
@@ -274,7 +280,7 @@ func (c CreateToken) apply(d *draft) error {
 	if !reserveTokenSlot(s, c.Tenant) {
 		return tooMany(c, textf("the tenant has %d tokens; revoke some", maxTokens))
 	}
-	return addToken(d, c, c.Digest, c.For, c.Grant)
+	return addToken(d, c, c.Digest, c.For, grant)
 }
 
 func (c CreateToken) since() int {
@@ -341,6 +347,9 @@ func (c RevokeToken) apply(d *draft) error {
 		return notFound(c, textf("it is a token of tenant %s; pass --tenant %s", old.Tenant, old.Tenant))
 	case old.Everywhere && limited:
 		return denied(c.Verb(), c.target(), "only a token for all tenants can revoke a token for all tenants")
+	}
+	if err := d.checkRevokeScope(c, old); err != nil {
+		return err
 	}
 	if old.RevokedAt > 0 {
 		d.object = old.Revision

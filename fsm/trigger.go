@@ -74,6 +74,9 @@ func (c FireTrigger) apply(d *draft) error {
 // performTrigger acts on the token's flags. A flag that was deleted since the token was created does not prevent the action on the others.
 func (d *draft) performTrigger(c FireTrigger, token *Token, reason string) error {
 	unusable := d.before.UnusableFlags(&token.Grant)
+	if len(unusable) == len(token.Flags) && len(token.Scope) > 0 {
+		return notFound(c, textf("the trigger's flags (%s) were deleted or have left its scope (%s); create another trigger", strings.Join(unusable, ", "), token.Scope.String()))
+	}
 	if len(unusable) == len(token.Flags) {
 		return notFound(c, textf("none of the trigger's flags exists any more (%s); create another trigger", strings.Join(unusable, ", ")))
 	}
@@ -84,7 +87,7 @@ func (d *draft) performTrigger(c FireTrigger, token *Token, reason string) error
 		}
 	}
 	for _, r := range d.env.LiveRollouts() {
-		if token.Action != model.TriggerKill && r.Phase.Live() && slices.Contains(token.Flags, r.Flag) {
+		if token.Action != model.TriggerKill && r.Phase.Live() && slices.Contains(token.Flags, r.Flag) && !slices.Contains(unusable, r.Flag) {
 			commands = append(commands, MoveRollout{Scope: c.Scope, ID: r.ID, Move: model.Move(token.Action), Reason: reason})
 		}
 	}
@@ -96,11 +99,12 @@ func (d *draft) performTrigger(c FireTrigger, token *Token, reason string) error
 	return nil
 }
 
-// UnusableFlags returns the flags of a trigger's grant on which it cannot act: those that do not exist and, for a kill, configs.
+// UnusableFlags returns the flags of a trigger's grant on which it cannot act: those that do not exist or have left its scope and, for a
+// kill, configs.
 func (e *Environment) UnusableFlags(g *model.Grant) []string {
 	return slices.DeleteFunc(slices.Clone(g.Flags), func(key string) bool {
 		f, ok := e.Flag(key)
-		return ok && (g.Action != model.TriggerKill || f.Flag().Kind != evaluator.KindConfig)
+		return ok && g.Scope.Matches(key, recordOwner(f.Record)) && (g.Action != model.TriggerKill || f.Flag().Kind != evaluator.KindConfig)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/service"
 	"github.com/hoistflags/hoist/transport/signon"
@@ -90,7 +91,13 @@ func (s *Server) signInOperator(r *http.Request, all *service.Services, who *sig
 			"user", who.User, "groups", grant.Groups, "counted", kept)
 		grant.Groups = kept
 	}
-	made, err := all.Sessions().SignIn(r.Context(), fsm.SignIn{Issuer: who.Issuer, Subject: who.Subject, Grant: grant, Roles: roles, Session: session})
+	scoped := s.cfg.SignOn.ScopedRoles(who)
+	if len(scoped) > 0 && s.cfg.Store.State().ClusterVersion() < model.VersionScopes {
+		s.logger.Warn("roles with a scope count as viewer for now; run hoist cluster finalize, then have the user sign in again", "user", who.User)
+		scoped = nil
+	}
+	made, err := all.Sessions().SignIn(r.Context(), fsm.SignIn{Issuer: who.Issuer, Subject: who.Subject, Grant: grant, Roles: roles, ScopedRoles: scoped,
+		Session: session})
 	if err != nil {
 		return web.Opened{}, err
 	}

@@ -337,6 +337,7 @@ func (d *describer) segment(old, now *evaluator.Segment) {
 		d.addLine("rules changed")
 	}
 	d.change("name", old.Name, now.Name)
+	d.change("owner", old.Owner, now.Owner)
 	if old.Description != now.Description {
 		d.addLine("description changed")
 	}

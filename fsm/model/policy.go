@@ -3,6 +3,9 @@ package model
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -20,6 +23,9 @@ type Policy struct {
 	Rollouts          *string   `json:"rollouts,omitzero"`          // What a rollout or experiment needs to start: direct (the default), templates or approval.
 	Guard             *Duration `json:"guard,omitzero"`             // Duration of the guard of writes that specify none, such as 15m. Default: 0s, no guard.
 	GuardTemplate     *string   `json:"guardTemplate,omitzero"`     // Template of guards that name none. Default and empty: the default template.
+
+	ApproverScopes *map[string]Selector `json:"approverScopes,omitzero"` // The flags and segments that groups of approvers may approve, by group. Default: all.
+	TeamApproval   *bool                `json:"teamApproval,omitzero"`   // Editing a segment or prerequisite needs the approval of other teams that use it.
 }
 
 // The values of Policy.Rollouts.
@@ -39,6 +45,8 @@ type Governance struct {
 	TemporaryOwner    bool
 	Rollouts          string
 	Guard             GuardOptions // the default of writes
+	ApproverScopes    map[string]Selector
+	TeamApproval      bool
 }
 
 // protectedByDefault is the key of the environment that is protected unless its policy overrides that.
@@ -83,6 +91,10 @@ func (p Policy) InForce(key, before string) Governance {
 	if p.Rollouts != nil {
 		g.Rollouts = *p.Rollouts
 	}
+	if p.ApproverScopes != nil {
+		g.ApproverScopes = *p.ApproverScopes
+	}
+	g.TeamApproval = p.TeamApproval != nil && *p.TeamApproval
 	g.Guard = p.DefaultGuard()
 	return g
 }
@@ -124,6 +136,23 @@ func (p Policy) Check() evaluator.Problems {
 			problems = append(problems, CheckKey(fmt.Sprintf("/policy/allowFrom/%d", i), key)...)
 		}
 	}
+	return append(problems, p.checkApproverScopes()...)
+}
+
+func (p Policy) checkApproverScopes() (problems evaluator.Problems) {
+	if p.ApproverScopes == nil {
+		return nil
+	}
+	if len(*p.ApproverScopes) > maxApprovers {
+		return problem("/policy/approverScopes", "policy.approvers", textf("at most %d", maxApprovers))
+	}
+	escape := strings.NewReplacer("~", "~0", "/", "~1")
+	for _, group := range slices.Sorted(maps.Keys(*p.ApproverScopes)) {
+		if invalid := CheckText("/policy/approverScopes", group, MaxActor); invalid != nil {
+			return invalid
+		}
+		problems = append(problems, (*p.ApproverScopes)[group].checkRequired("/policy/approverScopes/"+escape.Replace(group))...)
+	}
 	return problems
 }
 
@@ -139,5 +168,7 @@ func (p Policy) With(change Policy) Policy {
 		Guard:             cmp.Or(change.Guard, p.Guard),
 		GuardTemplate:     cmp.Or(change.GuardTemplate, p.GuardTemplate),
 		Rollouts:          cmp.Or(change.Rollouts, p.Rollouts),
+		ApproverScopes:    cmp.Or(change.ApproverScopes, p.ApproverScopes),
+		TeamApproval:      cmp.Or(change.TeamApproval, p.TeamApproval),
 	}
 }

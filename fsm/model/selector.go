@@ -106,3 +106,30 @@ func matchPattern(pattern, key string) bool {
 	}
 	return false
 }
+
+// ScopedRole is a role that an SSO user has only for the flags and segments in Scope.
+type ScopedRole struct {
+	Role         Role     `json:"role"`
+	Environments []string `json:"environments,omitempty"` // empty: all environments of the tenant
+	Scope        Selector `json:"scope"`
+}
+
+// Check validates the role and its scope. field is the JSON pointer of the ScopedRole.
+func (r ScopedRole) Check(field string) evaluator.Problems {
+	problems := r.Scope.checkRequired(field + "/scope")
+	if !slices.Contains(Roles(), r.Role) {
+		problems = append(problems, problem(field+"/role", "token.role", textf("invalid role %q", r.Role))...)
+	}
+	for _, key := range r.Environments {
+		problems = append(problems, CheckKey(field+"/environments", key)...)
+	}
+	return problems
+}
+
+// checkRequired is Check for a selector that must not be empty, because its author meant to restrict something.
+func (s Selector) checkRequired(field string) evaluator.Problems {
+	if len(s) == 0 {
+		return problem(field, "scope.empty", textf("the scope is empty: list key:PATTERN or owner:NAME, or leave the scope out"))
+	}
+	return s.Check(field)
+}

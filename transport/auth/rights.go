@@ -218,6 +218,11 @@ func (c Caller) MayAnywhere(required Right) error {
 				return nil
 			}
 		}
+		for _, r := range c.Token.Record.ScopedRoles {
+			if slices.ContainsFunc(r.Environments, func(environment string) bool { return c.May(required, environment) == nil }) {
+				return nil
+			}
+		}
 	}
 	environment := ""
 	if c.Token != nil && len(c.Token.Record.Environments) > 0 {

@@ -14,6 +14,8 @@ import (
 // checkedWrite collects what the checks against clients need, while a write passes through its stages. It does not keep the command, which
 // may be large.
 type checkedWrite struct {
+	by        model.Actor
+	urgent    []string // the warnings of an urgent write, which is not checked against clients
 	target    model.Target
 	before    *fsm.State // nil if the write is not checked
 	simulated *fsm.State // the result of a dry run
@@ -24,6 +26,10 @@ func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
 	_, draft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
 	if !isUrgent(cmd) && (dryRun || !draft) {
 		w.target, w.before = fsm.TargetOf(cmd), state
+	} else if t := fsm.TargetOf(cmd); t.Object == model.ObjectFlag {
+		if env, ok := state.Environment(t.Tenant, t.Environment); ok {
+			w.urgent = impact.TeamWarning(state, env, w.by, t.Object, t.Key)
+		}
 	}
 }
 
@@ -47,8 +53,11 @@ func isUrgent(cmd fsm.Command) bool {
 // clientWarnings checks a successful write or dry run against what clients report. If the write leaves a change request or promotion open,
 // the content of that is checked instead.
 func (s *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *hoistv1.Receipt) []string {
-	if w.before == nil || receipt.GetReplayed() || !receipt.GetChanged() {
+	if receipt.GetReplayed() || !receipt.GetChanged() {
 		return nil
+	}
+	if w.before == nil {
+		return w.urgent
 	}
 	state, check := w.simulated, s.checker.Review
 	if state == nil {
@@ -66,12 +75,16 @@ func (s *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *h
 	if ok && isPending(c) {
 		return changeWarnings(ctx, check, state, after, c)
 	}
-	return allWarnings(ctx, check, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision()})
+	by := w.by
+	if ok {
+		by = c.Author
+	}
+	return allWarnings(ctx, check, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), By: by})
 }
 
-// allWarnings checks a write against the clients and the trigger tokens.
+// allWarnings checks a write against the clients, the trigger tokens and the flags of other teams.
 func allWarnings(ctx context.Context, check func(context.Context, impact.Write) []string, state *fsm.State, w impact.Write) []string {
-	return append(check(ctx, w), impact.TriggerWarnings(state, w)...)
+	return slices.Concat(check(ctx, w), impact.TriggerWarnings(state, w), impact.TeamWarnings(state, w))
 }
 
 // isPending reports whether a change request or promotion has content that can still be applied.
@@ -94,7 +107,7 @@ func changeWarnings(ctx context.Context, check func(context.Context, impact.Writ
 	if err != nil {
 		return nil // it cannot be applied, which its blockers or findings report
 	}
-	return allWarnings(ctx, check, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1})
+	return allWarnings(ctx, check, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, By: c.Author})
 }
 
 // reviewDiff adds the warnings that applying a diff would cause, and its impact if the caller asked for it.
@@ -109,6 +122,9 @@ func (s manifestService) reviewDiff(ctx context.Context, state *fsm.State, env *
 	var warnings []string
 	if len(batch.Commands) > 0 {
 		if err = fsm.Check(batch); err == nil {
+			if denied := state.CheckScope(env, who.Actor, batch); denied != nil {
+				out.Warnings = append(out.Warnings, &hoistv1.ManifestWarning{Kind: "scope", Message: "you could not apply these changes: " + errorText(denied)})
+			}
 			err = s.reserve(ctx, claim, batch)
 		}
 		if err == nil {
@@ -120,7 +136,7 @@ func (s manifestService) reviewDiff(ctx context.Context, state *fsm.State, env *
 			}
 		}
 		if err == nil {
-			warnings = allWarnings(ctx, s.checker.Review, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1})
+			warnings = allWarnings(ctx, s.checker.Review, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, By: who.Actor})
 		} else {
 			warnings = []string{impact.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}
 		}

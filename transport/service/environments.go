@@ -135,6 +135,14 @@ func decodePolicy(m *hoistv1.EnvironmentPolicy, fields []string) (p model.Policy
 			p.Guard = &length
 		case "guardTemplate":
 			p.GuardTemplate = new(m.GetGuardTemplate())
+		case "approverScopes":
+			scopes := map[string]model.Selector{}
+			for group, scope := range m.GetApproverScopes() {
+				scopes[group] = scope.GetTerms()
+			}
+			p.ApproverScopes = &scopes
+		case "teamApproval":
+			p.TeamApproval = new(m.GetTeamApproval())
 		case "rollouts":
 			p.Rollouts = new(m.GetRollouts())
 		default:

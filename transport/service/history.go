@@ -194,10 +194,14 @@ func (s historyService) DiffRevert(ctx context.Context, r *hoistv1.DiffRevertReq
 	if err != nil {
 		return nil, err
 	}
-	return s.diffRevert(ctx, scope, r.GetAt())
+	who, err := s.callerFrom(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.diffRevert(ctx, who.Actor, scope, r.GetAt())
 }
 
-func (s historyService) diffRevert(ctx context.Context, scope model.Scope, point string) (*hoistv1.DiffRevertResponse, error) {
+func (s historyService) diffRevert(ctx context.Context, by model.Actor, scope model.Scope, point string) (*hoistv1.DiffRevertResponse, error) {
 	at, err := s.parsePoint("at", point)
 	if err != nil {
 		return nil, err
@@ -206,16 +210,16 @@ func (s historyService) diffRevert(ctx context.Context, scope model.Scope, point
 	if err != nil {
 		return nil, err
 	}
-	diff, _, err := s.planRevert(ctx, state, scope, at)
+	diff, _, err := s.planRevert(ctx, state, by, scope, at)
 	return diff, err
 }
 
 // planRevert returns the description of a revert and its plan.
-func (s historyService) planRevert(ctx context.Context, state *fsm.State, scope model.Scope, at history.Point) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
+func (s historyService) planRevert(ctx context.Context, state *fsm.State, by model.Actor, scope model.Scope, at history.Point) (*hoistv1.DiffRevertResponse, *history.Plan, error) {
 	out := &hoistv1.DiffRevertResponse{Position: s.position(state)}
 	var plan *history.Plan
 	err := s.withPast(ctx, state, scope, at, history.Load, func(env *fsm.Environment, past *history.Past) (err error) {
-		if plan, err = past.Revert(ctx); err != nil {
+		if plan, err = past.Revert(ctx, by); err != nil {
 			return err
 		}
 		out.Changes, out.SelectedRevision, out.EnvironmentRevision = describeCommands(env, plan.Commands), past.Revision, env.Revision()
@@ -244,7 +248,7 @@ func (s historyService) revert(ctx context.Context, req request, scope model.Sco
 	req.replaceChange, req.changeNotes = true, new(string)
 	var diff *hoistv1.DiffRevertResponse
 	receipt, err := s.write(ctx, req, computed(func(state *fsm.State) (fsm.Command, error) {
-		described, plan, err := s.planRevert(ctx, state, scope, at)
+		described, plan, err := s.planRevert(ctx, state, req.who.Actor, scope, at)
 		if err != nil {
 			return fsm.Batch{}, err
 		}

@@ -78,7 +78,7 @@ func (s historyService) postChanges(ctx context.Context, r *rest.Call) (*rest.Re
 
 // getRevert returns the diff. Its ETag is the environment's revision, for the If-Match of the revert.
 func (s historyService) getRevert(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	out, err := s.diffRevert(ctx, r.Scope, r.HTTP.URL.Query().Get("at"))
+	out, err := s.diffRevert(ctx, r.Caller.Actor, r.Scope, r.HTTP.URL.Query().Get("at"))
 	if err != nil {
 		return nil, err
 	}

@@ -49,13 +49,14 @@ func (s manifestService) Apply(ctx context.Context, r *hoistv1.ApplyRequest) (*h
 		if err != nil {
 			return nil, err
 		}
-		out.Changes, out.Warnings = describeCommands(env, commands), manifestWarnings(env, overtaken)
+		commands, unpruned := limitPruning(state, env, req.who.Actor, commands)
+		out.Changes, out.Warnings = describeCommands(env, commands), append(manifestWarnings(env, overtaken), unpruned...)
 		batch := fsm.Batch{Scope: scope, Since: env.Revision(), Commands: commands}
 		// Older state versions do not support Files. A change request adopts nothing, because it is not applied yet.
 		if waits := req.opts.GetChangeTitle()+req.opts.GetChangeId() != ""; waits {
 			batch.Files = state.ClusterVersion() >= 3
 		} else if state.ClusterVersion() >= 2 {
-			batch.Files, batch.Commands = true, append(commands, env.Adopt(scope, content)...)
+			batch.Files, batch.Commands = true, append(commands, adoptInScope(state, env, req.who.Actor, scope, content)...)
 		}
 		content = fsm.Content{} // release the memory before the write completes
 		// Propose even an empty batch. Otherwise a retry would not be recognized and could overwrite later edits.
@@ -91,8 +92,10 @@ func (s manifestService) Diff(ctx context.Context, r *hoistv1.DiffRequest) (*hoi
 	if err != nil {
 		return nil, err
 	}
+	commands, unpruned := limitPruning(state, env, who.Actor, commands)
 	out := &hoistv1.DiffResponse{
-		Changes: describeCommands(env, commands), Warnings: manifestWarnings(env, overtaken), EnvironmentRevision: env.Revision(), Position: s.position(state),
+		Changes: describeCommands(env, commands), Warnings: append(manifestWarnings(env, overtaken), unpruned...),
+		EnvironmentRevision: env.Revision(), Position: s.position(state),
 	}
 	return out, s.reviewDiff(ctx, state, env, fsm.Batch{Scope: scope, Commands: commands}, r.GetImpact(), out)
 }

@@ -22,13 +22,22 @@ func segmentWarnings(state *fsm.State, scope model.Scope, command fsm.Command) [
 			return absentKeyWarning(segment, c.Remove)
 		}
 	case fsm.PutSegment:
-		if record, ok := env.Segment(c.Segment.Key); ok && len(c.Segment.Rules) == 0 {
-			if rules := len(record.Segment().Rules); rules > 0 {
-				return []string{fmt.Sprintf("this replaces the whole segment and deletes its %d rule(s); hoist segment add and remove keep them", rules)}
-			}
+		if record, ok := env.Segment(c.Segment.Key); ok && (len(c.Segment.Rules) == 0 || c.Segment.Owner == "") {
+			return replacementWarnings(record.Segment(), c.Segment)
 		}
 	}
 	return nil
+}
+
+// replacementWarnings reports the rules and the owner that a new definition drops.
+func replacementWarnings(old, now *evaluator.Segment) (warnings []string) {
+	if len(old.Rules) > 0 && len(now.Rules) == 0 {
+		warnings = append(warnings, fmt.Sprintf("this replaces the whole segment and deletes its %d rule(s); hoist segment add and remove keep them", len(old.Rules)))
+	}
+	if old.Owner != "" && now.Owner == "" {
+		warnings = append(warnings, fmt.Sprintf("this removes the segment's owner, %s; tokens that are scoped to that owner can no longer edit it", old.Owner))
+	}
+	return warnings
 }
 
 // absentKeyWarning reports keys to remove that are not listed, which happens when a spreadsheet drops leading zeros.

@@ -137,7 +137,7 @@ func tokenRecord(t *fsm.Token) []byte {
 	if t.Kind == model.TokenAdmin || t.Kind == model.TokenBreakGlass {
 		short.Name = ""
 	}
-	short.Issuer, short.Subject, short.Roles = "", "", nil
+	short.Issuer, short.Subject, short.Roles, short.ScopedRoles = "", "", nil, nil
 	record, err := json.Marshal(&short, json.Deterministic(true))
 	if err != nil {
 		panic("transport: cannot encode a token: " + err.Error()) // unreachable: the token was decoded from JSON

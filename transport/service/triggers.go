@@ -74,7 +74,11 @@ func (s tokenService) fire(ctx context.Context, req request, h http.Header, payl
 	}
 	if env, ok := s.store.State().Environment(scope.Tenant, scope.Environment); ok {
 		for _, key := range env.UnusableFlags(&token.Grant) {
-			out.Receipt.Warnings = append(out.Receipt.Warnings, "flag "+strconv.Quote(key)+" no longer exists and was skipped; create another trigger")
+			cause := " no longer exists"
+			if f, exists := env.Flag(key); exists && !token.Scope.Matches(key, f.Flag().Owner) {
+				cause = " has left the trigger's scope"
+			}
+			out.Receipt.Warnings = append(out.Receipt.Warnings, "flag "+strconv.Quote(key)+cause+" and was skipped; create another trigger")
 		}
 	}
 	return out, nil

@@ -56,7 +56,7 @@ func (s *writer) write(ctx context.Context, req request, builder commandBuilder)
 		Comment: req.opts.GetComment(), Correlation: req.who.Correlation}
 	var before *fsm.State
 	var launch fsm.Command
-	req.checked = &checkedWrite{}
+	req.checked = &checkedWrite{by: req.who.Actor}
 	build := builder.build
 	builder.build = func(state *fsm.State) (fsm.Command, error) {
 		made, err := build(state)

@@ -39,6 +39,12 @@ type RoleOf struct {
 	User         string     `yaml:"user"`  // value of the user claim
 	Role         model.Role `yaml:"role"`
 	Environments []string   `yaml:"environments"` // empty: all environments of the tenant
+
+	Scope model.Selector `yaml:"scope"` // the flags and segments for which the role applies; nil: all
+}
+
+func (r RoleOf) scoped() model.ScopedRole {
+	return model.ScopedRole{Role: r.Role, Environments: r.Environments, Scope: r.Scope}
 }
 
 // allUsersGroup is the wildcard group that contains every user.
@@ -54,6 +60,9 @@ func Read(path string) (*Config, error) {
 	if err := manifest.Decode(data, c); err != nil {
 		return nil, err
 	}
+	if err := c.markBlankScopes(data); err != nil {
+		return nil, err
+	}
 	if err := c.check(); err != nil {
 		return nil, err
 	}
@@ -67,6 +76,23 @@ func Read(path string) (*Config, error) {
 		}
 	}
 	return c, nil
+}
+
+// markBlankScopes turns "scope:" without a value into an empty list, which check rejects. It would otherwise grant an unrestricted role.
+func (c *Config) markBlankScopes(data []byte) error {
+	var file struct {
+		Roles []map[string]any `yaml:"roles"`
+		Other map[string]any   `yaml:",inline"`
+	}
+	if err := manifest.Decode(data, &file); err != nil {
+		return err
+	}
+	for i, entry := range file.Roles[:min(len(file.Roles), len(c.Roles))] {
+		if value, present := entry["scope"]; present && value == nil {
+			c.Roles[i].Scope = model.Selector{}
+		}
+	}
+	return nil
 }
 
 func (c *Config) check() error {
@@ -91,6 +117,9 @@ func (c *Config) check() error {
 	for i, r := range c.Roles {
 		if (r.Group == "") == (r.User == "") || !slices.Contains(model.Roles(), r.Role) {
 			return fmt.Errorf("roles, entry %d: set either group or user, and a role of viewer, editor, approver, operator or admin", i+1)
+		}
+		if problems := r.scoped().Check(""); r.Scope != nil && len(problems) > 0 {
+			return fmt.Errorf("roles, entry %d: %s", i+1, problems[0].Message)
 		}
 	}
 	for _, domain := range c.EmailDomains {
@@ -137,7 +166,18 @@ func (c *Config) applies(r RoleOf, p *Person) bool {
 	return r.Group == allUsersGroup || slices.Contains(p.Groups, r.Group)
 }
 
-// Access returns a user's permissions: a grant with the base role, and the higher roles that apply in specific environments.
+// ScopedRoles returns the roles that a user has only for some flags and segments. They apply in addition to the result of Access.
+func (c *Config) ScopedRoles(p *Person) (roles []model.ScopedRole) {
+	for _, r := range c.Roles {
+		if len(r.Scope) > 0 && r.Role != model.RoleViewer && c.applies(r, p) {
+			roles = append(roles, r.scoped())
+		}
+	}
+	return roles
+}
+
+// Access returns a user's permissions: a grant with the base role, and the higher roles that apply in specific environments. A role with a
+// scope counts as viewer here, because it reads everything; see ScopedRoles.
 func (c *Config) Access(p *Person, environments []string) (model.Grant, map[string]model.Role, error) {
 	best := map[string]model.Role{} // by environment; "" means all, including future ones
 	grant := model.Grant{Tenant: c.Tenant, Kind: model.TokenAdmin, Name: "signs in with " + c.Name, Owner: p.User, Email: p.Email}
@@ -148,6 +188,9 @@ func (c *Config) Access(p *Person, environments []string) (model.Grant, map[stri
 		// A policy cannot list a name that CheckText rejects, so leaving it out loses no approval.
 		if r.Group != "" && r.Group != allUsersGroup && len(model.CheckText("", r.Group, model.MaxActor)) == 0 && !slices.Contains(grant.Groups, r.Group) {
 			grant.Groups = append(grant.Groups, r.Group)
+		}
+		if len(r.Scope) > 0 {
+			r.Role = model.RoleViewer
 		}
 		in := r.Environments
 		if len(in) == 0 {

@@ -64,9 +64,13 @@ func encodeChangeEvents(c *fsm.Change) (out []*hoistv1.ChangeEvent) {
 
 // EncodeGovernance converts an environment's effective policy to a message.
 func EncodeGovernance(g model.Governance) *hoistv1.EnvironmentPolicy {
+	scopes := make(map[string]*hoistv1.Scope, len(g.ApproverScopes))
+	for group, scope := range g.ApproverScopes {
+		scopes[group] = &hoistv1.Scope{Terms: scope}
+	}
 	return &hoistv1.EnvironmentPolicy{RequiredApprovals: int32(g.RequiredApprovals), Approvers: g.Approvers, AllowFrom: g.AllowFrom,
 		Protected: g.Protected, MaxStep: float64(g.MaxStep) / 1000, TemporaryOwner: g.TemporaryOwner, Rollouts: g.Rollouts,
-		Guard: g.Guard.DurationText(), GuardTemplate: g.Guard.Template}
+		Guard: g.Guard.DurationText(), GuardTemplate: g.Guard.Template, ApproverScopes: scopes, TeamApproval: g.TeamApproval}
 }
 
 // StepTexts describes each step of a plan, including generated steps.

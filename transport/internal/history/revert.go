@@ -32,8 +32,9 @@ type planner struct {
 }
 
 // Revert plans the write that restores the flags, segments and file-defined schedules of the point. It never ends a kill, a rollout or an
-// experiment. An object that cannot be restored without doing so is skipped, as are the objects that it needs.
-func (p *Past) Revert(ctx context.Context) (*Plan, error) {
+// experiment. An object that cannot be restored without doing so is skipped, as are the objects that it needs, and those outside the
+// actor's scope.
+func (p *Past) Revert(ctx context.Context, by model.Actor) (*Plan, error) {
 	r := &planner{Past: p, scope: model.Scope{Tenant: p.env.Tenant(), Environment: p.env.Key()},
 		flags: map[node]*evaluator.Flag{}, segments: map[node]*evaluator.Segment{}, skipped: map[node]string{}}
 	if err := r.decode(); err != nil {
@@ -44,6 +45,7 @@ func (p *Past) Revert(ctx context.Context) (*Plan, error) {
 			r.skipped[n] = reason
 		}
 	}
+	r.skipOutOfScope(by)
 	for limit := len(r.skipped) + maxSkipped; ; {
 		plan := &Plan{Commands: r.commands(), Batch: fsm.Batch{Scope: r.scope, Since: p.env.Revision()}}
 		if len(plan.Commands) > 0 {
@@ -63,6 +65,16 @@ func (p *Past) Revert(ctx context.Context) (*Plan, error) {
 		}
 		if len(r.skipped) == limit || !r.skipRejected(err) {
 			return nil, err
+		}
+	}
+}
+
+// skipOutOfScope skips the objects that the actor may not change.
+func (r *planner) skipOutOfScope(by model.Actor) {
+	for _, c := range r.commands() {
+		if denied, ok := errors.AsType[*model.Error](r.log.state.CheckScope(r.env, by, c)); ok {
+			t := fsm.TargetOf(c)
+			r.skipped[node{kind: t.Object, key: t.Key}] = denied.Detail
 		}
 	}
 }

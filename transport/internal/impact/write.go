@@ -13,6 +13,7 @@ import (
 type Write struct {
 	Before, After *fsm.Environment
 	Revision      uint64
+	By            model.Actor // the author; only TeamWarnings uses it
 }
 
 // changes lists what a write changed for clients.
@@ -20,6 +21,7 @@ type changes struct {
 	before, after *evaluator.Snapshot
 	flags         []*evaluator.Compiled
 	segments      []*evaluator.CompiledSegment // without edits of the include list, which can be huge and contain no rules
+	segmentKeys   []string                     // of all changed segments
 	deleted       []string
 }
 
@@ -39,6 +41,9 @@ func (w Write) changes() changes {
 	}
 	for _, s := range d.Segments {
 		_, revision, _ := c.after.Segment(s.Key())
+		if revision == w.Revision {
+			c.segmentKeys = append(c.segmentKeys, s.Key())
+		}
 		if _, membersOnly := s.EditSince(w.Revision - 1); revision == w.Revision && !membersOnly {
 			c.segments = append(c.segments, s)
 		}

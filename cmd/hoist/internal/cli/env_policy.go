@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,6 +25,7 @@ func envPolicyCommand(a *command.App) *cobra.Command {
 	p := &hoistv1.EnvironmentPolicy{}
 	var defaults bool
 	var approvals int32
+	var approverScopes []string
 	c := &cobra.Command{
 		Use: "policy", Annotations: command.Subject("ENV", "env"), Short: "Show or change the policy of an environment: approvals, protection, maximum step",
 		Long: `Show the policy of an environment, or change the fields given as options. By default the first environment requires no approval and the others
@@ -40,6 +43,10 @@ Pause, abort and kill never require approval.`,
 		if err := input.CheckGroups("approvers", p.Approvers); err != nil {
 			return err
 		}
+		var err error
+		if p.ApproverScopes, err = parseApproverScopes(cmd, approverScopes); err != nil {
+			return err
+		}
 		n, err := a.Connect()
 		if err != nil {
 			return err
@@ -49,7 +56,7 @@ Pause, abort and kill never require approval.`,
 		// Only the fields that are listed change; the others stay as they are.
 		for option, field := range map[string]string{"approvals": "requiredApprovals", "approvers": "approvers", "allow-from": "allowFrom",
 			"protected": "protected", "max-step": "maxStep", "temporary-owner": "temporaryOwner", "rollouts": "rollouts",
-			"guard": "guard", "guard-template": "guardTemplate"} {
+			"guard": "guard", "guard-template": "guardTemplate", "approver-scope": "approverScopes", "team-approval": "teamApproval"} {
 			if cmd.Flags().Changed(option) {
 				r.Fields = append(r.Fields, field)
 			}
@@ -79,6 +86,8 @@ Pause, abort and kill never require approval.`,
 	f := c.Flags()
 	f.Int32Var(&approvals, "approvals", 0, "number of approvals that a change request or a promotion requires")
 	f.StringSliceVar(&p.Approvers, "approvers", nil, "groups that may approve; empty: all users with the approver role")
+	f.StringSliceVar(&approverScopes, "approver-scope", nil, "limit a group of --approvers, as GROUP=key:PATTERN or GROUP=owner:NAME; repeatable; replaces all such limits, and empty removes them")
+	f.BoolVar(&p.TeamApproval, "team-approval", false, "require the approval of other teams whose flags use an edited segment or prerequisite")
 	f.StringSliceVar(&p.AllowFrom, "allow-from", nil, "environments whose flags may be promoted into this one")
 	f.BoolVar(&p.Protected, "protected", false, "allow flag changes only through change requests and promotions")
 	f.Float64Var(&p.MaxStep, "max-step", 0, "maximum increase of a variant's weight in one change, in percent; below 100 it prevents a jump from 0 to 100")
@@ -89,6 +98,31 @@ Pause, abort and kill never require approval.`,
 	f.BoolVar(&defaults, "defaults", false, "reset all fields that are not given to their defaults")
 	c, w = a.Changing(c, fsm.SetPolicy{})
 	return c
+}
+
+// parseApproverScopes groups the terms of --approver-scope. A group name may contain "=", so the term starts at the first known prefix.
+func parseApproverScopes(cmd *cobra.Command, pairs []string) (map[string]*hoistv1.Scope, error) {
+	scopes := map[string]*hoistv1.Scope{}
+	syntax := regexp.MustCompile(`^(.+?)=((?:key|owner):.*)$`)
+	for _, pair := range pairs {
+		parts := syntax.FindStringSubmatch(pair)
+		if parts == nil {
+			return nil, failure.Usage(cmd, "invalid --approver-scope %q: expected GROUP=key:PATTERN or GROUP=owner:NAME", pair)
+		}
+		scopes[parts[1]] = &hoistv1.Scope{Terms: append(scopes[parts[1]].GetTerms(), parts[2])}
+	}
+	return scopes, nil
+}
+
+// approversText lists the approver groups, each with its scope if it has one.
+func approversText(p *hoistv1.EnvironmentPolicy) string {
+	groups := slices.Clone(p.GetApprovers())
+	for i, group := range groups {
+		if terms := p.GetApproverScopes()[group].GetTerms(); len(terms) > 0 {
+			groups[i] += " (" + strings.Join(terms, " ") + ")"
+		}
+	}
+	return cmp.Or(strings.Join(groups, ", "), "all users with the approver role")
 }
 
 func showPolicy(ctx context.Context, a *command.App, n *remote.Node) error {
@@ -107,7 +141,7 @@ func showPolicy(ctx context.Context, a *command.App, n *remote.Node) error {
 		for _, row := range [][2]string{
 			{"protected", output.YesNo(p.GetProtected())}, {"rollouts", cmp.Or(p.GetRollouts(), model.RolloutsDirect)},
 			{"approvals", fmt.Sprint(p.GetRequiredApprovals())},
-			{"approvers", cmp.Or(strings.Join(p.GetApprovers(), ", "), "all users with the approver role")},
+			{"approvers", approversText(p)}, {"team approval", output.YesNo(p.GetTeamApproval())},
 			{"allow from", cmp.Or(strings.Join(p.GetAllowFrom(), ", "), "nowhere")}, {"max step", output.Percent(p.GetMaxStep())},
 			{"temporary flags need an owner", output.YesNo(p.GetTemporaryOwner())},
 			{"guard", cmp.Or(p.GetGuard(), model.GuardOff)}, {"guard template", cmp.Or(p.GetGuardTemplate(), "the default template")},

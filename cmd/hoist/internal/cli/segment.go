@@ -40,13 +40,14 @@ func segmentListCommand(a *command.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := output.View{Message: all, Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED"}, Wide: 2}
+			v := output.View{Message: all, Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED", "OWNER"}, Wide: 3}
 			for _, s := range all.GetSegments() {
 				segment := s.GetState().GetSegment()
 				v.Names = append(v.Names, segment.GetKey())
 				v.Rows = append(v.Rows, []string{segment.GetKey(), fmt.Sprint(s.GetIncluded()), fmt.Sprint(s.GetExcluded()),
 					fmt.Sprint(len(segment.GetRules())),
-					output.Revision(s.GetState().GetRevision()), fmt.Sprint(s.GetState().GetReferrers()), output.Time(s.GetState().GetUpdatedAt())})
+					output.Revision(s.GetState().GetRevision()), fmt.Sprint(s.GetState().GetReferrers()), output.Time(s.GetState().GetUpdatedAt()),
+					segment.GetOwner()})
 			}
 			return a.Show(v)
 		}),
@@ -92,10 +93,10 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 				a.Notef("warning: %s: %s", finding.Field, finding.Message)
 			}
 			return a.Show(output.View{Message: got, Names: []string{segment.GetKey()},
-				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED"}, Wide: 2,
+				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED", "OWNER"}, Wide: 3,
 				Rows: [][]string{{segment.GetKey(), fmt.Sprint(len(segment.GetInclude())), fmt.Sprint(len(segment.GetExclude())),
 					fmt.Sprint(len(segment.GetRules())), output.Revision(state.GetRevision()),
-					fmt.Sprint(state.GetReferrers()), output.Time(state.GetUpdatedAt())}}})
+					fmt.Sprint(state.GetReferrers()), output.Time(state.GetUpdatedAt()), segment.GetOwner()}}})
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)
@@ -127,6 +128,7 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "complete definition, YAML or JSON; - reads standard input")
 	f.StringVar(&name, "name", "", "display name")
+	f.String("owner", "", "responsible team (default without -f: the current owner)")
 	f.StringVar(&by, "by", "", "attribute that the key lists refer to (default: targetingKey)")
 	f.StringArrayVar(&include, "include", nil, "key to include; repeat for more")
 	f.StringArrayVar(&exclude, "exclude", nil, "key to exclude; repeat for more")
@@ -157,6 +159,10 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 		if cmd.Flags().Changed("name") {
 			segment.Name = name
 		}
+		keepOwner := file == "" && !cmd.Flags().Changed("owner")
+		if cmd.Flags().Changed("owner") {
+			segment.Owner = cmd.Flag("owner").Value.String()
+		}
 		if cmd.Flags().Changed("by") {
 			segment.By = by
 		}
@@ -172,11 +178,28 @@ func segmentSetCommand(a *command.App) *cobra.Command {
 			a.Notef("warning: the segment will be empty; to read keys from standard input, pass --keys-from -")
 		}
 		return writeKeys(cmd, a, w, args[0], "set", count, func(ctx context.Context, n *remote.Node, o *hoistv1.WriteOptions) (*hoistv1.SegmentReceipt, error) {
+			if keepOwner {
+				if segment.Owner, err = currentSegmentOwner(ctx, a, n, segment.GetKey()); err != nil {
+					return nil, err
+				}
+				keepOwner = false // a retry must send the same request
+			}
 			return n.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: n.Environment, Segment: segment, Write: o})
 		})
 	}
 	c, w = a.Changing(c, fsm.PutSegment{})
 	return c
+}
+
+// currentSegmentOwner returns "" for a segment that does not exist. It uses the list, which omits the members.
+func currentSegmentOwner(ctx context.Context, a *command.App, n *remote.Node, key string) (string, error) {
+	all, err := listSegments(ctx, a, n, &hoistv1.ListSegmentsRequest{Environment: n.Environment, Query: key})
+	for _, s := range all.GetSegments() {
+		if segment := s.GetState().GetSegment(); segment.GetKey() == key {
+			return segment.GetOwner(), nil
+		}
+	}
+	return "", err
 }
 
 func writeSegment(ctx context.Context, a *command.App, n *remote.Node, w *command.Writing, key, done string,

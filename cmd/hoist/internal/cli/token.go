@@ -107,6 +107,12 @@ func kindAndRole(t *hoistv1.Token) string {
 	if len(t.GetScope()) > 0 {
 		text += ", scope " + strings.Join(t.GetScope(), " ")
 	}
+	for _, r := range t.GetScopedRoles() {
+		text += ", " + r.GetRole() + " of " + strings.Join(r.GetScope(), " ")
+		if len(r.GetEnvironments()) > 0 {
+			text += " in " + strings.Join(r.GetEnvironments(), " ")
+		}
+	}
 	if t.GetAction() != "" {
 		text += ", " + t.GetAction() + " " + strings.Join(t.GetFlags(), " ")
 	}

@@ -149,6 +149,11 @@ type EnvironmentPolicy struct {
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// The template of guards that name none. Empty: the default template.
 	GuardTemplate string `protobuf:"bytes,31,opt,name=guard_template,json=guardTemplate,proto3" json:"guard_template,omitempty"`
+	// The flags and segments that a group may approve, by group. Each group must be in approvers. Groups
+	// without an entry may approve everything.
+	ApproverScopes map[string]*Scope `protobuf:"bytes,32,rep,name=approver_scopes,json=approverScopes,proto3" json:"approver_scopes,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Editing a segment or prerequisite needs the approval of the other teams whose flags use it.
+	TeamApproval  bool `protobuf:"varint,33,opt,name=team_approval,json=teamApproval,proto3" json:"team_approval,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -246,6 +251,66 @@ func (x *EnvironmentPolicy) GetGuardTemplate() string {
 	return ""
 }
 
+func (x *EnvironmentPolicy) GetApproverScopes() map[string]*Scope {
+	if x != nil {
+		return x.ApproverScopes
+	}
+	return nil
+}
+
+func (x *EnvironmentPolicy) GetTeamApproval() bool {
+	if x != nil {
+		return x.TeamApproval
+	}
+	return false
+}
+
+// Scope selects flags and segments.
+type Scope struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Each is key:PATTERN or owner:NAME. An item is in scope if any term matches.
+	Terms         []string `protobuf:"bytes,1,rep,name=terms,proto3" json:"terms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Scope) Reset() {
+	*x = Scope{}
+	mi := &file_hoist_v1_environment_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Scope) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Scope) ProtoMessage() {}
+
+func (x *Scope) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_environment_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Scope.ProtoReflect.Descriptor instead.
+func (*Scope) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Scope) GetTerms() []string {
+	if x != nil {
+		return x.Terms
+	}
+	return nil
+}
+
 type DeleteEnvironmentRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -256,7 +321,7 @@ type DeleteEnvironmentRequest struct {
 
 func (x *DeleteEnvironmentRequest) Reset() {
 	*x = DeleteEnvironmentRequest{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[2]
+	mi := &file_hoist_v1_environment_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -268,7 +333,7 @@ func (x *DeleteEnvironmentRequest) String() string {
 func (*DeleteEnvironmentRequest) ProtoMessage() {}
 
 func (x *DeleteEnvironmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[2]
+	mi := &file_hoist_v1_environment_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -281,7 +346,7 @@ func (x *DeleteEnvironmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEnvironmentRequest.ProtoReflect.Descriptor instead.
 func (*DeleteEnvironmentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *DeleteEnvironmentRequest) GetKey() string {
@@ -307,7 +372,7 @@ type DeleteEnvironmentResponse struct {
 
 func (x *DeleteEnvironmentResponse) Reset() {
 	*x = DeleteEnvironmentResponse{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[3]
+	mi := &file_hoist_v1_environment_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -319,7 +384,7 @@ func (x *DeleteEnvironmentResponse) String() string {
 func (*DeleteEnvironmentResponse) ProtoMessage() {}
 
 func (x *DeleteEnvironmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[3]
+	mi := &file_hoist_v1_environment_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -332,7 +397,7 @@ func (x *DeleteEnvironmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteEnvironmentResponse.ProtoReflect.Descriptor instead.
 func (*DeleteEnvironmentResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *DeleteEnvironmentResponse) GetReceipt() *Receipt {
@@ -357,7 +422,7 @@ type SetPolicyRequest struct {
 
 func (x *SetPolicyRequest) Reset() {
 	*x = SetPolicyRequest{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[4]
+	mi := &file_hoist_v1_environment_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -369,7 +434,7 @@ func (x *SetPolicyRequest) String() string {
 func (*SetPolicyRequest) ProtoMessage() {}
 
 func (x *SetPolicyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[4]
+	mi := &file_hoist_v1_environment_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -382,7 +447,7 @@ func (x *SetPolicyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPolicyRequest.ProtoReflect.Descriptor instead.
 func (*SetPolicyRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SetPolicyRequest) GetEnvironment() string {
@@ -430,7 +495,7 @@ type SetPolicyResponse struct {
 
 func (x *SetPolicyResponse) Reset() {
 	*x = SetPolicyResponse{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[5]
+	mi := &file_hoist_v1_environment_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -442,7 +507,7 @@ func (x *SetPolicyResponse) String() string {
 func (*SetPolicyResponse) ProtoMessage() {}
 
 func (x *SetPolicyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[5]
+	mi := &file_hoist_v1_environment_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -455,7 +520,7 @@ func (x *SetPolicyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetPolicyResponse.ProtoReflect.Descriptor instead.
 func (*SetPolicyResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SetPolicyResponse) GetEnvironment() *Environment {
@@ -483,7 +548,7 @@ type OrderEnvironmentsRequest struct {
 
 func (x *OrderEnvironmentsRequest) Reset() {
 	*x = OrderEnvironmentsRequest{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[6]
+	mi := &file_hoist_v1_environment_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -495,7 +560,7 @@ func (x *OrderEnvironmentsRequest) String() string {
 func (*OrderEnvironmentsRequest) ProtoMessage() {}
 
 func (x *OrderEnvironmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[6]
+	mi := &file_hoist_v1_environment_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -508,7 +573,7 @@ func (x *OrderEnvironmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderEnvironmentsRequest.ProtoReflect.Descriptor instead.
 func (*OrderEnvironmentsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *OrderEnvironmentsRequest) GetEnvironments() []string {
@@ -535,7 +600,7 @@ type OrderEnvironmentsResponse struct {
 
 func (x *OrderEnvironmentsResponse) Reset() {
 	*x = OrderEnvironmentsResponse{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[7]
+	mi := &file_hoist_v1_environment_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -547,7 +612,7 @@ func (x *OrderEnvironmentsResponse) String() string {
 func (*OrderEnvironmentsResponse) ProtoMessage() {}
 
 func (x *OrderEnvironmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[7]
+	mi := &file_hoist_v1_environment_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -560,7 +625,7 @@ func (x *OrderEnvironmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderEnvironmentsResponse.ProtoReflect.Descriptor instead.
 func (*OrderEnvironmentsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *OrderEnvironmentsResponse) GetEnvironments() []*Environment {
@@ -586,7 +651,7 @@ type ListEnvironmentsRequest struct {
 
 func (x *ListEnvironmentsRequest) Reset() {
 	*x = ListEnvironmentsRequest{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[8]
+	mi := &file_hoist_v1_environment_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -598,7 +663,7 @@ func (x *ListEnvironmentsRequest) String() string {
 func (*ListEnvironmentsRequest) ProtoMessage() {}
 
 func (x *ListEnvironmentsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[8]
+	mi := &file_hoist_v1_environment_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -611,7 +676,7 @@ func (x *ListEnvironmentsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEnvironmentsRequest.ProtoReflect.Descriptor instead.
 func (*ListEnvironmentsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListEnvironmentsRequest) GetRead() *ReadOptions {
@@ -632,7 +697,7 @@ type ListEnvironmentsResponse struct {
 
 func (x *ListEnvironmentsResponse) Reset() {
 	*x = ListEnvironmentsResponse{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[9]
+	mi := &file_hoist_v1_environment_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -644,7 +709,7 @@ func (x *ListEnvironmentsResponse) String() string {
 func (*ListEnvironmentsResponse) ProtoMessage() {}
 
 func (x *ListEnvironmentsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[9]
+	mi := &file_hoist_v1_environment_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -657,7 +722,7 @@ func (x *ListEnvironmentsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEnvironmentsResponse.ProtoReflect.Descriptor instead.
 func (*ListEnvironmentsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListEnvironmentsResponse) GetEnvironments() []*Environment {
@@ -685,7 +750,7 @@ type CreateEnvironmentRequest struct {
 
 func (x *CreateEnvironmentRequest) Reset() {
 	*x = CreateEnvironmentRequest{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[10]
+	mi := &file_hoist_v1_environment_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -697,7 +762,7 @@ func (x *CreateEnvironmentRequest) String() string {
 func (*CreateEnvironmentRequest) ProtoMessage() {}
 
 func (x *CreateEnvironmentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[10]
+	mi := &file_hoist_v1_environment_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -710,7 +775,7 @@ func (x *CreateEnvironmentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateEnvironmentRequest.ProtoReflect.Descriptor instead.
 func (*CreateEnvironmentRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CreateEnvironmentRequest) GetKey() string {
@@ -744,7 +809,7 @@ type CreateEnvironmentResponse struct {
 
 func (x *CreateEnvironmentResponse) Reset() {
 	*x = CreateEnvironmentResponse{}
-	mi := &file_hoist_v1_environment_proto_msgTypes[11]
+	mi := &file_hoist_v1_environment_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -756,7 +821,7 @@ func (x *CreateEnvironmentResponse) String() string {
 func (*CreateEnvironmentResponse) ProtoMessage() {}
 
 func (x *CreateEnvironmentResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_environment_proto_msgTypes[11]
+	mi := &file_hoist_v1_environment_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -769,7 +834,7 @@ func (x *CreateEnvironmentResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateEnvironmentResponse.ProtoReflect.Descriptor instead.
 func (*CreateEnvironmentResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_environment_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CreateEnvironmentResponse) GetEnvironment() *Environment {
@@ -799,7 +864,7 @@ const file_hoist_v1_environment_proto_rawDesc = "" +
 	"\bsegments\x18\x05 \x01(\x05R\bsegments\x12#\n" +
 	"\rdeclared_hash\x18\x06 \x01(\tR\fdeclaredHash\x123\n" +
 	"\x06policy\x18\a \x01(\v2\x1b.hoist.v1.EnvironmentPolicyR\x06policy\x12+\n" +
-	"\x11declared_revision\x18\b \x01(\x04R\x10declaredRevision\"\xba\x02\n" +
+	"\x11declared_revision\x18\b \x01(\x04R\x10declaredRevision\"\x8d\x04\n" +
 	"\x11EnvironmentPolicy\x12-\n" +
 	"\x12required_approvals\x18\x01 \x01(\x05R\x11requiredApprovals\x12\x1c\n" +
 	"\tapprovers\x18\x02 \x03(\tR\tapprovers\x12\x1d\n" +
@@ -810,7 +875,14 @@ const file_hoist_v1_environment_proto_rawDesc = "" +
 	"\x0ftemporary_owner\x18\x06 \x01(\bR\x0etemporaryOwner\x12\x1a\n" +
 	"\brollouts\x18\a \x01(\tR\brollouts\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
-	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplate\"Z\n" +
+	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplate\x12X\n" +
+	"\x0fapprover_scopes\x18  \x03(\v2/.hoist.v1.EnvironmentPolicy.ApproverScopesEntryR\x0eapproverScopes\x12#\n" +
+	"\rteam_approval\x18! \x01(\bR\fteamApproval\x1aR\n" +
+	"\x13ApproverScopesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12%\n" +
+	"\x05value\x18\x02 \x01(\v2\x0f.hoist.v1.ScopeR\x05value:\x028\x01\"\x1d\n" +
+	"\x05Scope\x12\x14\n" +
+	"\x05terms\x18\x01 \x03(\tR\x05terms\"Z\n" +
 	"\x18DeleteEnvironmentRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"H\n" +
@@ -862,57 +934,61 @@ func file_hoist_v1_environment_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_environment_proto_rawDescData
 }
 
-var file_hoist_v1_environment_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_hoist_v1_environment_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_hoist_v1_environment_proto_goTypes = []any{
 	(*Environment)(nil),               // 0: hoist.v1.Environment
 	(*EnvironmentPolicy)(nil),         // 1: hoist.v1.EnvironmentPolicy
-	(*DeleteEnvironmentRequest)(nil),  // 2: hoist.v1.DeleteEnvironmentRequest
-	(*DeleteEnvironmentResponse)(nil), // 3: hoist.v1.DeleteEnvironmentResponse
-	(*SetPolicyRequest)(nil),          // 4: hoist.v1.SetPolicyRequest
-	(*SetPolicyResponse)(nil),         // 5: hoist.v1.SetPolicyResponse
-	(*OrderEnvironmentsRequest)(nil),  // 6: hoist.v1.OrderEnvironmentsRequest
-	(*OrderEnvironmentsResponse)(nil), // 7: hoist.v1.OrderEnvironmentsResponse
-	(*ListEnvironmentsRequest)(nil),   // 8: hoist.v1.ListEnvironmentsRequest
-	(*ListEnvironmentsResponse)(nil),  // 9: hoist.v1.ListEnvironmentsResponse
-	(*CreateEnvironmentRequest)(nil),  // 10: hoist.v1.CreateEnvironmentRequest
-	(*CreateEnvironmentResponse)(nil), // 11: hoist.v1.CreateEnvironmentResponse
-	(*WriteOptions)(nil),              // 12: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 13: hoist.v1.Receipt
-	(*ReadOptions)(nil),               // 14: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 15: hoist.v1.Position
+	(*Scope)(nil),                     // 2: hoist.v1.Scope
+	(*DeleteEnvironmentRequest)(nil),  // 3: hoist.v1.DeleteEnvironmentRequest
+	(*DeleteEnvironmentResponse)(nil), // 4: hoist.v1.DeleteEnvironmentResponse
+	(*SetPolicyRequest)(nil),          // 5: hoist.v1.SetPolicyRequest
+	(*SetPolicyResponse)(nil),         // 6: hoist.v1.SetPolicyResponse
+	(*OrderEnvironmentsRequest)(nil),  // 7: hoist.v1.OrderEnvironmentsRequest
+	(*OrderEnvironmentsResponse)(nil), // 8: hoist.v1.OrderEnvironmentsResponse
+	(*ListEnvironmentsRequest)(nil),   // 9: hoist.v1.ListEnvironmentsRequest
+	(*ListEnvironmentsResponse)(nil),  // 10: hoist.v1.ListEnvironmentsResponse
+	(*CreateEnvironmentRequest)(nil),  // 11: hoist.v1.CreateEnvironmentRequest
+	(*CreateEnvironmentResponse)(nil), // 12: hoist.v1.CreateEnvironmentResponse
+	nil,                               // 13: hoist.v1.EnvironmentPolicy.ApproverScopesEntry
+	(*WriteOptions)(nil),              // 14: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 15: hoist.v1.Receipt
+	(*ReadOptions)(nil),               // 16: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 17: hoist.v1.Position
 }
 var file_hoist_v1_environment_proto_depIdxs = []int32{
 	1,  // 0: hoist.v1.Environment.policy:type_name -> hoist.v1.EnvironmentPolicy
-	12, // 1: hoist.v1.DeleteEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
-	13, // 2: hoist.v1.DeleteEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 3: hoist.v1.SetPolicyRequest.policy:type_name -> hoist.v1.EnvironmentPolicy
-	12, // 4: hoist.v1.SetPolicyRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 5: hoist.v1.SetPolicyResponse.environment:type_name -> hoist.v1.Environment
-	13, // 6: hoist.v1.SetPolicyResponse.receipt:type_name -> hoist.v1.Receipt
-	12, // 7: hoist.v1.OrderEnvironmentsRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 8: hoist.v1.OrderEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
-	13, // 9: hoist.v1.OrderEnvironmentsResponse.receipt:type_name -> hoist.v1.Receipt
-	14, // 10: hoist.v1.ListEnvironmentsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 11: hoist.v1.ListEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
-	15, // 12: hoist.v1.ListEnvironmentsResponse.position:type_name -> hoist.v1.Position
-	12, // 13: hoist.v1.CreateEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 14: hoist.v1.CreateEnvironmentResponse.environment:type_name -> hoist.v1.Environment
-	13, // 15: hoist.v1.CreateEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
-	8,  // 16: hoist.v1.EnvironmentService.List:input_type -> hoist.v1.ListEnvironmentsRequest
-	10, // 17: hoist.v1.EnvironmentService.Create:input_type -> hoist.v1.CreateEnvironmentRequest
-	4,  // 18: hoist.v1.EnvironmentService.SetPolicy:input_type -> hoist.v1.SetPolicyRequest
-	6,  // 19: hoist.v1.EnvironmentService.Order:input_type -> hoist.v1.OrderEnvironmentsRequest
-	2,  // 20: hoist.v1.EnvironmentService.Delete:input_type -> hoist.v1.DeleteEnvironmentRequest
-	9,  // 21: hoist.v1.EnvironmentService.List:output_type -> hoist.v1.ListEnvironmentsResponse
-	11, // 22: hoist.v1.EnvironmentService.Create:output_type -> hoist.v1.CreateEnvironmentResponse
-	5,  // 23: hoist.v1.EnvironmentService.SetPolicy:output_type -> hoist.v1.SetPolicyResponse
-	7,  // 24: hoist.v1.EnvironmentService.Order:output_type -> hoist.v1.OrderEnvironmentsResponse
-	3,  // 25: hoist.v1.EnvironmentService.Delete:output_type -> hoist.v1.DeleteEnvironmentResponse
-	21, // [21:26] is the sub-list for method output_type
-	16, // [16:21] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	13, // 1: hoist.v1.EnvironmentPolicy.approver_scopes:type_name -> hoist.v1.EnvironmentPolicy.ApproverScopesEntry
+	14, // 2: hoist.v1.DeleteEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
+	15, // 3: hoist.v1.DeleteEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
+	1,  // 4: hoist.v1.SetPolicyRequest.policy:type_name -> hoist.v1.EnvironmentPolicy
+	14, // 5: hoist.v1.SetPolicyRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 6: hoist.v1.SetPolicyResponse.environment:type_name -> hoist.v1.Environment
+	15, // 7: hoist.v1.SetPolicyResponse.receipt:type_name -> hoist.v1.Receipt
+	14, // 8: hoist.v1.OrderEnvironmentsRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 9: hoist.v1.OrderEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
+	15, // 10: hoist.v1.OrderEnvironmentsResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 11: hoist.v1.ListEnvironmentsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 12: hoist.v1.ListEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
+	17, // 13: hoist.v1.ListEnvironmentsResponse.position:type_name -> hoist.v1.Position
+	14, // 14: hoist.v1.CreateEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 15: hoist.v1.CreateEnvironmentResponse.environment:type_name -> hoist.v1.Environment
+	15, // 16: hoist.v1.CreateEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
+	2,  // 17: hoist.v1.EnvironmentPolicy.ApproverScopesEntry.value:type_name -> hoist.v1.Scope
+	9,  // 18: hoist.v1.EnvironmentService.List:input_type -> hoist.v1.ListEnvironmentsRequest
+	11, // 19: hoist.v1.EnvironmentService.Create:input_type -> hoist.v1.CreateEnvironmentRequest
+	5,  // 20: hoist.v1.EnvironmentService.SetPolicy:input_type -> hoist.v1.SetPolicyRequest
+	7,  // 21: hoist.v1.EnvironmentService.Order:input_type -> hoist.v1.OrderEnvironmentsRequest
+	3,  // 22: hoist.v1.EnvironmentService.Delete:input_type -> hoist.v1.DeleteEnvironmentRequest
+	10, // 23: hoist.v1.EnvironmentService.List:output_type -> hoist.v1.ListEnvironmentsResponse
+	12, // 24: hoist.v1.EnvironmentService.Create:output_type -> hoist.v1.CreateEnvironmentResponse
+	6,  // 25: hoist.v1.EnvironmentService.SetPolicy:output_type -> hoist.v1.SetPolicyResponse
+	8,  // 26: hoist.v1.EnvironmentService.Order:output_type -> hoist.v1.OrderEnvironmentsResponse
+	4,  // 27: hoist.v1.EnvironmentService.Delete:output_type -> hoist.v1.DeleteEnvironmentResponse
+	23, // [23:28] is the sub-list for method output_type
+	18, // [18:23] is the sub-list for method input_type
+	18, // [18:18] is the sub-list for extension type_name
+	18, // [18:18] is the sub-list for extension extendee
+	0,  // [0:18] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_environment_proto_init() }
@@ -927,7 +1003,7 @@ func file_hoist_v1_environment_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_environment_proto_rawDesc), len(file_hoist_v1_environment_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

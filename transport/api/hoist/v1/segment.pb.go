@@ -35,7 +35,9 @@ type Segment struct {
 	Exclude []string       `protobuf:"bytes,6,rep,name=exclude,proto3" json:"exclude,omitempty"`
 	Rules   []*SegmentRule `protobuf:"bytes,7,rep,name=rules,proto3" json:"rules,omitempty"`
 	// Metadata that importers preserve from the source system.
-	Annotations   map[string]string `protobuf:"bytes,8,rep,name=annotations,proto3" json:"annotations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Annotations map[string]string `protobuf:"bytes,8,rep,name=annotations,proto3" json:"annotations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The responsible team, which the scope term owner:NAME matches.
+	Owner         string `protobuf:"bytes,9,opt,name=owner,proto3" json:"owner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -124,6 +126,13 @@ func (x *Segment) GetAnnotations() map[string]string {
 		return x.Annotations
 	}
 	return nil
+}
+
+func (x *Segment) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
 }
 
 // SegmentRule matches when every clause is true.
@@ -809,7 +818,7 @@ var File_hoist_v1_segment_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/segment.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x13hoist/v1/flag.proto\"\xc8\x02\n" +
+	"\x16hoist/v1/segment.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x13hoist/v1/flag.proto\"\xde\x02\n" +
 	"\aSegment\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -818,7 +827,8 @@ const file_hoist_v1_segment_proto_rawDesc = "" +
 	"\ainclude\x18\x05 \x03(\tR\ainclude\x12\x18\n" +
 	"\aexclude\x18\x06 \x03(\tR\aexclude\x12+\n" +
 	"\x05rules\x18\a \x03(\v2\x15.hoist.v1.SegmentRuleR\x05rules\x12D\n" +
-	"\vannotations\x18\b \x03(\v2\".hoist.v1.Segment.AnnotationsEntryR\vannotations\x1a>\n" +
+	"\vannotations\x18\b \x03(\v2\".hoist.v1.Segment.AnnotationsEntryR\vannotations\x12\x14\n" +
+	"\x05owner\x18\t \x01(\tR\x05owner\x1a>\n" +
 	"\x10AnnotationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"/\n" +

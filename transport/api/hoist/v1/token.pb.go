@@ -61,7 +61,9 @@ type Token struct {
 	Flags []string `protobuf:"bytes,22,rep,name=flags,proto3" json:"flags,omitempty"`
 	// The flags and segments that an admin token may change, or that a server or client token
 	// receives. Each term is key:PATTERN or owner:NAME. Empty means all.
-	Scope         []string `protobuf:"bytes,23,rep,name=scope,proto3" json:"scope,omitempty"`
+	Scope []string `protobuf:"bytes,23,rep,name=scope,proto3" json:"scope,omitempty"`
+	// Higher roles that an SSO user has for specific flags and segments.
+	ScopedRoles   []*ScopedRole `protobuf:"bytes,30,rep,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -257,6 +259,75 @@ func (x *Token) GetScope() []string {
 	return nil
 }
 
+func (x *Token) GetScopedRoles() []*ScopedRole {
+	if x != nil {
+		return x.ScopedRoles
+	}
+	return nil
+}
+
+// ScopedRole is a role that applies only to the flags and segments in its scope.
+type ScopedRole struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Role  string                 `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// Empty means all environments of the tenant.
+	Environments  []string `protobuf:"bytes,2,rep,name=environments,proto3" json:"environments,omitempty"`
+	Scope         []string `protobuf:"bytes,3,rep,name=scope,proto3" json:"scope,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScopedRole) Reset() {
+	*x = ScopedRole{}
+	mi := &file_hoist_v1_token_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScopedRole) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScopedRole) ProtoMessage() {}
+
+func (x *ScopedRole) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_token_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScopedRole.ProtoReflect.Descriptor instead.
+func (*ScopedRole) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ScopedRole) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
+func (x *ScopedRole) GetEnvironments() []string {
+	if x != nil {
+		return x.Environments
+	}
+	return nil
+}
+
+func (x *ScopedRole) GetScope() []string {
+	if x != nil {
+		return x.Scope
+	}
+	return nil
+}
+
 type BootstrapTokenRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The token's owner; defaults to admin.
@@ -272,7 +343,7 @@ type BootstrapTokenRequest struct {
 
 func (x *BootstrapTokenRequest) Reset() {
 	*x = BootstrapTokenRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[1]
+	mi := &file_hoist_v1_token_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -284,7 +355,7 @@ func (x *BootstrapTokenRequest) String() string {
 func (*BootstrapTokenRequest) ProtoMessage() {}
 
 func (x *BootstrapTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[1]
+	mi := &file_hoist_v1_token_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -297,7 +368,7 @@ func (x *BootstrapTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BootstrapTokenRequest.ProtoReflect.Descriptor instead.
 func (*BootstrapTokenRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{1}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *BootstrapTokenRequest) GetOwner() string {
@@ -353,7 +424,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[2]
+	mi := &file_hoist_v1_token_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -365,7 +436,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[2]
+	mi := &file_hoist_v1_token_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -378,7 +449,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{2}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CreateTokenRequest) GetKind() string {
@@ -514,7 +585,7 @@ type TokenSecret struct {
 
 func (x *TokenSecret) Reset() {
 	*x = TokenSecret{}
-	mi := &file_hoist_v1_token_proto_msgTypes[3]
+	mi := &file_hoist_v1_token_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -526,7 +597,7 @@ func (x *TokenSecret) String() string {
 func (*TokenSecret) ProtoMessage() {}
 
 func (x *TokenSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[3]
+	mi := &file_hoist_v1_token_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -539,7 +610,7 @@ func (x *TokenSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TokenSecret.ProtoReflect.Descriptor instead.
 func (*TokenSecret) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{3}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *TokenSecret) GetSecret() string {
@@ -573,7 +644,7 @@ type GetTokenRequest struct {
 
 func (x *GetTokenRequest) Reset() {
 	*x = GetTokenRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[4]
+	mi := &file_hoist_v1_token_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -585,7 +656,7 @@ func (x *GetTokenRequest) String() string {
 func (*GetTokenRequest) ProtoMessage() {}
 
 func (x *GetTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[4]
+	mi := &file_hoist_v1_token_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -598,7 +669,7 @@ func (x *GetTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTokenRequest.ProtoReflect.Descriptor instead.
 func (*GetTokenRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{4}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *GetTokenRequest) GetId() string {
@@ -625,7 +696,7 @@ type GetTokenResponse struct {
 
 func (x *GetTokenResponse) Reset() {
 	*x = GetTokenResponse{}
-	mi := &file_hoist_v1_token_proto_msgTypes[5]
+	mi := &file_hoist_v1_token_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -637,7 +708,7 @@ func (x *GetTokenResponse) String() string {
 func (*GetTokenResponse) ProtoMessage() {}
 
 func (x *GetTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[5]
+	mi := &file_hoist_v1_token_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -650,7 +721,7 @@ func (x *GetTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTokenResponse.ProtoReflect.Descriptor instead.
 func (*GetTokenResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{5}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *GetTokenResponse) GetToken() *Token {
@@ -675,7 +746,7 @@ type SelfRequest struct {
 
 func (x *SelfRequest) Reset() {
 	*x = SelfRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[6]
+	mi := &file_hoist_v1_token_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -687,7 +758,7 @@ func (x *SelfRequest) String() string {
 func (*SelfRequest) ProtoMessage() {}
 
 func (x *SelfRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[6]
+	mi := &file_hoist_v1_token_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -700,7 +771,7 @@ func (x *SelfRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SelfRequest.ProtoReflect.Descriptor instead.
 func (*SelfRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{6}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{7}
 }
 
 type SelfResponse struct {
@@ -721,7 +792,7 @@ type SelfResponse struct {
 
 func (x *SelfResponse) Reset() {
 	*x = SelfResponse{}
-	mi := &file_hoist_v1_token_proto_msgTypes[7]
+	mi := &file_hoist_v1_token_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -733,7 +804,7 @@ func (x *SelfResponse) String() string {
 func (*SelfResponse) ProtoMessage() {}
 
 func (x *SelfResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[7]
+	mi := &file_hoist_v1_token_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -746,7 +817,7 @@ func (x *SelfResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SelfResponse.ProtoReflect.Descriptor instead.
 func (*SelfResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{7}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SelfResponse) GetActor() *Actor {
@@ -803,7 +874,7 @@ type EnvironmentRights struct {
 
 func (x *EnvironmentRights) Reset() {
 	*x = EnvironmentRights{}
-	mi := &file_hoist_v1_token_proto_msgTypes[8]
+	mi := &file_hoist_v1_token_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -815,7 +886,7 @@ func (x *EnvironmentRights) String() string {
 func (*EnvironmentRights) ProtoMessage() {}
 
 func (x *EnvironmentRights) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[8]
+	mi := &file_hoist_v1_token_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -828,7 +899,7 @@ func (x *EnvironmentRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnvironmentRights.ProtoReflect.Descriptor instead.
 func (*EnvironmentRights) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{8}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *EnvironmentRights) GetEnvironment() string {
@@ -856,7 +927,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[9]
+	mi := &file_hoist_v1_token_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -868,7 +939,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[9]
+	mi := &file_hoist_v1_token_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -881,7 +952,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{9}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListTokensRequest) GetEnded() bool {
@@ -909,7 +980,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_hoist_v1_token_proto_msgTypes[10]
+	mi := &file_hoist_v1_token_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -921,7 +992,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[10]
+	mi := &file_hoist_v1_token_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -934,7 +1005,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{10}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListTokensResponse) GetTokens() []*Token {
@@ -962,7 +1033,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[11]
+	mi := &file_hoist_v1_token_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1045,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[11]
+	mi := &file_hoist_v1_token_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1058,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{11}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RevokeTokenRequest) GetId() string {
@@ -1021,7 +1092,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_hoist_v1_token_proto_msgTypes[12]
+	mi := &file_hoist_v1_token_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1033,7 +1104,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[12]
+	mi := &file_hoist_v1_token_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1046,7 +1117,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{12}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RevokeTokenResponse) GetToken() *Token {
@@ -1075,7 +1146,7 @@ type FireTriggerRequest struct {
 
 func (x *FireTriggerRequest) Reset() {
 	*x = FireTriggerRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[13]
+	mi := &file_hoist_v1_token_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1087,7 +1158,7 @@ func (x *FireTriggerRequest) String() string {
 func (*FireTriggerRequest) ProtoMessage() {}
 
 func (x *FireTriggerRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[13]
+	mi := &file_hoist_v1_token_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1100,7 +1171,7 @@ func (x *FireTriggerRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTriggerRequest.ProtoReflect.Descriptor instead.
 func (*FireTriggerRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{13}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FireTriggerRequest) GetPayload() string {
@@ -1133,7 +1204,7 @@ type FireTriggerResponse struct {
 
 func (x *FireTriggerResponse) Reset() {
 	*x = FireTriggerResponse{}
-	mi := &file_hoist_v1_token_proto_msgTypes[14]
+	mi := &file_hoist_v1_token_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1216,7 @@ func (x *FireTriggerResponse) String() string {
 func (*FireTriggerResponse) ProtoMessage() {}
 
 func (x *FireTriggerResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[14]
+	mi := &file_hoist_v1_token_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1229,7 @@ func (x *FireTriggerResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FireTriggerResponse.ProtoReflect.Descriptor instead.
 func (*FireTriggerResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{14}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FireTriggerResponse) GetResult() string {
@@ -1198,7 +1269,7 @@ type FollowTokensRequest struct {
 
 func (x *FollowTokensRequest) Reset() {
 	*x = FollowTokensRequest{}
-	mi := &file_hoist_v1_token_proto_msgTypes[15]
+	mi := &file_hoist_v1_token_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1281,7 @@ func (x *FollowTokensRequest) String() string {
 func (*FollowTokensRequest) ProtoMessage() {}
 
 func (x *FollowTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[15]
+	mi := &file_hoist_v1_token_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1294,7 @@ func (x *FollowTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowTokensRequest.ProtoReflect.Descriptor instead.
 func (*FollowTokensRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{15}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FollowTokensRequest) GetEnvironments() []string {
@@ -1254,7 +1325,7 @@ type FollowTokensResponse struct {
 
 func (x *FollowTokensResponse) Reset() {
 	*x = FollowTokensResponse{}
-	mi := &file_hoist_v1_token_proto_msgTypes[16]
+	mi := &file_hoist_v1_token_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1337,7 @@ func (x *FollowTokensResponse) String() string {
 func (*FollowTokensResponse) ProtoMessage() {}
 
 func (x *FollowTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_token_proto_msgTypes[16]
+	mi := &file_hoist_v1_token_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1350,7 @@ func (x *FollowTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowTokensResponse.ProtoReflect.Descriptor instead.
 func (*FollowTokensResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_token_proto_rawDescGZIP(), []int{16}
+	return file_hoist_v1_token_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FollowTokensResponse) GetTokens() [][]byte {
@@ -1321,7 +1392,7 @@ var File_hoist_v1_token_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_token_proto_rawDesc = "" +
 	"\n" +
-	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xbc\x05\n" +
+	"\x14hoist/v1/token.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xf5\x05\n" +
 	"\x05Token\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06tenant\x18\x02 \x01(\tR\x06tenant\x12\x12\n" +
@@ -1352,7 +1423,13 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\brevision\x18\x14 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06action\x18\x15 \x01(\tR\x06action\x12\x14\n" +
 	"\x05flags\x18\x16 \x03(\tR\x05flags\x12\x14\n" +
-	"\x05scope\x18\x17 \x03(\tR\x05scope\"o\n" +
+	"\x05scope\x18\x17 \x03(\tR\x05scope\x127\n" +
+	"\fscoped_roles\x18\x1e \x03(\v2\x14.hoist.v1.ScopedRoleR\vscopedRoles\"Z\n" +
+	"\n" +
+	"ScopedRole\x12\x12\n" +
+	"\x04role\x18\x01 \x01(\tR\x04role\x12\"\n" +
+	"\fenvironments\x18\x02 \x03(\tR\fenvironments\x12\x14\n" +
+	"\x05scope\x18\x03 \x03(\tR\x05scope\"o\n" +
 	"\x15BootstrapTokenRequest\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x12\n" +
 	"\x04seed\x18\x0e \x01(\fR\x04seed\x12,\n" +
@@ -1450,78 +1527,80 @@ func file_hoist_v1_token_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_token_proto_rawDescData
 }
 
-var file_hoist_v1_token_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_hoist_v1_token_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_hoist_v1_token_proto_goTypes = []any{
 	(*Token)(nil),                 // 0: hoist.v1.Token
-	(*BootstrapTokenRequest)(nil), // 1: hoist.v1.BootstrapTokenRequest
-	(*CreateTokenRequest)(nil),    // 2: hoist.v1.CreateTokenRequest
-	(*TokenSecret)(nil),           // 3: hoist.v1.TokenSecret
-	(*GetTokenRequest)(nil),       // 4: hoist.v1.GetTokenRequest
-	(*GetTokenResponse)(nil),      // 5: hoist.v1.GetTokenResponse
-	(*SelfRequest)(nil),           // 6: hoist.v1.SelfRequest
-	(*SelfResponse)(nil),          // 7: hoist.v1.SelfResponse
-	(*EnvironmentRights)(nil),     // 8: hoist.v1.EnvironmentRights
-	(*ListTokensRequest)(nil),     // 9: hoist.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),    // 10: hoist.v1.ListTokensResponse
-	(*RevokeTokenRequest)(nil),    // 11: hoist.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),   // 12: hoist.v1.RevokeTokenResponse
-	(*FireTriggerRequest)(nil),    // 13: hoist.v1.FireTriggerRequest
-	(*FireTriggerResponse)(nil),   // 14: hoist.v1.FireTriggerResponse
-	(*FollowTokensRequest)(nil),   // 15: hoist.v1.FollowTokensRequest
-	(*FollowTokensResponse)(nil),  // 16: hoist.v1.FollowTokensResponse
-	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
-	(*Actor)(nil),                 // 18: hoist.v1.Actor
-	(*WriteOptions)(nil),          // 19: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 20: hoist.v1.Receipt
-	(*ReadOptions)(nil),           // 21: hoist.v1.ReadOptions
-	(*Position)(nil),              // 22: hoist.v1.Position
+	(*ScopedRole)(nil),            // 1: hoist.v1.ScopedRole
+	(*BootstrapTokenRequest)(nil), // 2: hoist.v1.BootstrapTokenRequest
+	(*CreateTokenRequest)(nil),    // 3: hoist.v1.CreateTokenRequest
+	(*TokenSecret)(nil),           // 4: hoist.v1.TokenSecret
+	(*GetTokenRequest)(nil),       // 5: hoist.v1.GetTokenRequest
+	(*GetTokenResponse)(nil),      // 6: hoist.v1.GetTokenResponse
+	(*SelfRequest)(nil),           // 7: hoist.v1.SelfRequest
+	(*SelfResponse)(nil),          // 8: hoist.v1.SelfResponse
+	(*EnvironmentRights)(nil),     // 9: hoist.v1.EnvironmentRights
+	(*ListTokensRequest)(nil),     // 10: hoist.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),    // 11: hoist.v1.ListTokensResponse
+	(*RevokeTokenRequest)(nil),    // 12: hoist.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),   // 13: hoist.v1.RevokeTokenResponse
+	(*FireTriggerRequest)(nil),    // 14: hoist.v1.FireTriggerRequest
+	(*FireTriggerResponse)(nil),   // 15: hoist.v1.FireTriggerResponse
+	(*FollowTokensRequest)(nil),   // 16: hoist.v1.FollowTokensRequest
+	(*FollowTokensResponse)(nil),  // 17: hoist.v1.FollowTokensResponse
+	(*timestamppb.Timestamp)(nil), // 18: google.protobuf.Timestamp
+	(*Actor)(nil),                 // 19: hoist.v1.Actor
+	(*WriteOptions)(nil),          // 20: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 21: hoist.v1.Receipt
+	(*ReadOptions)(nil),           // 22: hoist.v1.ReadOptions
+	(*Position)(nil),              // 23: hoist.v1.Position
 }
 var file_hoist_v1_token_proto_depIdxs = []int32{
-	17, // 0: hoist.v1.Token.created_at:type_name -> google.protobuf.Timestamp
-	18, // 1: hoist.v1.Token.created_by:type_name -> hoist.v1.Actor
-	17, // 2: hoist.v1.Token.expires:type_name -> google.protobuf.Timestamp
-	17, // 3: hoist.v1.Token.revoked_at:type_name -> google.protobuf.Timestamp
-	18, // 4: hoist.v1.Token.revoked_by:type_name -> hoist.v1.Actor
-	19, // 5: hoist.v1.BootstrapTokenRequest.write:type_name -> hoist.v1.WriteOptions
-	19, // 6: hoist.v1.CreateTokenRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 7: hoist.v1.TokenSecret.token:type_name -> hoist.v1.Token
-	20, // 8: hoist.v1.TokenSecret.receipt:type_name -> hoist.v1.Receipt
-	21, // 9: hoist.v1.GetTokenRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 10: hoist.v1.GetTokenResponse.token:type_name -> hoist.v1.Token
-	22, // 11: hoist.v1.GetTokenResponse.position:type_name -> hoist.v1.Position
-	18, // 12: hoist.v1.SelfResponse.actor:type_name -> hoist.v1.Actor
-	0,  // 13: hoist.v1.SelfResponse.token:type_name -> hoist.v1.Token
-	8,  // 14: hoist.v1.SelfResponse.environments:type_name -> hoist.v1.EnvironmentRights
-	22, // 15: hoist.v1.SelfResponse.position:type_name -> hoist.v1.Position
-	21, // 16: hoist.v1.ListTokensRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 17: hoist.v1.ListTokensResponse.tokens:type_name -> hoist.v1.Token
-	22, // 18: hoist.v1.ListTokensResponse.position:type_name -> hoist.v1.Position
-	19, // 19: hoist.v1.RevokeTokenRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 20: hoist.v1.RevokeTokenResponse.token:type_name -> hoist.v1.Token
-	20, // 21: hoist.v1.RevokeTokenResponse.receipt:type_name -> hoist.v1.Receipt
-	19, // 22: hoist.v1.FireTriggerRequest.write:type_name -> hoist.v1.WriteOptions
-	20, // 23: hoist.v1.FireTriggerResponse.receipt:type_name -> hoist.v1.Receipt
-	1,  // 24: hoist.v1.TokenService.Bootstrap:input_type -> hoist.v1.BootstrapTokenRequest
-	2,  // 25: hoist.v1.TokenService.Create:input_type -> hoist.v1.CreateTokenRequest
-	4,  // 26: hoist.v1.TokenService.Get:input_type -> hoist.v1.GetTokenRequest
-	6,  // 27: hoist.v1.TokenService.Self:input_type -> hoist.v1.SelfRequest
-	9,  // 28: hoist.v1.TokenService.List:input_type -> hoist.v1.ListTokensRequest
-	11, // 29: hoist.v1.TokenService.Revoke:input_type -> hoist.v1.RevokeTokenRequest
-	13, // 30: hoist.v1.TokenService.Fire:input_type -> hoist.v1.FireTriggerRequest
-	15, // 31: hoist.v1.TokenService.Follow:input_type -> hoist.v1.FollowTokensRequest
-	3,  // 32: hoist.v1.TokenService.Bootstrap:output_type -> hoist.v1.TokenSecret
-	3,  // 33: hoist.v1.TokenService.Create:output_type -> hoist.v1.TokenSecret
-	5,  // 34: hoist.v1.TokenService.Get:output_type -> hoist.v1.GetTokenResponse
-	7,  // 35: hoist.v1.TokenService.Self:output_type -> hoist.v1.SelfResponse
-	10, // 36: hoist.v1.TokenService.List:output_type -> hoist.v1.ListTokensResponse
-	12, // 37: hoist.v1.TokenService.Revoke:output_type -> hoist.v1.RevokeTokenResponse
-	14, // 38: hoist.v1.TokenService.Fire:output_type -> hoist.v1.FireTriggerResponse
-	16, // 39: hoist.v1.TokenService.Follow:output_type -> hoist.v1.FollowTokensResponse
-	32, // [32:40] is the sub-list for method output_type
-	24, // [24:32] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	18, // 0: hoist.v1.Token.created_at:type_name -> google.protobuf.Timestamp
+	19, // 1: hoist.v1.Token.created_by:type_name -> hoist.v1.Actor
+	18, // 2: hoist.v1.Token.expires:type_name -> google.protobuf.Timestamp
+	18, // 3: hoist.v1.Token.revoked_at:type_name -> google.protobuf.Timestamp
+	19, // 4: hoist.v1.Token.revoked_by:type_name -> hoist.v1.Actor
+	1,  // 5: hoist.v1.Token.scoped_roles:type_name -> hoist.v1.ScopedRole
+	20, // 6: hoist.v1.BootstrapTokenRequest.write:type_name -> hoist.v1.WriteOptions
+	20, // 7: hoist.v1.CreateTokenRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 8: hoist.v1.TokenSecret.token:type_name -> hoist.v1.Token
+	21, // 9: hoist.v1.TokenSecret.receipt:type_name -> hoist.v1.Receipt
+	22, // 10: hoist.v1.GetTokenRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 11: hoist.v1.GetTokenResponse.token:type_name -> hoist.v1.Token
+	23, // 12: hoist.v1.GetTokenResponse.position:type_name -> hoist.v1.Position
+	19, // 13: hoist.v1.SelfResponse.actor:type_name -> hoist.v1.Actor
+	0,  // 14: hoist.v1.SelfResponse.token:type_name -> hoist.v1.Token
+	9,  // 15: hoist.v1.SelfResponse.environments:type_name -> hoist.v1.EnvironmentRights
+	23, // 16: hoist.v1.SelfResponse.position:type_name -> hoist.v1.Position
+	22, // 17: hoist.v1.ListTokensRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 18: hoist.v1.ListTokensResponse.tokens:type_name -> hoist.v1.Token
+	23, // 19: hoist.v1.ListTokensResponse.position:type_name -> hoist.v1.Position
+	20, // 20: hoist.v1.RevokeTokenRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 21: hoist.v1.RevokeTokenResponse.token:type_name -> hoist.v1.Token
+	21, // 22: hoist.v1.RevokeTokenResponse.receipt:type_name -> hoist.v1.Receipt
+	20, // 23: hoist.v1.FireTriggerRequest.write:type_name -> hoist.v1.WriteOptions
+	21, // 24: hoist.v1.FireTriggerResponse.receipt:type_name -> hoist.v1.Receipt
+	2,  // 25: hoist.v1.TokenService.Bootstrap:input_type -> hoist.v1.BootstrapTokenRequest
+	3,  // 26: hoist.v1.TokenService.Create:input_type -> hoist.v1.CreateTokenRequest
+	5,  // 27: hoist.v1.TokenService.Get:input_type -> hoist.v1.GetTokenRequest
+	7,  // 28: hoist.v1.TokenService.Self:input_type -> hoist.v1.SelfRequest
+	10, // 29: hoist.v1.TokenService.List:input_type -> hoist.v1.ListTokensRequest
+	12, // 30: hoist.v1.TokenService.Revoke:input_type -> hoist.v1.RevokeTokenRequest
+	14, // 31: hoist.v1.TokenService.Fire:input_type -> hoist.v1.FireTriggerRequest
+	16, // 32: hoist.v1.TokenService.Follow:input_type -> hoist.v1.FollowTokensRequest
+	4,  // 33: hoist.v1.TokenService.Bootstrap:output_type -> hoist.v1.TokenSecret
+	4,  // 34: hoist.v1.TokenService.Create:output_type -> hoist.v1.TokenSecret
+	6,  // 35: hoist.v1.TokenService.Get:output_type -> hoist.v1.GetTokenResponse
+	8,  // 36: hoist.v1.TokenService.Self:output_type -> hoist.v1.SelfResponse
+	11, // 37: hoist.v1.TokenService.List:output_type -> hoist.v1.ListTokensResponse
+	13, // 38: hoist.v1.TokenService.Revoke:output_type -> hoist.v1.RevokeTokenResponse
+	15, // 39: hoist.v1.TokenService.Fire:output_type -> hoist.v1.FireTriggerResponse
+	17, // 40: hoist.v1.TokenService.Follow:output_type -> hoist.v1.FollowTokensResponse
+	33, // [33:41] is the sub-list for method output_type
+	25, // [25:33] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_token_proto_init() }
@@ -1536,7 +1615,7 @@ func file_hoist_v1_token_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_token_proto_rawDesc), len(file_hoist_v1_token_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,53 @@
+package fsm
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+func TestScopeRules_DecideEveryVerb(t *testing.T) {
+	for verb, p := range permissions {
+		_, decided := scopeRules[verb]
+		usable := p.Reach == model.ReachEnvironment || p.Reach == model.ReachMember || p.Reach == model.ReachTenant
+		require.Equal(t, usable, decided, "%s: scopeRules needs a row for each verb that a token of one tenant can have, and for no other", verb)
+	}
+}
+
+// careless is a command that changes a flag other than its target.
+type careless struct{ SetEnabled }
+
+func (c careless) apply(d *draft) error { return Kill{Scope: c.Scope, Key: "theirs"}.apply(d) }
+
+func TestScope_ChecksChangesThatACommandDoesNotName(t *testing.T) {
+	s, dev := *NewStore().State(), model.Scope{Tenant: DefaultTenant, Environment: "dev"}
+	commands := append(Founding("a", "0123456789abcdef0123456789abcdef", "0123456789abcdef0123456789abcdef"), CreateToken{ID: "scoped000000", Digest: digest{}.Hex(),
+		Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann", Scope: model.Selector{"key:mine"}}})
+	for _, key := range []string{"mine", "theirs"} {
+		f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`))
+		require.NoError(t, err)
+		commands = append(commands, PutFlag{Scope: dev, Flag: f})
+	}
+	for _, c := range commands {
+		s.index++
+		require.NoError(t, s.executeCommand(&Proposal{Actor: model.Actor{Kind: model.ActorSystem}}, c).Err)
+	}
+	token, _ := s.Token("scoped000000")
+	out := s.executeCommand(&Proposal{Actor: token.Actor("", "")}, careless{SetEnabled{Scope: dev, Key: "mine"}})
+	require.ErrorContains(t, out.Err, `flag "theirs" (no owner) is outside your scope (key:mine)`)
+}
+
+func TestRecordOwner_IgnoresOtherText(t *testing.T) {
+	for _, owner := range []string{"", "payments", `a "b" \`, "é <\u2028>"} {
+		for _, text := range []string{"", `","owner":"x`, `\`, `}`} {
+			annotations := map[string]string{"a": "b", "owner": "x"}
+			flag := evaluator.Flag{Key: "owner", Type: "boolean", Name: text, Description: text, Owner: owner, Annotations: annotations}
+			require.Equal(t, owner, recordOwner(flag.Canonical()))
+			segment := evaluator.Segment{Key: "owner", Name: text, Description: text, Owner: owner, By: "owner"}
+			require.Equal(t, owner, recordOwner(segment.Canonical()))
+		}
+	}
+}

@@ -57,6 +57,9 @@ var scopeRules = map[string]scopeRule{
 	verbSetPolicy: scopeDenied, verbOrder: scopeDenied, verbCreateEnvironment: scopeDenied, verbDeleteEnvironment: scopeDenied,
 	verbPutBudget: scopeDenied, verbKillRollouts: scopeDenied, verbFreezeTenant: scopeDenied, verbUnfreezeTenant: scopeDenied,
 	VerbFollowTokens: scopeDenied, verbReportRoutes: scopeDenied,
+
+	VerbReadNotifications: scopeDenied, verbCreateNotificationTarget: scopeDenied, verbUpdateNotificationTarget: scopeDenied,
+	verbDeleteNotificationTarget: scopeDenied, verbTestNotificationTarget: scopeDenied,
 }
 
 // isScoped reports whether any permission of the token is limited by a scope.

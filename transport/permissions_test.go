@@ -87,6 +87,7 @@ func everyToken(t *testing.T, n *apitest.Node) map[string]string {
 			all[tenant+" "+string(kind)] = n.Token(t, tenant[:1]+"x"+string(kind), model.Grant{Tenant: tenant, Kind: kind, Environments: []string{"dev"}})
 		}
 	}
+	all["scoped admin"] = n.Token(t, "scoped", model.Grant{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}})
 	all["root"] = n.Token(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
 	return all
 }

@@ -95,6 +95,23 @@ func TestAccess_RoleOfOneUser(t *testing.T) {
 	require.ErrorContains(t, err, "either group or user")
 }
 
+func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
+	c, err := read(t, file+"  - {group: pay, role: admin, scope: ['owner:payments']}\n  - {group: other, role: editor, scope: ['key:a*']}")
+	require.NoError(t, err)
+	ann := &Person{User: "ann", Groups: []string{"pay"}}
+	grant, roles, err := c.Access(ann, []string{"dev"})
+	require.NoError(t, err)
+	require.Equal(t, model.RoleViewer, grant.Role)
+	require.Empty(t, roles)
+	require.Equal(t, []string{"pay"}, grant.Groups)
+	require.Equal(t, []model.ScopedRole{{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}}}, c.ScopedRoles(ann))
+
+	for scope, want := range map[string]string{"[]": "the scope is empty", "": "the scope is empty", "[payments]": "expected key:PATTERN or owner:NAME"} {
+		_, err = read(t, file+"  - group: pay\n    role: admin\n    scope: "+scope)
+		require.ErrorContains(t, err, want, scope)
+	}
+}
+
 func TestFinish_ReadsMissingClaimsFromUserInfo(t *testing.T) {
 	signIn := func(idToken, userInfo map[string]any) (*Person, error) {
 		c := issuerWithUserInfo(t, itself, says(t, idToken), userInfo)

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+)
+
+const teamFiles = `segments:
+  - {key: vip, owner: payments, include: [ann]}
+flags:
+  - {key: fee, type: boolean, owner: payments}
+`
+
+const otherTeamFlag = `  - key: rank
+    type: boolean
+    owner: search
+    rules:
+      - {id: vip, if: [{operator: segment, values: [vip]}], then: {variant: "on"}}
+`
+
+func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
+	dev(t)
+	root := os.Getenv("HOIST_TOKEN")
+	output := func(args ...string) string {
+		t.Helper()
+		got := hoisttest.Run(t, args...)
+		require.Zero(t, got.Code, got.Stderr)
+		return got.Stdout + got.Stderr
+	}
+	token := func(owner, role, scope string) string {
+		return strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", role, "--owner", owner, "--scope", scope))
+	}
+	all := hoisttest.File(t, "all.yaml", teamFiles+otherTeamFlag)
+	mustRun(t, "apply", "-f", all)
+	applied := hoisttest.JSONField(t, mustRun(t, "flag", "get", "rank", "-o", "json"), "state", "revision")
+	payments, search := token("pat", "editor", "owner:payments"), token("sam", "approver", "owner:search")
+	require.Contains(t, mustRun(t, "token", "list"), "scope owner:payments")
+	mustFail(t, failure.ExitUsage, "--scope is empty", "token", "create", "--kind", "admin", "--role", "admin", "--scope", "")
+	mustFail(t, failure.ExitFailed, "expected key:PATTERN or owner:NAME", "token", "create", "--kind", "admin", "--role", "admin", "--scope", "payments")
+	mustRun(t, "flag", "enable", "rank")
+	mustRun(t, "flag", "disable", "rank")
+
+	withToken(t, payments)
+	mustRun(t, "apply", "-f", all) // rank was edited since, but matches the files again
+	mustFail(t, failure.ExitDenied, `flag "rank" (owner search) is outside your scope (owner:payments)`, "flag", "enable", "rank")
+	mustFail(t, failure.ExitDenied, "give it a key or an owner in your scope", "flag", "create", "extra")
+	mustRun(t, "flag", "create", "extra", "--owner", "payments")
+	stolen := hoisttest.File(t, "stolen.yaml", teamFiles+strings.Replace(otherTeamFlag, "search", "payments", 1))
+	require.Contains(t, hoisttest.Run(t, "diff", "-f", stolen).Stderr, "you could not apply these changes")
+	mustFail(t, failure.ExitDenied, "outside your scope", "apply", "-f", stolen)
+	require.Contains(t, output("apply", "-f", hoisttest.File(t, "own.yaml", teamFiles), "--prune", "--yes"), "outside your scope: flag rank")
+	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-o", "name"))
+
+	const warning = "other teams: segment vip is used by search (rank)"
+	require.Contains(t, output("segment", "add", "vip", "bob", "--dry-run"), warning)
+	require.Contains(t, output("segment", "add", "vip", "bob"), warning)
+	require.Contains(t, output("segment", "set", "vip", "--include", "cy"), warning, "it keeps the owner")
+	require.Contains(t, mustRun(t, "export"), "owner: payments\n    include")
+
+	withToken(t, root)
+	mustRun(t, "flag", "enable", "rank")
+	withToken(t, payments)
+	require.Contains(t, output("env", "revert", "--at", applied, "--yes"), "flag rank is not reverted")
+	require.Contains(t, mustRun(t, "segment", "get", "vip", "-o", "json"), "ann")
+	require.Contains(t, mustRun(t, "flag", "get", "rank", "-o", "yaml"), "enabled: true")
+
+	withToken(t, root)
+	mustRun(t, "env", "policy", "--team-approval", "--approvers", "pay", "--approver-scope", "pay=owner:payments,pay=key:pay.*")
+	require.Contains(t, mustRun(t, "env", "policy"), "pay (owner:payments key:pay.*)")
+	mustFail(t, failure.ExitUsage, "expected GROUP=key:PATTERN", "env", "policy", "--approver-scope", "owner:payments")
+	withToken(t, payments)
+	require.Contains(t, hoisttest.Run(t, "segment", "add", "vip", "di").Stderr, "requires the approval of that team")
+	id := hoisttest.JSONField(t, mustRun(t, "segment", "add", "vip", "di", "--change", "add di", "-o", "json"), "receipt", "changeId")
+	review := output("change", "get", id)
+	require.Contains(t, review, warning)
+	require.Contains(t, review, "so its team must approve")
+	withToken(t, search)
+	mustRun(t, "change", "approve", id)
+	withToken(t, payments)
+	mustRun(t, "change", "apply", id)
+	require.Contains(t, mustRun(t, "segment", "get", "vip", "-o", "json"), `"di"`)
+}

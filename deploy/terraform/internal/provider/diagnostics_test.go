@@ -1,6 +1,7 @@
 package provider_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,8 @@ func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 		{"flag", flag + `default = jsonencode({ split = { on = "10%", off = "80%" } })`, `add up to 90%.* @ default =`},
 		{"flag", flag + `rules = jsonencode([{ id = "r", iff = [], then = "on" }])`, `/rules/0/iff: unknown field.* @ rules =`},
 		{"flag", flag + `tags = ["a", null]`, `an element is null.* @ tags =`},
+		{"flag", flag + `metadata = "{\"a\": 1e999}"`, `finite numbers.* @ metadata =`},
+		{"flag", flag + `value = "` + strings.Repeat("[", 100) + strings.Repeat("]", 100) + `"`, `Invalid value.* @ value =`},
 		{"segment", "environment = \"\"\nkey = \"a\"", `must not be empty. @ environment =`},
 		{"template", "environment = \"dev\"\nkey = \"a\"\nplan = jsonencode({ steps = [{ hold = 5 }] })", `/plan/steps/0/hold.* @ plan =`},
 		{"token", `kind = "trigger"`, `a trigger is a hoist_trigger @ kind =`},
@@ -48,6 +51,14 @@ resource "hoist_flag" "suspicious" {
   rules       = jsonencode([{ id = "r", if = [{ attribute = "country", operator = "in", values = ["DE "] }], then = "on" }])
   default     = jsonencode("off")
 }
+resource "hoist_flag" "mistyped" {
+  environment = "dev"
+  key         = "mistyped"
+  kind        = "config"
+  type        = "object"
+  schema      = jsonencode({ properties = { retries = { type = "integer" } } })
+  value       = jsonencode({ retries = "three" })
+}
 resource "hoist_segment" "x" {
   environment = "dev"
   key         = "all"
@@ -70,6 +81,7 @@ resource "hoist_notification_target" "x" {
 }`)
 	o := w.failToApply()
 	require.Regexp(t, `missing.* @ rules =`, o.errors["hoist_flag.dangling"])
+	require.Regexp(t, `/value/retries.* @ value =`, o.errors["hoist_flag.mistyped"])
 	require.Regexp(t, `nowhere.* @ allow_from =`, o.errors["hoist_environment.x"])
 	require.Regexp(t, ` @ act_as =`, o.errors["hoist_token.x"])
 	require.Regexp(t, ` @ severity =`, o.errors["hoist_notification_target.x"])

@@ -187,8 +187,8 @@ func (f field) toJSON(v tftypes.Value) (jsontext.Value, error) {
 		plain = entries
 	case jsonValue:
 		raw := jsontext.Value(element(v))
-		if !raw.IsValid() {
-			return nil, fmt.Errorf(`expected JSON with unique field names: write %s = jsonencode(...)`, f.name)
+		if json.Unmarshal(raw, new(any)) != nil {
+			return nil, fmt.Errorf(`expected JSON with unique field names and finite numbers: write %s = jsonencode(...)`, f.name)
 		}
 		plain = raw
 	}

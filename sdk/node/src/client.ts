@@ -7,6 +7,7 @@ import { failure, messageOf, success, type Result } from "./evaluator/result.js"
 import type { ClientEvent, EventKind } from "./events.js";
 import { Offline } from "./offline.js";
 import { checkOptions, isOffline, type Details, type OfflineOptions, type Options } from "./options.js";
+import { shareSource } from "./reload.js";
 import type { Source } from "./source.js";
 import { settlesWithin } from "./timing.js";
 import { Upstream } from "./upstream.js";
@@ -238,7 +239,9 @@ export class Client {
 
 function sourceOf(options: Options | OfflineOptions): Source {
   checkOptions(options);
-  return isOffline(options) ? new Offline(options) : new Upstream(options);
+  if (isOffline(options)) return new Offline(options);
+  const connect = () => new Upstream(options);
+  return process.env.NODE_ENV === "development" ? shareSource(options, connect) : connect();
 }
 
 /** Formats a name for a message. JavaScript callers may pass a value of any type. */

@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { messageOf, type ErrorCode } from "./evaluator/result.js";
 import type { Logger } from "./options.js";
 
@@ -109,7 +110,7 @@ export class Events {
     const failed = (cause: unknown) => this.warn(what, `${what} failed: ${messageOf(cause)}`, { cause });
     try {
       const result = callback(argument);
-      if (result instanceof Promise) result.catch(failed);
+      if (types.isPromise(result)) result.catch(failed); // under Jest, Node's own promises fail instanceof
     } catch (error) {
       failed(error);
     }

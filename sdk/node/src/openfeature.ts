@@ -29,14 +29,14 @@ export class HoistProvider implements Provider {
 
   /** Accepts options, or an existing client that the caller closes, such as `Flags` from hoisttest. */
   constructor(from: Options | OfflineOptions | Client) {
-    if (!(from instanceof Client)) checkOptions(from);
+    if (!isClient(from)) checkOptions(from);
     this.#from = from;
   }
 
   /** Waits for flags. If none arrive within `startTimeoutMs`, it rejects and keeps retrying; READY follows. */
   async initialize(): Promise<void> {
     if (this.#client) return this.#client.ready();
-    const client = (this.#client = this.#from instanceof Client ? this.#from : new Client(this.#from));
+    const client = (this.#client = isClient(this.#from) ? this.#from : new Client(this.#from));
     this.#subscriptions.push(
       client.on("CHANGED", ({ flags }) => this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged: [...flags] })),
     );
@@ -95,6 +95,11 @@ export class HoistProvider implements Provider {
       this.#subscriptions.push(client.on(kind, forward));
     }
   }
+}
+
+/** Avoids instanceof: after a hot reload, or in another bundle, the client may come from another copy of this package. */
+function isClient(from: Options | OfflineOptions | Client): from is Client {
+  return typeof (from as Partial<Client> | undefined)?.booleanDetails === "function";
 }
 
 function resolution<T>(otherwise: T, details: Details<T> | undefined): Promise<ResolutionDetails<T>> {

@@ -1,7 +1,7 @@
 // Installs the packed file outside the checkout, and runs the example with it: node dist/test/packed.js FILE
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { copyFileSync } from "node:fs";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { scratch, until } from "./helpers.js";
@@ -25,10 +25,22 @@ test("package: works outside the checkout", async (t) => {
     await flags.close();`;
   assert.equal(run(process.execPath, "--input-type=module", "-e", script), "99,1,ERROR\n");
 
+  // As in Jest and in Node before 20.19, require cannot load ES modules. Both kinds of import must yield the same classes.
+  const mixed = `
+    const { Client } = require("hoistflags");
+    const { Environment } = require("hoistflags/evaluator");
+    Promise.all([import("hoistflags/hoisttest"), import("hoistflags/evaluator")]).then(([{ Flags }, evaluator]) =>
+      console.log([new Flags() instanceof Client, evaluator.Environment === Environment, Object.keys(evaluator)].join()));`;
+  const withoutRequireEsm = ["--no-experimental-require-module"].filter((option) => process.allowedNodeEnvironmentFlags.has(option));
+  assert.equal(run(process.execPath, ...withoutRequireEsm, "-e", mixed), "true,true,Environment\n");
+
   install("@openfeature/server-sdk@1.23.0", "@openfeature/core@1.12.0", "@types/node@20.19.43");
   const example = join(cwd, "server.mjs");
   copyFileSync(join(repository, "examples/node-service/server.mjs"), example);
-  run(resolve("node_modules/.bin/tsc"), ..."--noEmit --checkJs --strict --skipLibCheck --module nodenext --types node".split(" "), example);
+  const commonjs = join(cwd, "provider.cts");
+  writeFileSync(commonjs, 'import { HoistProvider } from "hoistflags/openfeature"; new HoistProvider({ addr: "" });');
+  const options = "--noEmit --checkJs --strict --skipLibCheck --module node16 --types node";
+  run(resolve("node_modules/.bin/tsc"), ...options.split(" "), example, commonjs);
   const service = await serve(t, [example], env, process.execPath);
   const page = async () => (await fetch(`http://${service.addr}`)).text();
   assert.match(await page(), /new checkout is true/);

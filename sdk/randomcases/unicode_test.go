@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write the Unicode tables of the Node SDK anew")
+var update = flag.Bool("update", false, "regenerate the Unicode tables of the Node and Java SDKs")
 
 // Random cases try a few letters. This holds all of them, and fails when a new Go brings a new Unicode.
 func TestNodeHasTheUnicodeTablesOfGo(t *testing.T) {

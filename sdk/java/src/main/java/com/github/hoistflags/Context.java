@@ -1,0 +1,152 @@
+package com.github.hoistflags;
+
+import com.github.hoistflags.internal.Selector;
+import com.github.hoistflags.internal.Text;
+import com.github.hoistflags.internal.Value;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.stream.IntStream;
+
+/**
+ * The user, or other unit, for which flags are evaluated: a targeting key and attributes. It is
+ * immutable and thread-safe. Build one for each request and pass it to all evaluations, because it
+ * caches parsed versions, times and addresses.
+ *
+ * <p>An attribute is a string, number or boolean, or a collection, array or map of those. Enums,
+ * UUIDs, URIs, locales, IP addresses, {@code LocalDate}, {@code Instant}, {@code Date}, {@code
+ * OffsetDateTime} and {@code ZonedDateTime} become strings. Null and an empty {@code Optional}
+ * count as absent. So does an attribute of any other type, and the client logs a warning.
+ */
+public final class Context {
+  private static final Context EMPTY = new Builder().build();
+
+  final Value root;
+
+  /** Why an attribute was left out; null if none was. */
+  final String problem;
+
+  /** The targeting key is not a string, so every evaluation fails. */
+  final boolean invalid;
+
+  /** The reporting interval that last inspected this context. A race only repeats an inspection. */
+  Object inspectedBy;
+
+  private Context(Builder builder) {
+    root =
+        Value.object(
+            Arrays.copyOf(builder.names, builder.size),
+            Arrays.copyOf(builder.values, builder.size));
+    problem = builder.problem;
+    Value key = root.get(Selector.TARGETING_KEY);
+    invalid = key != null && !key.type().equals("string");
+  }
+
+  /** Returns the context without a targeting key or attributes. */
+  public static Context empty() {
+    return EMPTY;
+  }
+
+  /** Returns a context with only a targeting key, which is the user's ID. */
+  public static Context of(String targetingKey) {
+    return builder(targetingKey).build();
+  }
+
+  /**
+   * Returns a context with a copy of these attributes. The entry "targetingKey", if present, must
+   * be a string.
+   */
+  public static Context from(Map<String, ?> attributes) {
+    return new Builder().setAll(attributes).build();
+  }
+
+  /** Starts a context. The targeting key is the user's ID, or null if there is none. */
+  public static Builder builder(String targetingKey) {
+    return new Builder().set(Selector.TARGETING_KEY, targetingKey);
+  }
+
+  /** Returns the targeting key, or null. */
+  public String targetingKey() {
+    Value key = root.get(Selector.TARGETING_KEY);
+    return key == null || invalid ? null : key.scalarText();
+  }
+
+  /**
+   * Returns an attribute as evaluations see it, or null: a String, Boolean, Long, BigInteger,
+   * Double, List or Map.
+   */
+  public Object get(String name) {
+    Value value = root.get(name);
+    return value == null ? null : value.toJson();
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof Context context && root.toJson().equals(context.root.toJson());
+  }
+
+  @Override
+  public int hashCode() {
+    return root.toJson().hashCode();
+  }
+
+  /** Lists the attribute names. It omits the values, which may be personal data. */
+  @Override
+  public String toString() {
+    return "Context" + IntStream.range(0, root.size()).mapToObj(root::nameAt).toList();
+  }
+
+  /** Collects attributes. It is not thread-safe. */
+  public static final class Builder {
+    private String[] names = new String[8];
+    private Value[] values = new Value[8];
+    private int size;
+    private String problem;
+
+    private Builder() {}
+
+    /**
+     * Sets an attribute to a copy of the value, or removes it if the value is null. It never
+     * throws.
+     */
+    public Builder set(String name, Object value) {
+      Value converted = null;
+      try {
+        converted = Value.of(name == null ? null : value);
+      } catch (RuntimeException e) { // The caller's collections may throw too.
+        problem =
+            "the context attribute " + Text.quote(name) + " is ignored: " + Events.describe(e);
+      }
+      int index = 0;
+      while (index < size && !names[index].equals(name)) {
+        index++;
+      }
+      if (converted != null) {
+        if (index == names.length) {
+          names = Arrays.copyOf(names, 2 * size);
+          values = Arrays.copyOf(values, 2 * size);
+        }
+        names[index] = name;
+        values[index] = converted;
+        size = Math.max(size, index + 1);
+      } else if (index < size) {
+        size--;
+        names[index] = names[size];
+        values[index] = values[size];
+      }
+      return this;
+    }
+
+    /** Calls {@link #set} for every entry. Null counts as an empty map. */
+    public Builder setAll(Map<String, ?> attributes) {
+      if (attributes != null) {
+        attributes.forEach(this::set);
+      }
+      return this;
+    }
+
+    /** Returns the context. */
+    public Context build() {
+      return new Context(this);
+    }
+  }
+}

@@ -1,0 +1,227 @@
+package com.github.hoistflags;
+
+import com.github.hoistflags.Event.Kind;
+import com.github.hoistflags.internal.Text;
+import java.io.IOException;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Decides which copy to serve, tracks its age, and emits events. It does no I/O. Evaluations read
+ * its volatile fields without the lock.
+ */
+final class Replica {
+  volatile Copy copy = Copy.NONE;
+
+  /** Why the client is disconnected; null while a stream delivers frames. */
+  volatile Throwable error = new HoistException("no server has responded yet", null);
+
+  /** Whether a server has delivered a progress mark. */
+  volatile boolean synced;
+
+  /** When a server last replaced the copy with that of another history. */
+  volatile double resetAt = Clock.NEVER;
+
+  /** Completes at the first READY or STALE event, or when the replica is closed. */
+  final CompletableFuture<Void> started = new CompletableFuture<>();
+
+  final double staleAfterMs;
+  private final Events events;
+
+  /** When the copy was last confirmed current. */
+  private volatile double knownAt = Clock.NEVER;
+
+  /**
+   * Whether a stream can resume from the copy. Another release may have omitted definitions from
+   * the cache file.
+   */
+  private boolean resumable;
+
+  /** READY and STALE are withheld, although evaluations may use the cache file. */
+  private boolean starting;
+
+  private boolean closed;
+  private Kind announced;
+
+  Replica(Events events, Options options) {
+    this.events = events;
+    staleAfterMs = options.staleAfterMs;
+    starting = options.cacheFile != null;
+  }
+
+  double ageMs() {
+    return Clock.now() - knownAt;
+  }
+
+  boolean stale() {
+    return ageMs() > staleAfterMs;
+  }
+
+  /** Serves a copy that did not come from a stream. */
+  synchronized void restore(Copy next, double ageMs, boolean canResume) {
+    resumable = canResume;
+    serve(next, Clock.now() - ageMs, error);
+  }
+
+  synchronized boolean isStarting() {
+    return starting;
+  }
+
+  /** Emits the withheld READY or STALE, if there are flags. */
+  synchronized void completeStart() {
+    if (starting && !copy.isEmpty()) {
+      starting = false;
+      announceAge();
+    }
+  }
+
+  /** Returns the assembly for a new stream. */
+  synchronized Assembly begin() {
+    return new Assembly(resumable ? copy : Copy.NONE);
+  }
+
+  /**
+   * Handles a frame that the server sent at {@code sentAt}, and reports whether its result is
+   * served. Throws if the stream is unusable.
+   */
+  boolean take(Assembly assembly, Frame frame, double sentAt) throws IOException {
+    try {
+      if (!assembly.add(frame, copy.environment())) {
+        return false;
+      }
+    } catch (Assembly.Gap gap) {
+      synchronized (this) {
+        resumable = false;
+      }
+      throw gap;
+    }
+    return publish(
+        assembly,
+        frame instanceof Frame.Progress mark ? sentAt - Math.max(0, mark.ageMs()) : Clock.NEVER);
+  }
+
+  /** Records a failed stream, so that READY is emitted again after reconnecting. */
+  synchronized void lose(Throwable cause) {
+    error = closed ? error : cause;
+    announced = announced == Kind.READY ? null : announced;
+  }
+
+  synchronized void close() {
+    closed = true;
+    error = new HoistException("the client is closed", null);
+    started.complete(null);
+    notifyAll();
+  }
+
+  /** Emits STALE whenever the copy becomes stale, until the replica is closed. */
+  synchronized void watchAge() throws InterruptedException {
+    while (!closed) {
+      double left = staleAfterMs - ageMs();
+      if (left < 0 && !starting && !copy.isEmpty()) {
+        announce(Kind.STALE);
+      }
+      wait(left < 0 ? 0 : (long) (left + 1));
+    }
+  }
+
+  /**
+   * Serves the assembled copy, unless it is older. Histories have no order: a server with another
+   * epoch, or one that sent a reset, may belong to a cluster that was restored, or may have missed
+   * that. Its next progress mark decides: the side that was confirmed current more recently wins.
+   */
+  private synchronized boolean publish(Assembly assembly, double confirmedAt) throws IOException {
+    Copy next = assembly.copy;
+    boolean sameHistory = next.epoch().equals(copy.epoch()) && !assembly.reset;
+    if (closed || (sameHistory ? next.revision() < copy.revision() : confirmedAt == Clock.NEVER)) {
+      return false;
+    }
+    if (!sameHistory && confirmedAt < knownAt) {
+      throw new IOException(
+          "it serves another history (epoch "
+              + next.epoch()
+              + ") and is less up to date than epoch "
+              + copy.epoch()
+              + ", which is served here");
+    }
+    if (assembly.reset) {
+      events.log(
+          "the server could not verify that revision "
+              + copy.revision()
+              + " is from its history; it was replaced by a snapshot");
+      assembly.reset = false;
+      resetAt = Clock.now();
+    }
+    synced |= confirmedAt != Clock.NEVER;
+    resumable = true;
+    events.connected();
+    serve(next, Math.max(knownAt, confirmedAt), null);
+    return true;
+  }
+
+  private void serve(Copy next, double confirmedAt, Throwable disconnection) {
+    Copy before = copy;
+    copy = next;
+    knownAt = confirmedAt;
+    error = disconnection;
+    // CHANGED comes first, so that a listener has received all missed changes when it gets READY.
+    List<String> changed = changedFlags(before, next);
+    if (!changed.isEmpty()) {
+      events.emit(new Event(Kind.CHANGED, changed, ""));
+    }
+    reportUnreadable(before.environment().unreadable(), next.environment().unreadable());
+    announceAge();
+  }
+
+  private static List<String> changedFlags(Copy before, Copy next) {
+    if (before.isEmpty()) {
+      return List.of();
+    }
+    if (before.epoch().equals(next.epoch())) {
+      return next.environment().changedSince(before.environment());
+    }
+    return Stream.of(before, next)
+        .flatMap(each -> each.environment().flags().stream())
+        .map(flag -> flag.key)
+        .distinct()
+        .sorted()
+        .toList();
+  }
+
+  private void reportUnreadable(Map<String, String> before, Map<String, String> now) {
+    List<String> names = now.keySet().stream().filter(name -> !before.containsKey(name)).toList();
+    if (!names.isEmpty()) {
+      String reasons =
+          names.stream()
+              .limit(5)
+              .map(name -> Text.quote(name) + ": " + now.get(name))
+              .collect(Collectors.joining("; "));
+      events.warn(
+          "unreadable " + names,
+          "cannot read "
+              + names.size()
+              + " of the definitions ("
+              + reasons
+              + "): their last known state is served, or your default; upgrade this SDK",
+          names,
+          Integer.MAX_VALUE);
+    }
+  }
+
+  private void announceAge() {
+    if (!starting) {
+      announce(stale() ? Kind.STALE : Kind.READY);
+      started.complete(null);
+      notifyAll();
+    }
+  }
+
+  private void announce(Kind kind) {
+    if (kind != announced) {
+      events.emit(new Event(kind, List.of(), ""));
+    }
+    announced = kind;
+  }
+}

@@ -1,0 +1,139 @@
+package com.github.hoistflags;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.ConnectException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.nio.ByteBuffer;
+import java.nio.channels.UnresolvedAddressException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.GeneralSecurityException;
+import java.security.KeyStore;
+import java.security.cert.Certificate;
+import java.security.cert.CertificateFactory;
+import java.util.List;
+import javax.net.ssl.SSLContext;
+import javax.net.ssl.TrustManagerFactory;
+
+/** One server or edge. It speaks the Connect protocol with protobuf over HTTP/1.1. */
+final class Server {
+  static final String REPORT_USE = "SyncService/ReportUse";
+  static final String RECORD_EVENTS = "EventService/Record";
+  private static final double CALL_TIMEOUT_MS = 10_000;
+
+  /** The base URL. */
+  final String address;
+
+  private final Options options;
+  private final HttpClient calls;
+  private final HttpClient streams;
+
+  private Server(String address, Options options, HttpClient calls, HttpClient streams) {
+    this.address = address;
+    this.options = options;
+    this.calls = calls;
+    this.streams = streams;
+  }
+
+  static List<Server> all(Options options) {
+    HttpClient.Builder builder = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1);
+    if (options.sslContext != null) {
+      builder.sslContext(options.sslContext);
+    }
+    // Streams have their own pool. An idle connection of a call may have died with the last stream.
+    HttpClient calls = builder.build();
+    HttpClient streams = builder.build();
+    return options.addresses.stream()
+        .map(address -> new Server(address, options, calls, streams))
+        .toList();
+  }
+
+  /** Returns a context that trusts the certificates of a PEM file. */
+  static SSLContext trust(Path caFile) {
+    try (InputStream in = Files.newInputStream(caFile)) {
+      KeyStore store = KeyStore.getInstance(KeyStore.getDefaultType());
+      store.load(null, null);
+      for (Certificate certificate :
+          CertificateFactory.getInstance("X.509").generateCertificates(in)) {
+        store.setCertificateEntry("ca-" + store.size(), certificate);
+      }
+      if (store.size() == 0) {
+        throw new GeneralSecurityException("it has no certificate");
+      }
+      TrustManagerFactory trust =
+          TrustManagerFactory.getInstance(TrustManagerFactory.getDefaultAlgorithm());
+      trust.init(store);
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(null, trust.getTrustManagers(), null);
+      return context;
+    } catch (IOException | GeneralSecurityException e) {
+      throw new IllegalArgumentException(
+          "invalid caFile " + caFile + ": expected PEM certificates: " + e, e);
+    }
+  }
+
+  /**
+   * Reports whether a request failed before a connection existed, so that no server has seen it.
+   */
+  static boolean refused(Throwable failure) {
+    return failure instanceof ConnectException;
+  }
+
+  /** Describes a failure, and adds the remedy where the JDK's message has none. */
+  static String describe(Throwable failure) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      if (cause instanceof UnresolvedAddressException) {
+        return "unknown host";
+      }
+    }
+    String message = Events.describe(failure);
+    if (refused(failure) && message.equals("ConnectException")) {
+      return "connection refused";
+    } else if (message.contains("plaintext connection")) {
+      return "the server does not use TLS; check the port, or write http://";
+    } else if (message.contains("PKIX path")) {
+      return "the server's certificate is not trusted; pass its CA in the option caFile ("
+          + message
+          + ")";
+    }
+    return message.startsWith("chunked transfer encoding") ? "the connection was lost" : message;
+  }
+
+  Wire.Message call(String method, Wire.Writer request) throws IOException, InterruptedException {
+    try (Exchange exchange = post(calls, method, "application/proto", request.toBytes())) {
+      return exchange.readResponse(Clock.now() + CALL_TIMEOUT_MS);
+    }
+  }
+
+  Exchange follow(Wire.Writer request) {
+    byte[] message = request.toBytes();
+    byte[] envelope =
+        ByteBuffer.allocate(5 + message.length)
+            .put((byte) 0)
+            .putInt(message.length)
+            .put(message)
+            .array();
+    return post(streams, "SyncService/Follow", "application/connect+proto", envelope);
+  }
+
+  private Exchange post(HttpClient http, String method, String contentType, byte[] body) {
+    HttpRequest.Builder request =
+        HttpRequest.newBuilder(URI.create(address + "/hoist.v1." + method))
+            .header("Content-Type", contentType)
+            .header("Connect-Protocol-Version", "1")
+            .POST(HttpRequest.BodyPublishers.ofByteArray(body));
+    if (!options.token.isEmpty()) {
+      request.header("Authorization", "Bearer " + options.token);
+    }
+    if (!options.tenant.isEmpty()) {
+      request.header("X-Tenant-Id", options.tenant);
+    }
+    if (!options.environment.isEmpty()) {
+      request.header("X-Hoist-Environment", options.environment);
+    }
+    return new Exchange(http, request.build(), contentType);
+  }
+}

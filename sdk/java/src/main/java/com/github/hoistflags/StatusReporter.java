@@ -1,0 +1,167 @@
+package com.github.hoistflags;
+
+import com.github.hoistflags.internal.Environment;
+import java.io.IOException;
+import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.function.Supplier;
+
+/**
+ * Reports the served revision at the start of each stream and on request. It does not wait for
+ * usage reports, which may be slow.
+ */
+final class StatusReporter {
+  private static final int MAX_UNREADABLE = 100;
+
+  /** After this many failures, the periodic report carries the status. */
+  private static final int ATTEMPTS = 6;
+
+  private static final int FIRST_PAUSE_MS = 200;
+
+  final Identity identity;
+
+  /** The last progress mark, which states what the server accepts; null before the first. */
+  volatile Frame.Progress lastMark;
+
+  private final Replica replica;
+  private final Workers workers;
+  private final Supplier<Server> server;
+
+  // The remaining fields are guarded by this.
+  private long sequence;
+
+  /** Whether a progress mark of the open stream was served. */
+  private boolean marked;
+
+  /** The highest revision that the open stream requested. */
+  private long wanted;
+
+  /** The revision that was served when a report last became due. */
+  private long reported;
+
+  private boolean due;
+  private boolean closing;
+
+  /** The running send loop, or null. */
+  private Future<?> sending;
+
+  StatusReporter(Identity identity, Replica replica, Workers workers, Supplier<Server> server) {
+    this.identity = identity;
+    this.replica = replica;
+    this.workers = workers;
+    this.server = server;
+  }
+
+  /** Encodes a LastChange, or returns null if there are no flags. */
+  static Wire.Writer lastChange(Copy copy) {
+    return copy.isEmpty()
+        ? null
+        : new Wire.Writer()
+            .text(1, copy.epoch())
+            .number(2, copy.changed())
+            .number(3, copy.changedAt());
+  }
+
+  boolean serverAcceptsReports() {
+    return lastMark != null && lastMark.acceptsReports();
+  }
+
+  /** Prepares for a new stream. */
+  synchronized void begin() {
+    marked = false;
+    wanted = 0;
+  }
+
+  /**
+   * Must precede the replica's handling of a frame, because the application may close the client as
+   * soon as it is ready.
+   */
+  void negotiate(Frame frame) {
+    if (frame instanceof Frame.Progress mark) {
+      lastMark = mark;
+    }
+  }
+
+  /** Must follow the replica's handling of a frame. */
+  synchronized void observe(Frame frame, boolean served) {
+    long revision = replica.copy.revision();
+    boolean report = served && reported < wanted && revision != reported;
+    if (frame instanceof Frame.Progress && served && !marked) {
+      marked = true;
+      report = true;
+      abort(); // It may be waiting for the previous server.
+    } else if (frame instanceof Frame.Confirm confirm) {
+      wanted = Math.max(wanted, confirm.revision());
+      report = true;
+    }
+    if (report && serverAcceptsReports() && !closing) {
+      reported = revision;
+      due = true;
+      notifyAll();
+      if (sending == null) {
+        sending = workers.start(this::sendWhileDue);
+      }
+    }
+  }
+
+  /** Encodes the current ClientStatus. */
+  synchronized Wire.Writer encode() {
+    Copy copy = replica.copy;
+    Set<String> unreadable = copy.environment().unreadable().keySet();
+    return new Wire.Writer()
+        .message(1, identity.encode())
+        .number(2, ++sequence)
+        .text(3, copy.epoch())
+        .number(4, copy.revision())
+        .number(5, Environment.FORM)
+        .texts(6, unreadable.stream().limit(MAX_UNREADABLE).toList())
+        .number(7, unreadable.size())
+        .bool(8, closing)
+        .message(16, lastChange(copy));
+  }
+
+  /** Stops sending, and makes every later status announce the exit. */
+  synchronized void close() {
+    closing = true;
+    abort();
+  }
+
+  private void abort() {
+    if (sending != null) {
+      sending.cancel(true);
+      sending = null;
+    }
+  }
+
+  private void sendWhileDue() throws InterruptedException {
+    for (int failures = 0; awaitTurn(failures); ) {
+      failures = send() ? 0 : failures + 1;
+    }
+  }
+
+  /** Backs off after a failure, unless a new report is due, and reports whether to send. */
+  private synchronized boolean awaitTurn(int failures) throws InterruptedException {
+    boolean retry = failures > 0 && failures < ATTEMPTS;
+    if (retry && !due) {
+      wait(1 + (long) Clock.jitter(FIRST_PAUSE_MS << (failures - 1)));
+    }
+    if (Thread.interrupted()) {
+      throw new InterruptedException(); // The fields belong to the next loop.
+    }
+    if (!due && !retry) {
+      sending = null;
+      return false;
+    }
+    due = false;
+    return true;
+  }
+
+  /** Reports whether a retry is unnecessary. The usage reports warn about a rejection. */
+  private boolean send() throws InterruptedException {
+    try {
+      return server.get().call(Server.REPORT_USE, new Wire.Writer().message(4, encode())).bool(1);
+    } catch (IOException e) {
+      return ServerError.permanentCode(e).equals("permission_denied");
+    }
+  }
+}

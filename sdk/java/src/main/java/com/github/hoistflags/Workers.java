@@ -1,0 +1,52 @@
+package com.github.hoistflags;
+
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
+
+/** The daemon threads of one client. */
+final class Workers {
+  private final ExecutorService pool =
+      Executors.newCachedThreadPool(task -> daemon(task, "hoist-worker"));
+  private final Events events;
+
+  /** Background work that ends when its thread is interrupted. */
+  interface Job {
+    void run() throws InterruptedException;
+  }
+
+  Workers(Events events) {
+    this.events = events;
+  }
+
+  static Thread daemon(Runnable task, String name) {
+    Thread thread = new Thread(null, task, name, 0, false);
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  /** Runs a job in its own thread. After {@link #stop} it does nothing. */
+  Future<?> start(Job job) {
+    try {
+      return pool.submit(
+          () -> {
+            try {
+              job.run();
+            } catch (InterruptedException stopped) {
+              Thread.currentThread().interrupt();
+            } catch (RuntimeException | Error e) { // The future would hide it.
+              events.warn("worker", "a background task failed: " + e);
+            }
+          });
+    } catch (RejectedExecutionException stopped) {
+      return CompletableFuture.completedFuture(null);
+    }
+  }
+
+  /** Interrupts all jobs. */
+  void stop() {
+    pool.shutdownNow();
+  }
+}

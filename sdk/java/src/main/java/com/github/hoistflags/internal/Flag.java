@@ -1,0 +1,219 @@
+package com.github.hoistflags.internal;
+
+import com.github.hoistflags.Reason;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** A compiled flag or config. */
+public final class Flag {
+  private static final Set<String> FIELDS =
+      Set.of(
+          "key",
+          "kind",
+          "type",
+          "name",
+          "description",
+          "owner",
+          "tags",
+          "annotations",
+          "metadata",
+          "temporary",
+          "expires",
+          "archived",
+          "clientVisible",
+          "value",
+          "enabled",
+          "variants",
+          "off",
+          "prerequisites",
+          "rules",
+          "default");
+  private static final Set<String> PREREQUISITE_FIELDS = Set.of("flag", "variants");
+  private static final Set<String> RULE_FIELDS = Set.of("id", "description", "if", "then");
+  private static final Set<String> SERVE_FIELDS = Set.of("variant", "split", "label");
+  private static final String KILL = "kill";
+
+  public final String key;
+
+  /** The JSON of the definition. */
+  public final String record;
+
+  public final Map<String, Object> metadata;
+
+  /** Whether browsers may see the flag. It is false for an archived flag. */
+  public final boolean clientVisible;
+
+  /** The splits that belong to experiments. */
+  public final List<Splitter> experiments;
+
+  /**
+   * The flags and segments that it names. They are resolved during evaluation, so their changes
+   * need no recompilation.
+   */
+  final Set<String> references;
+
+  final boolean selfContained;
+
+  /**
+   * Whether it can satisfy a prerequisite: it is not a config, and is not disabled, killed or
+   * archived.
+   */
+  final boolean enabled;
+
+  /** The result for every context, or null if the result depends on the context. */
+  final Result constant;
+
+  /** The prerequisites, the rules and the default. */
+  private final Step[] steps;
+
+  /** Serves a result or a split if the condition holds or is null. */
+  private record Step(Condition when, Result result, Splitter split) {}
+
+  /** Compiles the JSON of a definition, or throws IllegalArgumentException. */
+  public Flag(String record) {
+    Fields flag = Fields.of("a flag", Json.parse(record));
+    this.record = record;
+    key = flag.requiredText("key").intern(); // Lookups by a literal then compare references.
+    metadata = flag.object("metadata").map();
+    clientVisible = flag.bool("clientVisible") && !flag.bool("archived");
+    // This precedes validation, so that a kill or disable works even if the flag has unknown
+    // fields.
+    Result fixed = switchedOff(flag);
+    if (fixed == null && flag.only(FIELDS).text("kind").equals("config")) {
+      if (!flag.has("value")) {
+        throw new IllegalArgumentException("a config needs a value");
+      }
+      fixed = Result.of(Reason.STATIC, flag.map().get("value"));
+    }
+    Clauses clauses = new Clauses();
+    steps = fixed == null ? compileSteps(flag, clauses) : new Step[0];
+    constant = steps.length == 1 ? steps[0].result : fixed;
+    enabled = fixed == null && !flag.object("default").text("label").equals(KILL);
+    references = Set.copyOf(clauses.references);
+    selfContained = references.isEmpty();
+    experiments =
+        Arrays.stream(steps)
+            .map(Step::split)
+            .filter(
+                split ->
+                    split != null
+                        && split.label != null
+                        && split.label.startsWith(Result.EXPERIMENT))
+            .toList();
+  }
+
+  /** Rejects unknown fields even if the flag is disabled, as it is when "enabled" is misspelt. */
+  public static void checkFields(String record) {
+    Fields.of("a flag", Json.parse(record)).only(FIELDS);
+  }
+
+  /** Evaluates a flag without a constant result. The last step always gives a result. */
+  Result decide(Value context, Scope scope) {
+    for (int i = 0; ; i++) {
+      Step step = steps[i];
+      if (step.when == null || step.when.test(context, scope)) {
+        Result result = step.split == null ? step.result : step.split.choose(context);
+        if (result != null) {
+          return result;
+        }
+      }
+    }
+  }
+
+  private Result switchedOff(Fields flag) {
+    if (flag.bool("archived")) {
+      return Result.NOT_FOUND;
+    }
+    if (flag.text("kind").equals("config") || !flag.has("variants")) {
+      return null;
+    }
+    if (!flag.bool("enabled")) {
+      return resultOf(flag, Reason.DISABLED, flag.text("off"), null, null);
+    }
+    Fields serve = flag.object("default");
+    boolean killed =
+        serve.text("label").equals(KILL)
+            && !serve.text("variant").isEmpty()
+            && flag.list("rules").isEmpty()
+            && flag.list("prerequisites").isEmpty();
+    return killed ? resultOf(flag, Reason.STATIC, serve.text("variant"), null, KILL) : null;
+  }
+
+  private Step[] compileSteps(Fields flag, Clauses clauses) {
+    if (!flag.text("kind", "flag").equals("flag")) {
+      throw new IllegalArgumentException("unknown kind " + Text.quote(flag.text("kind")));
+    }
+    List<Step> all = new ArrayList<>();
+    for (Fields prerequisite : flag.objects("prerequisites")) {
+      String other = prerequisite.only(PREREQUISITE_FIELDS).requiredText("flag");
+      Set<String> variants = new HashSet<>(prerequisite.texts("variants"));
+      clauses.references.add(other);
+      Condition unmet =
+          (context, scope) -> {
+            Result result = scope.evaluatePrerequisite(other, context);
+            return result == null || !variants.contains(result.variant);
+          };
+      all.add(
+          new Step(
+              unmet,
+              resultOf(flag, Reason.PREREQUISITE_FAILED, flag.text("off"), null, null),
+              null));
+    }
+    for (Fields rule : flag.objects("rules")) {
+      String id = rule.only(RULE_FIELDS).requiredText("id");
+      all.add(
+          compileStep(
+              flag,
+              clauses.allOf(rule.objects("if")),
+              rule.object("then"),
+              Reason.TARGETING_MATCH,
+              id));
+    }
+    all.add(
+        compileStep(
+            flag,
+            null,
+            flag.object("default"),
+            all.isEmpty() ? Reason.STATIC : Reason.DEFAULT,
+            null));
+    return all.toArray(Step[]::new);
+  }
+
+  private Step compileStep(
+      Fields flag, Condition when, Fields serve, Reason reason, String ruleId) {
+    String label = serve.only(SERVE_FIELDS).text("label", null);
+    if (serve.has("split")) {
+      return new Step(
+          when,
+          null,
+          new Splitter(
+              serve.object("split"),
+              key,
+              ruleId,
+              label,
+              (why, variant) -> resultOf(flag, why, variant, ruleId, label)));
+    }
+    if (serve.text("variant").isEmpty()) {
+      throw new IllegalArgumentException(
+          (ruleId == null ? "the default" : "rule " + Text.quote(ruleId))
+              + " needs a variant or a split");
+    }
+    return new Step(when, resultOf(flag, reason, serve.text("variant"), ruleId, label), null);
+  }
+
+  private Result resultOf(Fields flag, Reason reason, String variant, String ruleId, String label) {
+    if (variant.isEmpty()) {
+      return Result.of(reason, null);
+    }
+    for (Fields candidate : flag.objects("variants")) {
+      if (candidate.text("key").equals(variant)) {
+        return new Result(reason, candidate.map().get("value"), this, variant, ruleId, label);
+      }
+    }
+    throw new IllegalArgumentException("unknown variant " + Text.quote(variant));
+  }
+}

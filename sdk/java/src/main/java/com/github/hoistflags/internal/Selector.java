@@ -1,0 +1,40 @@
+package com.github.hoistflags.internal;
+
+import java.util.Arrays;
+
+/** Finds an attribute by its name or, with a leading slash, by a JSON pointer. */
+public final class Selector {
+  /** The default attribute of splits and segments. */
+  public static final String TARGETING_KEY = "targetingKey";
+
+  private final String first;
+  private final String[] rest;
+
+  Selector(String reference) {
+    String[] steps = {reference};
+    if (reference.startsWith("/")) {
+      steps = reference.substring(1).split("/", -1);
+      for (int i = 0; i < steps.length; i++) {
+        steps[i] = steps[i].replace("~1", "/").replace("~0", "~");
+      }
+    }
+    // An interned name is usually identical to the literal with which contexts are built.
+    first = steps[0].intern();
+    rest = steps.length == 1 ? null : Arrays.copyOfRange(steps, 1, steps.length);
+  }
+
+  /** Returns the attribute, or null if it is absent. */
+  Value find(Value context) {
+    Value value = context.get(first);
+    for (int i = 0; rest != null && value != null && i < rest.length; i++) {
+      value = value.get(rest[i]);
+    }
+    return value;
+  }
+
+  /** Returns the attribute as a key of splits and segments, or null. */
+  String findKey(Value context) {
+    Value value = find(context);
+    return value == null ? null : value.key();
+  }
+}

@@ -1,0 +1,308 @@
+package com.github.hoistflags.internal;
+
+import java.lang.reflect.Array;
+import java.math.BigDecimal;
+import java.math.BigInteger;
+import java.net.InetAddress;
+import java.net.URI;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.OffsetDateTime;
+import java.time.ZonedDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collection;
+import java.util.Date;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.atomic.AtomicLong;
+
+/**
+ * A context, or one of its attributes, converted for evaluation. It is immutable except for its
+ * cache of conversions.
+ */
+public final class Value {
+  /** The largest integer below which a double holds all integers. */
+  static final long MAX_SAFE_INTEGER = (1L << 53) - 1;
+
+  static final Value TRUE = new Value(Kind.BOOLEAN, "true", 1);
+  static final Value FALSE = new Value(Kind.BOOLEAN, "false", 0);
+  private static final int MAX_DEPTH = 64;
+  private static final int MAX_INTEGER_DIGITS = 20;
+  private static final Object UNUSABLE = new Object();
+
+  enum Kind {
+    STRING,
+    NUMBER,
+    BOOLEAN,
+    /** An integer that a double cannot hold. It is a key, and a string for clauses with coerce. */
+    LONG_INTEGER,
+    /** A number that is not finite, or an integer of more than 20 digits. */
+    UNUSABLE_NUMBER,
+    LIST,
+    OBJECT
+  }
+
+  final Kind kind;
+
+  /** Set for a string, a boolean and a long integer. */
+  final String text;
+
+  final double number;
+
+  /** The elements of a list, which may be null, or the values of an object. */
+  final Value[] items;
+
+  private final String[] names;
+  private final boolean ascii;
+
+  /**
+   * Indexed by Reading. Threads may race to fill it, which is safe because every entry is
+   * immutable.
+   */
+  private Object[] readings;
+
+  private Value(Kind kind, String text, double number) {
+    this.kind = kind;
+    this.ascii = text != null && Text.isAscii(text);
+    this.text = text == null || ascii ? text : Text.wellFormed(text);
+    this.number = number;
+    this.items = null;
+    this.names = null;
+  }
+
+  private Value(String[] names, Value[] items) {
+    this.kind = names == null ? Kind.LIST : Kind.OBJECT;
+    this.ascii = false;
+    this.text = null;
+    this.number = 0;
+    this.items = items;
+    this.names = names;
+  }
+
+  /** Returns an object. It takes ownership of the arrays, which must not contain null. */
+  public static Value object(String[] names, Value[] values) {
+    return new Value(names, values);
+  }
+
+  static Value string(String text) {
+    return new Value(Kind.STRING, text, 0);
+  }
+
+  static Value number(double number) {
+    // Adding zero turns -0.0 into 0.0.
+    return new Value(
+        Double.isFinite(number) ? Kind.NUMBER : Kind.UNUSABLE_NUMBER, null, number + 0.0);
+  }
+
+  /**
+   * Converts a Java object. Returns null for null, and throws IllegalArgumentException for an
+   * unsupported type.
+   */
+  public static Value of(Object value) {
+    return convert(value, 0);
+  }
+
+  private static Value convert(Object value, int depth) {
+    if (value == null) {
+      return null;
+    } else if (value instanceof String text) {
+      return string(text);
+    } else if (value instanceof Boolean bool) {
+      return bool ? TRUE : FALSE;
+    } else if (value instanceof Number number) {
+      return convertNumber(number);
+    } else if (depth > MAX_DEPTH) {
+      throw new IllegalArgumentException(
+          "it is cyclic or nested more than " + MAX_DEPTH + " levels deep");
+    } else if (value instanceof Optional<?> optional) {
+      return convert(optional.orElse(null), depth + 1);
+    } else if (value instanceof Map<?, ?> map) {
+      return convertMap(map, depth);
+    } else if (value instanceof Collection<?> collection) {
+      return convert(collection.toArray(), depth);
+    } else if (value.getClass().isArray()) {
+      Value[] items = new Value[Array.getLength(value)];
+      Arrays.setAll(items, i -> convert(Array.get(value, i), depth + 1));
+      return new Value(null, items);
+    }
+    return string(format(value));
+  }
+
+  private static Value convertMap(Map<?, ?> map, int depth) {
+    List<String> names = new ArrayList<>();
+    List<Value> values = new ArrayList<>();
+    map.forEach(
+        (name, item) -> {
+          Value value = convert(item, depth + 1);
+          if (value != null) {
+            names.add(String.valueOf(name));
+            values.add(value);
+          }
+        });
+    return new Value(names.toArray(String[]::new), values.toArray(Value[]::new));
+  }
+
+  private static Value convertNumber(Number number) {
+    if (number instanceof Float) {
+      return number(
+          Double.parseDouble(number.toString())); // Widening 0.1f would give 0.10000000149.
+    }
+    double approximate = number.doubleValue();
+    boolean integer =
+        number instanceof Long
+            || number instanceof BigInteger
+            || number instanceof AtomicLong
+            || number instanceof BigDecimal decimal && decimal.scale() == 0;
+    if (!integer || Math.abs(approximate) <= MAX_SAFE_INTEGER) {
+      return number(approximate);
+    }
+    String digits = number.toString();
+    boolean fits = digits.length() - (approximate < 0 ? 1 : 0) <= MAX_INTEGER_DIGITS;
+    return fits ? new Value(Kind.LONG_INTEGER, digits, 0) : number(Double.NaN);
+  }
+
+  private static String format(Object value) {
+    if (value instanceof Enum<?> constant) {
+      return constant.name();
+    } else if (value instanceof OffsetDateTime time) {
+      return DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time); // toString omits zero seconds.
+    } else if (value instanceof ZonedDateTime time) {
+      return DateTimeFormatter.ISO_OFFSET_DATE_TIME.format(time);
+    } else if (value instanceof Date date) {
+      return Instant.ofEpochMilli(date.getTime()).toString();
+    } else if (value instanceof InetAddress address) {
+      return address.getHostAddress();
+    } else if (value instanceof Locale locale) {
+      return locale.toLanguageTag();
+    } else if (value instanceof CharSequence
+        || value instanceof Character
+        || value instanceof UUID
+        || value instanceof Instant
+        || value instanceof LocalDate
+        || value instanceof URI) {
+      return value.toString();
+    }
+    throw new IllegalArgumentException(
+        "the type "
+            + value.getClass().getName()
+            + " is not supported; pass a string, number, boolean, Instant, collection or map");
+  }
+
+  /**
+   * Returns a field of an object, or null. Contexts are small, so a scan is faster than a table.
+   */
+  public Value get(String name) {
+    if (names != null) {
+      int hash = name.hashCode();
+      for (int i = 0; i < names.length; i++) {
+        if (names[i].hashCode() == hash && names[i].equals(name)) {
+          return items[i];
+        }
+      }
+    }
+    return null;
+  }
+
+  /** Returns the number of an object's fields. */
+  public int size() {
+    return names.length;
+  }
+
+  /** Returns the name of an object's field. */
+  public String nameAt(int index) {
+    return names[index];
+  }
+
+  /** Returns the value of an object's field. */
+  public Value valueAt(int index) {
+    return items[index];
+  }
+
+  /** Returns the name that the operator {@code type} and usage reports use. */
+  public String type() {
+    return switch (kind) {
+      case STRING -> "string";
+      case BOOLEAN -> "boolean";
+      case LIST -> "list";
+      case OBJECT -> "object";
+      default -> "number";
+    };
+  }
+
+  /**
+   * Returns the value as a key of splits and segments, or null. Integers, booleans and non-empty
+   * strings are keys.
+   */
+  public String key() {
+    if (text != null) {
+      return text.isEmpty() ? null : text;
+    }
+    return isSafeInteger() ? asString().text : null;
+  }
+
+  /** Returns a scalar as a string, or null for any other value. */
+  public String scalarText() {
+    return text != null || kind == Kind.NUMBER ? asString().text : null;
+  }
+
+  /** Returns the value as a tree for {@link Json#write}. An unusable number is not finite. */
+  public Object toJson() {
+    return switch (kind) {
+      case STRING -> text;
+      case BOOLEAN -> this == TRUE;
+      case LONG_INTEGER -> new BigInteger(text);
+      case NUMBER, UNUSABLE_NUMBER -> isSafeInteger() ? (Object) (long) number : (Object) number;
+      case LIST -> Arrays.stream(items).map(item -> item == null ? null : item.toJson()).toList();
+      case OBJECT -> {
+        Map<String, Object> fields = new LinkedHashMap<>();
+        for (int i = 0; i < names.length; i++) {
+          fields.put(names[i], items[i].toJson());
+        }
+        yield fields;
+      }
+    };
+  }
+
+  boolean isScalar() {
+    return kind == Kind.STRING || kind == Kind.NUMBER || kind == Kind.BOOLEAN;
+  }
+
+  boolean isSafeInteger() {
+    return kind == Kind.NUMBER
+        && Math.abs(number) <= MAX_SAFE_INTEGER
+        && number == Math.rint(number);
+  }
+
+  /** Returns the string that coerce compares. The value must be a scalar or a long integer. */
+  Value asString() {
+    return kind == Kind.STRING ? this : read(Reading.STRING);
+  }
+
+  /** Returns the UTF-8 encoding of {@link #asString}, one byte in each character. */
+  String utf8() {
+    return ascii ? text : read(Reading.UTF8);
+  }
+
+  /** Returns a cached conversion, or null if the value is unusable for it. */
+  @SuppressWarnings("unchecked") // Each slot is filled by its own Reading.
+  <T> T read(Reading<T> reading) {
+    Object[] cache = readings;
+    if (cache == null) {
+      cache = new Object[Reading.count()];
+      readings = cache;
+    }
+    Object result = cache[reading.slot];
+    if (result == null) {
+      result = Objects.requireNonNullElse(reading.convert.apply(this), UNUSABLE);
+      cache[reading.slot] = result;
+    }
+    return result == UNUSABLE ? null : (T) result;
+  }
+}

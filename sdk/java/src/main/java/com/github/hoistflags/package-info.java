@@ -1,0 +1,2 @@
+/** The Java SDK of hoist. Start with {@link com.github.hoistflags.HoistClient}. */
+package com.github.hoistflags;

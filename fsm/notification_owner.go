@@ -1,11 +1,10 @@
 package fsm
 
 import (
+	"maps"
 	"slices"
 	"sort"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -19,12 +18,22 @@ func (s *State) OwnersOf(row *model.Audit) []string {
 	}
 	o := ownerSet{state: s, env: e, revision: row.Index, found: map[string]bool{}}
 	o.addNode(row.Target)
-	owners := make([]string, 0, len(o.found))
-	for owner := range o.found {
-		owners = append(owners, owner)
+	return slices.Sorted(maps.Keys(o.found))
+}
+
+// UnknownOwners returns those of the owners that own no flag or segment in any environment of the tenant.
+func (s *State) UnknownOwners(tenant string, owners []string) []string {
+	unknown := slices.Clone(owners)
+	for _, e := range s.Environments(tenant) {
+		for _, kind := range []model.ObjectKind{model.ObjectFlag, model.ObjectSegment} {
+			e.table(kind).All(func(_ string, it *item, _ uint64) bool {
+				owner := it.owner()
+				unknown = slices.DeleteFunc(unknown, func(name string) bool { return name == owner })
+				return len(unknown) > 0
+			})
+		}
 	}
-	slices.Sort(owners)
-	return owners
+	return unknown
 }
 
 // ownerSet collects the owners of objects at a revision.
@@ -84,23 +93,9 @@ func (o ownerSet) addItem(kind model.ObjectKind, key string) {
 		return
 	}
 	at := max(sort.Search(len(history), func(i int) bool { return history[i].Revision > o.revision })-1, 0)
-	o.addVersion(history[at])
+	o.add(history[at].owner())
 	if at > 0 && (history[at].Record == nil || history[at].Revision == o.revision) {
-		o.addVersion(history[at-1])
-	}
-}
-
-func (o ownerSet) addVersion(v *version) {
-	o.addRecord(withBase([]*version{v})[0].Record) // a delta changes only the members
-}
-
-// addRecord adds the owner in the record of a flag or segment, which may be nil.
-func (o ownerSet) addRecord(record []byte) {
-	var item struct {
-		Owner string `json:"owner"`
-	}
-	if record != nil && json.Unmarshal(record, &item) == nil {
-		o.add(item.Owner)
+		o.add(history[at-1].owner())
 	}
 }
 
@@ -124,8 +119,8 @@ func (o ownerSet) addChange(c *Change) {
 		asked := *c
 		asked.Status = ChangeDraft // Items omits what a rejected or cancelled promotion would have changed
 		for _, item := range o.state.Items(o.env, &asked) {
-			o.addRecord(item.Before)
-			o.addRecord(item.After)
+			o.add(recordOwner(item.Before))
+			o.add(recordOwner(item.After))
 		}
 	}
 	for _, command := range c.Commands() {
@@ -134,7 +129,7 @@ func (o ownerSet) addChange(c *Change) {
 		case PutFlag:
 			o.add(put.Flag.Owner)
 		case PutSegment:
-			o.addRecord(mustEncode(put.Segment))
+			o.add(put.Segment.Owner)
 		case PutExperiment:
 			o.addItem(model.ObjectFlag, put.Plan.Flag)
 		case PutRoute:

@@ -180,6 +180,7 @@ func sampleLog(t *testing.T) *node {
 	n.do(dropShop)
 	require.NoError(t, n.tell(fsm.TellNotices{Next: 7, Notices: []fsm.Telling{{To: []string{"releases"}, Notice: fsm.Notice{Kind: "flag.killed", At: 5, Revision: 6,
 		Tenant: dev.Tenant, Environment: dev.Environment, Subject: "flag/search", Data: []byte(`{"count":1}`)}}}}).Err)
+	sampleNotificationTargets(n)
 	return n
 }
 

@@ -544,7 +544,7 @@ func (s subscription) Listeners(e *Event) []string {
 
 // webhooksAfter returns the types of the messages that the audit events after seq cause for a subscription.
 func (f *fixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
-	_, notices := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(f.state())
+	_, notices, _ := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(f.state())
 	for _, n := range notices {
 		types = append(types, n.Notice.Kind)
 	}

@@ -50,7 +50,8 @@ func newTwins(t *testing.T) *twins {
 	w := &twins{t: t, stores: [2]*fsm.Store{fsm.NewStore(), fsm.NewStore()}}
 	w.met = sync.NewCond(&w.mu)
 	for i, store := range w.stores {
-		server, err := transport.NewCore(transport.Config{Store: store, Node: half{w, store}, NoAuth: true, Calendars: apitest.MidnightCalendar{}, Plans: apitest.JSONPlans{}})
+		server, err := transport.NewCore(transport.Config{Store: store, Node: half{w, store}, NoAuth: true, Calendars: apitest.MidnightCalendar{}, Plans: apitest.JSONPlans{},
+			Notifications: newAnyTarget(t)})
 		require.NoError(t, err)
 		web := httptest.NewServer(server)
 		w.urls[i] = web.URL

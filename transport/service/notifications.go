@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -84,6 +85,11 @@ func (s notificationService) put(ctx context.Context, req request, edit targetEd
 	}
 	out := &hoistv1.NotificationTargetReceipt{Receipt: receipt}
 	state := s.store.State()
+	if c.Settings != nil {
+		for _, owner := range state.UnknownOwners(c.Tenant, c.Settings.Owners) {
+			receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("no flag or segment has the owner %q yet; owners are case-sensitive", owner))
+		}
+	}
 	if t, ok := state.NotificationTarget(c.Tenant, c.Key); ok && !receipt.GetDryRun() && t.Revision == receipt.GetObjectRevision() {
 		out.Target = encodeNotificationTarget(state, t, nil)
 	}

@@ -54,6 +54,11 @@ gossip:
   # A Secret with the gossip encryption key, 64 hex digits, in "key". If empty, the chart generates a key.
   existingSecret: ""
 
+secretsKey:
+  # A Secret with the secrets_key_file in "key": 64 hex digits per line. Notification targets require it. The chart generates none,
+  # because restoring a backup needs this key: keep a copy outside the cluster.
+  existingSecret: ""
+
 storage:
   size: 10Gi
   className: ""                # default: the cluster's default StorageClass

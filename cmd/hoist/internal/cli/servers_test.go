@@ -14,7 +14,7 @@ import (
 )
 
 // startThreeServers starts three server processes and directs the test's commands to the first one.
-func startThreeServers(t *testing.T) []*processes.Server {
+func startThreeServers(t *testing.T, configure ...func(*processes.Server)) []*processes.Server {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts three processes")
@@ -25,6 +25,9 @@ func startThreeServers(t *testing.T) []*processes.Server {
 	require.NoError(t, err)
 	for _, c := range children {
 		c.NeedsTokens = true
+		for _, change := range configure {
+			change(c)
+		}
 		require.NoError(t, c.Start())
 		t.Cleanup(func() { require.NoError(t, c.Stop()) })
 	}

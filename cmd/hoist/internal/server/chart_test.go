@@ -66,19 +66,22 @@ func (p chartPod) environment(t *testing.T, podIP string) map[string]string {
 
 func TestChart_VariablesAreValidSettingsInBothIPFamilies(t *testing.T) {
 	isolate(t)
-	pod := renderPod(t, "flags", "{drainSeconds: 40, caBundle: {secret: corporate, key: bundle.pem}}")
+	pod := renderPod(t, "flags", "{drainSeconds: 40, caBundle: {secret: corporate, key: bundle.pem}, secretsKey: {existingSecret: keys}}")
+	require.Contains(t, pod.Spec.Volumes, map[string]any{"name": "secrets-key", "secret": map[string]any{"secretName": "keys", "defaultMode": 0o440}})
 	require.Equal(t, 100, pod.Spec.GracePeriod)
 	require.Contains(t, pod.Spec.Volumes, map[string]any{"name": "ca-bundle",
 		"secret": map[string]any{"secretName": "corporate", "items": []any{map[string]any{"key": "bundle.pem", "path": "ca.crt"}}}})
 	in := certified(t, "localhost")
 	mounts := strings.NewReplacer("/etc/hoist/tls/tls.crt", in("localhost.pem"), "/etc/hoist/tls/tls.key", in("localhost.key"),
-		"/etc/hoist/ca-bundle/ca.crt", in("ca.pem"), "/etc/hoist/gossip/key", file(t, "key", strings.Repeat("ab", 32)))
+		"/etc/hoist/ca-bundle/ca.crt", in("ca.pem"), "/etc/hoist/gossip/key", file(t, "key", strings.Repeat("ab", 32)),
+		"/etc/hoist/secrets-key/key", file(t, "secrets.key", strings.Repeat("cd", 32)))
 	for _, ip := range []string{"10.244.0.5", "fd00:10:244::5"} {
 		for name, value := range pod.environment(t, ip) {
 			t.Setenv(name, mounts.Replace(value))
 		}
 		checked := mustRun(t, "config", "check")
 		require.Regexp(t, `drain_time +40s`, checked)
+		require.Regexp(t, `secrets_key_file +\S+secrets.key`, checked)
 		require.Regexp(t, `outbound_ca_file +\S+ca.pem`, checked)
 		require.Contains(t, os.Getenv("HOIST_SERVER__PEER"), ip)
 	}
@@ -118,6 +121,7 @@ tls: {clientSecret: probe}
 	require.Subset(t, env, map[string]string{"HOIST_SERVER__NODE_NAME": "eu-flags-hoist-0", "HOIST_SERVER__PEER": "[::1]:7701",
 		"AWS_ACCOUNT_ID": "111122223333", "HOIST_CERT_FILE": "/etc/hoist/client/tls.crt"})
 	require.NotContains(t, env, "HOIST_SERVER__DRAIN_TIME", "earlier releases reject the variable")
+	require.NotContains(t, env, "HOIST_SERVER__SECRETS_KEY_FILE", "likewise")
 	require.Len(t, container.EnvFrom, 1)
 	require.Equal(t, "7700", pod.Metadata.Annotations["prometheus.io/port"])
 	require.Equal(t, "my-flags-hoist", pod.Spec.ServiceAccountName)

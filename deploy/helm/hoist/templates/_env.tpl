@@ -18,6 +18,9 @@
 - {name: HOIST_SERVER__PEER, value: "[$(POD_IP)]:7701"}
 - {name: HOIST_SERVER__GOSSIP, value: "[$(POD_IP)]:7702"}
 - {name: HOIST_SERVER__GOSSIP_KEY_FILE, value: /etc/hoist/gossip/key}
+{{- if (.Values.secretsKey).existingSecret }}
+- {name: HOIST_SERVER__SECRETS_KEY_FILE, value: /etc/hoist/secrets-key/key}
+{{- end }}
 {{- with int .Values.drainSeconds }}
 - {name: HOIST_SERVER__DRAIN_TIME, value: {{ . }}s}
 {{- end }}

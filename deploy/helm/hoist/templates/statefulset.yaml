@@ -114,6 +114,9 @@ spec:
             - {name: data, mountPath: /var/lib/hoist}
             - {name: settings, mountPath: /etc/hoist/settings, readOnly: true}
             - {name: gossip, mountPath: /etc/hoist/gossip, readOnly: true}
+            {{- if (.Values.secretsKey).existingSecret }}
+            - {name: secrets-key, mountPath: /etc/hoist/secrets-key, readOnly: true}
+            {{- end }}
             {{- if .Values.tls.enabled }}
             - {name: tls, mountPath: /etc/hoist/tls, readOnly: true}
             {{- end }}
@@ -127,6 +130,9 @@ spec:
       volumes:
         - {name: settings, configMap: {name: {{ $name }}}}
         - {name: gossip, secret: {secretName: {{ include "hoist.gossipSecret" . }}, defaultMode: 0440}}
+        {{- with (.Values.secretsKey).existingSecret }}
+        - {name: secrets-key, secret: {secretName: {{ . | quote }}, defaultMode: 0440}}
+        {{- end }}
         {{- if .Values.tls.enabled }}
         - {name: tls, secret: {secretName: {{ include "hoist.tlsSecret" . }}, defaultMode: 0440}}
         {{- end }}

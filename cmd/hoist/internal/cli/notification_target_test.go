@@ -1,0 +1,118 @@
+package cli
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+)
+
+// hidden is part of every URL and secret in these tests. No output or file may contain it.
+const hidden = "xq7hiddenvalue9z"
+
+// startReceiver returns a URL that accepts notifications, and one that responds with 503. The accepted bodies are appended to got.
+func startReceiver(t *testing.T) (working, broken string, got *hoisttest.Buffer) {
+	got = &hoisttest.Buffer{}
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil || r.URL.Path != "/"+hidden {
+			http.Error(w, r.URL.Path, http.StatusServiceUnavailable)
+			return
+		}
+		_, _ = got.Write(body)
+	}))
+	t.Cleanup(receiver.Close)
+	return receiver.URL + "/" + hidden, receiver.URL + "/broken/" + hidden, got
+}
+
+// awaitOutput repeats a command until its output matches the pattern.
+func awaitOutput(t *testing.T, pattern string, args ...string) {
+	t.Helper()
+	hoisttest.Eventually(t, pattern, func() bool {
+		got := hoist(t, args...)
+		require.NotContains(t, got.Stdout+got.Stderr, hidden)
+		return regexp.MustCompile(pattern).MatchString(got.Stdout + got.Stderr)
+	})
+}
+
+func TestNotification_Lifecycle(t *testing.T) {
+	working, broken, got := startReceiver(t)
+	dev(t)
+	mustFail(t, failure.ExitUsage, "--format", "notification", "create", "pay", "--url", working)
+	mustFail(t, failure.ExitFailed, "needs a signing secret", "notification", "create", "pay", "--format", "json", "--url", working)
+	require.NotContains(t, mustFail(t, failure.ExitFailed, "--url-file", "notification", "create", "pay", "--format", "slack", "--url-file", working).Stderr, hidden)
+	mustRun(t, "notification", "create", "pay", "--format", "json", "--url-file", file(t, "url", broken+"\r\n"), "--secret-file", file(t, "secret", hidden+"\n"),
+		"--owners", "payments", "--environments", "dev")
+	mustRun(t, "flag", "create", "theirs", "--owner", "search")
+	mustRun(t, "flag", "create", "ours", "--owner", "payments")
+	mustFail(t, failure.ExitFailed, "not delivered: the receiver returned 503", "notification", "test", "pay")
+	awaitOutput(t, `flag.created +flag/ours +dev +retrying +503`, "notification", "get", "pay")
+	awaitOutput(t, `pay +json +failing +1 +0 +0 +environments=dev owners=payments`, "notification", "list")
+	awaitOutput(t, `fail, including default/pay`, "doctor")
+
+	mustRun(t, "notification", "update", "pay", "--url", working, "--clear", "environments")
+	awaitOutput(t, `pay +json +ok +0 +1 +0 +owners=payments`, "notification", "list")
+	require.Contains(t, got.String(), `"subject":"flag/ours"`)
+	require.NotContains(t, got.String(), "theirs")
+	require.Contains(t, mustRun(t, "notification", "test", "pay"), "HTTP 200")
+	awaitOutput(t, `"urlRevision"`, "notification", "get", "pay", "-o", "json")
+	awaitOutput(t, `notification.update`, "audit", "list", "-o", "json")
+	warnings := hoist(t, "notification", "update", "pay", "--owners", "payments,Search", "--dry-run").Stderr
+	require.Contains(t, warnings, `no flag or segment has the owner "Search"`)
+	require.NotContains(t, warnings, "payments")
+	mustFail(t, failure.ExitUsage, "--owners sets what --clear removes", "notification", "update", "pay", "--owners", "a", "--clear", "owners")
+
+	t.Run("only unscoped admins of the tenant", func(t *testing.T) {
+		token := func(args ...string) string {
+			return strings.TrimSpace(mustRun(t, append([]string{"token", "create", "--kind", "adm", "--owner", "ann"}, args...)...))
+		}
+		for _, limited := range []string{token("--role", "operator"), token("--role", "admin", "-e", "dev"), token("--role", "admin", "--scope", "owner:payments")} {
+			for _, args := range [][]string{{"list"}, {"test", "pay"}, {"delete", "pay"}, {"update", "pay", "--url", working}, {"create", "new", "--format", "slack", "--url", working}} {
+				require.Equal(t, failure.ExitDenied, hoist(t, append([]string{"notification", "--token", limited}, args...)...).Code, args)
+			}
+		}
+		mustRun(t, "tenant", "create", "acme")
+		other := token("--role", "admin", "--tenant", "acme")
+		require.Empty(t, mustRun(t, "notification", "list", "-o", "name", "--token", other))
+		require.Contains(t, hoist(t, "notification", "delete", "pay", "--token", other).Stderr, "not found")
+		require.Equal(t, failure.ExitDenied, hoist(t, "notification", "reencrypt", "--token", other).Code)
+	})
+
+	mustRun(t, "notification", "delete", "pay")
+	require.Empty(t, mustRun(t, "notification", "list", "-o", "name"))
+}
+
+func TestNotification_DevKeepsItsKeyWithItsData(t *testing.T) {
+	working, _, _ := startReceiver(t)
+	data := filepath.Join(t.TempDir(), "data")
+	t.Run("first start", func(t *testing.T) {
+		dev(t, "--data-dir", data)
+		mustRun(t, "notification", "create", "chat", "--format", "teams", "--url", working)
+	})
+	dev(t, "--data-dir", data)
+	mustRun(t, "notification", "test", "chat")
+}
+
+func TestNotification_ServerNeedsKeyAndAllowlist(t *testing.T) {
+	working, _, got := startReceiver(t)
+	isolate(t)
+	create := func(address, url string) []string {
+		return []string{"notification", "create", "chat", "--format", "slack", "--url", url, "--addr", address}
+	}
+	keyless, _ := hoisttest.RunServer(t, "--insecure-no-auth")
+	mustFail(t, failure.ExitFailed, "--secrets-key-file", create(keyless, working)...)
+	strict, _ := hoisttest.RunServer(t, "--insecure-no-auth", "--secrets-key-file", file(t, "key", strings.Repeat("ab", 32)))
+	mustFail(t, failure.ExitFailed, "notification_allowlist", create(strict, working)...)
+	require.Empty(t, got.String())
+
+	mustFail(t, failure.ExitFailed, "expected 64 hex digits", "config", "check", "--secrets-key-file", file(t, "key", "short"))
+	mustFail(t, failure.ExitFailed, "notification_allowlist: invalid entry", "config", "check", "--notification-allowlist", "10.0.0.0/8,host:80")
+}

@@ -198,6 +198,23 @@ $(NODE_SDK)/dist/test/released.js: $(NODE_SDK)/node_modules/.package-lock.json $
 sdk-releases: build $(PYTHON_TOOLS) $(NODE_SDK)/dist/test/released.js ## Run the Go, Node and Python SDKs against every released server and edge
 	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -run '^TestSDKs_' ./released
 
+# An SDK needs a name here, a target contract-service-NAME, and a row in sdk/contract/sdks_test.go.
+CONTRACT_SDKS = go node python
+comma := ,
+contract_sdks = $(subst $(comma), ,$(or $(SDK),$(CONTRACT_SDKS)))
+.PHONY: contract contract-service-go contract-service-node contract-service-python
+contract: build contract-service-go $(contract_sdks:%=contract-service-%) ## Run the contract tests of all SDKs: SDK=node,go RUN=Cache for some of them
+	HOIST_BINARY=$(abspath $(BIN)) HOIST_CONTRACT_SDKS='$(contract_sdks)' $(TEST) -count=1 -parallel 64 -timeout 20m -run '$(RUN)' ./sdk/contract
+
+contract-service-go:
+	$(GO) build -o bin/contract-go ./sdk/contract/goservice
+
+contract-service-node: $(NODE_SDK)/node_modules/.package-lock.json
+	cd $(NODE_SDK) && npm run -s build
+
+contract-service-python: $(PYTHON_TOOLS)
+	ln -sfn $(notdir $(PYTHON_TOOLS)) bin/contract-python
+
 CASES ?= 100000
 .PHONY: same-answers same-answers-node
 same-answers: ## Compare the results of the SDKs with those of Go, on random flags and contexts: SEED=7 CASES=1000000

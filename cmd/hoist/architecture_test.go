@@ -79,6 +79,7 @@ var architecture = []rule{
 	{folder: "internal/schema", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// Test support.
+	{folder: "sdk/contract", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/client/hoisttest", imports: append([]string{"internal/shortform"}, sdkPackages...), modules: sdkModules},
 	{folder: "transport/kube/kubetest", imports: []string{"cluster/freeport"}},
 }

@@ -1,0 +1,275 @@
+package contract
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// message is a line from a test service: a response or an event.
+type message struct {
+	Error string
+
+	Value                                     any
+	Variant, Reason, RuleID, Label, ErrorCode string
+	Stale                                     bool
+
+	Epoch      string
+	Revision   uint64
+	Connected  bool
+	Unreadable []string
+
+	Accepted bool
+	Result   json.RawMessage
+
+	Event string
+	Flags []string
+}
+
+// client is a running test service.
+type client struct {
+	s         *scenario
+	process   *exec.Cmd
+	stdin     io.WriteCloser
+	stderr    syncBuffer
+	responses chan message  // closed at the end of stdout
+	done      chan struct{} // closed when the process has ended
+	exitErr   error         // valid after done
+	stopped   bool          // by exit or crash
+	timeoutMs any           // of ready
+
+	mu       sync.Mutex
+	events   []message
+	consumed int // the number of events that next has passed
+}
+
+// start starts a client without waiting for flags. By default it uses the scenario's proxy and token; a nil option removes a default.
+// Every client must exit cleanly by the end of the test, and must not have logged a secret.
+func (s *scenario) start(options object) *client {
+	s.Helper()
+	c, response := s.tryStart(options)
+	require.Empty(s, response.Error)
+	return c
+}
+
+// connect starts a client and waits until it is ready.
+func (s *scenario) connect(options object) *client {
+	s.Helper()
+	c := s.start(options)
+	require.Empty(s, c.ready().Error)
+	return c
+}
+
+func (s *scenario) tryStart(options object) (*client, message) {
+	s.Helper()
+	all := object{"addr": s.proxy.url(), "token": s.token, "startTimeoutMs": patience.Milliseconds() / 2}
+	maps.Copy(all, options)
+	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
+
+	defer acquireCPU()()
+	c := &client{s: s, responses: make(chan message, 16), done: make(chan struct{}), timeoutMs: all["startTimeoutMs"]}
+	c.process = exec.Command(s.sdk.command[0], s.sdk.command[1:]...)
+	c.process.Dir, c.process.Stderr = root, &c.stderr
+	c.process.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")}, s.sdk.env...)
+	var err error
+	c.stdin, err = c.process.StdinPipe()
+	require.NoError(s, err)
+	stdout, err := c.process.StdoutPipe()
+	require.NoError(s, err)
+	require.NoError(s, c.process.Start(), "build the test service with: make contract-service-%s", s.sdk.name)
+	go c.read(stdout)
+	s.Cleanup(c.finish)
+	return c, c.try("start", object{"options": all})
+}
+
+func (c *client) read(stdout io.Reader) {
+	lines := bufio.NewScanner(stdout)
+	lines.Buffer(nil, 1<<20)
+	for lines.Scan() {
+		var m message
+		if !assert.NoError(c.s, json.Unmarshal(lines.Bytes(), &m), "stdout of the test service: %s", lines.Text()) {
+			continue
+		}
+		if m.Event == "" {
+			c.responses <- m
+			continue
+		}
+		c.mu.Lock()
+		c.events = append(c.events, m)
+		c.mu.Unlock()
+	}
+	close(c.responses)
+	c.exitErr = c.process.Wait()
+	close(c.done)
+}
+
+func (c *client) finish() {
+	defer func() {
+		c.crash()
+		if c.s.Failed() {
+			c.s.Logf("events: %v\nlog of the client:\n%s", c.eventKinds(), &c.stderr)
+		}
+	}()
+	if !c.stopped && !c.s.Failed() {
+		c.exit()
+	}
+	log := c.stderr.String()
+	assert.NotContains(c.s, log, tokenSecret(c.s.token), "the token is logged")
+	assert.NotContains(c.s, log, privateValue, "an attribute value is logged")
+}
+
+// tokenSecret returns the end of a token, which does not include its public ID.
+func tokenSecret(token string) string { return token[len(token)-20:] }
+
+func tokenID(token string) string { return strings.Split(token, "_")[2] }
+
+// exit ends the input of the service, and waits for a clean exit.
+func (c *client) exit() {
+	c.s.Helper()
+	release := acquireCPU()
+	c.stopped = true
+	c.stdin.Close()
+	select {
+	case <-c.done:
+	case <-time.After(time.Second): // it is waiting, not computing
+	}
+	release()
+	select {
+	case <-c.done:
+		require.NoError(c.s, c.exitErr)
+	case <-time.After(patience):
+		c.s.Fatal("the process does not exit")
+	}
+}
+
+// crash ends the process without letting it clean up.
+func (c *client) crash() {
+	c.stopped = true
+	c.process.Process.Kill()
+	<-c.done
+}
+
+// try sends a request and returns its response, which may be an error.
+func (c *client) try(op string, fields object) message {
+	c.s.Helper()
+	request := object{"op": op}
+	maps.Copy(request, fields)
+	_, err := fmt.Fprintln(c.stdin, c.s.encode(request))
+	require.NoError(c.s, err)
+	select {
+	case response, ok := <-c.responses:
+		require.True(c.s, ok, "the process ended during %s", op)
+		return response
+	case <-time.After(patience):
+		c.s.Fatalf("no response to %s", op)
+		return message{}
+	}
+}
+
+// do sends a request that must succeed.
+func (c *client) do(op string, fields object) message {
+	c.s.Helper()
+	response := c.try(op, fields)
+	require.Empty(c.s, response.Error, op)
+	return response
+}
+
+func (c *client) ready() message {
+	c.s.Helper()
+	return c.try("ready", object{"timeoutMs": c.timeoutMs})
+}
+
+func (c *client) waitCurrent() {
+	c.s.Helper()
+	c.do("waitCurrent", object{"timeoutMs": patience.Milliseconds() / 2})
+}
+
+func (c *client) status() message {
+	c.s.Helper()
+	return c.do("status", nil)
+}
+
+// defaults holds the caller's default for each type. No flag serves one of them, except for booleans.
+var defaults = object{"boolean": false, "string": "fallback", "number": -1.0, "object": object{"fallback": true}}
+
+func (c *client) evaluate(flag, kind string, context object) message {
+	c.s.Helper()
+	request := object{"flag": flag, "type": kind, "default": defaults[kind]}
+	if context != nil {
+		request["context"] = context
+	}
+	return c.do("evaluate", request)
+}
+
+// boolean evaluates a boolean flag for ann, who is in the segment testers.
+func (c *client) boolean(flag string) message {
+	c.s.Helper()
+	return c.evaluate(flag, "boolean", user("ann"))
+}
+
+func (c *client) requireVariant(flag, variant string) {
+	c.s.Helper()
+	result := c.boolean(flag)
+	require.Equal(c.s, variant, result.Variant, "flag %s: %+v", flag, result)
+}
+
+func (c *client) waitForVariant(flag, variant string) {
+	c.s.Helper()
+	waitFor(c.s, fmt.Sprintf("flag %s to serve %s", flag, variant), func() bool { return c.boolean(flag).Variant == variant })
+}
+
+func (c *client) track(event string, context object, value float64) {
+	c.s.Helper()
+	c.do("track", object{"event": event, "context": context, "value": value})
+}
+
+// flush repeats the request until a server has accepted the events, because one attempt can time out on a loaded machine.
+func (c *client) flush() {
+	c.s.Helper()
+	waitFor(c.s, "a successful flush", func() bool { return c.do("flush", nil).Accepted })
+}
+
+// next waits for the next event of a kind, and skips the events before it.
+func (c *client) next(kind string) (event message) {
+	c.s.Helper()
+	waitFor(c.s, "the event "+kind, func() bool {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		i := slices.IndexFunc(c.events[c.consumed:], func(m message) bool { return m.Event == kind })
+		if i >= 0 {
+			event = c.events[c.consumed+i]
+			c.consumed += i + 1
+		}
+		return i >= 0
+	})
+	return event
+}
+
+func (c *client) eventKinds() (kinds []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.events {
+		kinds = append(kinds, e.Event)
+	}
+	return kinds
+}
+
+// logged ends the client, so that its log is complete, and returns the lines that contain text.
+func (c *client) logged(text string) []string {
+	c.s.Helper()
+	if !c.stopped {
+		c.exit()
+	}
+	return slices.DeleteFunc(slices.Collect(strings.Lines(c.stderr.String())), func(line string) bool { return !strings.Contains(line, text) })
+}

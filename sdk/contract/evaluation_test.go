@@ -1,0 +1,161 @@
+package contract
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var flagTypes = map[string]string{
+	"payments": "boolean", "checkout": "boolean", "search": "boolean", "button": "string", "banner": "string", "timeout": "string",
+	"limit": "number", "layout": "object",
+}
+
+// requireServerResults compares a client's results for all flags with those of the server.
+func (c *client) requireServerResults(context object) {
+	s := c.s
+	s.Helper()
+	var bulk struct {
+		Flags []struct {
+			Key, Variant, Reason, ErrorCode string
+			Value                           any
+			Metadata                        object
+		}
+	}
+	require.NoError(s, json.Unmarshal(s.serverFlags(s.token, context), &bulk))
+	require.Len(s, bulk.Flags, len(flagTypes))
+	for _, want := range bulk.Flags {
+		got := c.evaluate(want.Key, flagTypes[want.Key], context)
+		if want.Value == nil {
+			want.Value = defaults[flagTypes[want.Key]]
+		}
+		rule, _ := want.Metadata["hoist.rule"].(string)
+		require.Equal(s, []any{want.Value, cmp.Or(want.Variant, "default"), cmp.Or(want.Reason, "ERROR"), want.ErrorCode, rule},
+			[]any{got.Value, cmp.Or(got.Variant, "default"), got.Reason, got.ErrorCode, got.RuleID}, "flag %s for %s", want.Key, s.encode(context))
+	}
+}
+
+// The shared cases cover evaluation itself. This test covers the path from the server's records to the getters.
+func TestEvaluation_MatchesServer(t *testing.T) {
+	run(t, func(s *scenario) {
+		c := s.connect(nil)
+		for i := range 8 {
+			c.requireServerResults(object{"targetingKey": fmt.Sprintf("üser-%d", i), "account": i, "screen": object{"width": 300 * i}})
+		}
+		require.Empty(s, c.logged(""), "a healthy client logs nothing")
+	})
+}
+
+func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
+	run(t, func(s *scenario) {
+		c := s.connect(nil)
+		failures := []struct{ flag, kind, code string }{
+			{"layuot", "object", "FLAG_NOT_FOUND"},
+			{"button", "number", "TYPE_MISMATCH"},
+			{"banner", "string", "TARGETING_KEY_MISSING"},
+			{"limit", "number", "INVALID_CONTEXT"},
+		}
+		for range 3 {
+			for _, f := range failures {
+				require.Equal(s, message{Value: defaults[f.kind], Reason: "ERROR", ErrorCode: f.code}, c.evaluate(f.flag, f.kind, object{"email": privateValue}))
+			}
+		}
+		c.evaluate("typo\nforged line", "boolean", nil)
+		for _, f := range failures {
+			require.Len(s, c.logged(f.flag), 1, f.flag)
+		}
+		require.Len(s, c.logged(""), len(failures)+1, "a key cannot add a line")
+	})
+}
+
+func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
+	run(t, func(s *scenario) {
+		s.startExperiment("--split-by account")
+		c := s.connect(nil)
+		var want, got []string
+		for id := range uint64(12) { // a float64 cannot tell these apart
+			id += 1<<63 - 20
+			text := fmt.Sprint(id)
+			asText := c.evaluate("limit", "number", object{"account": text})
+			require.Equal(s, asText, c.evaluate("limit", "number", object{"account": id}))
+			c.evaluate("button", "string", object{"account": id})
+			want = append(want, text)
+		}
+		c.flush()
+		exposures, _ := s.sentEvents()
+		for _, exposure := range exposures {
+			got = append(got, exposure.GetUnits()["account"])
+		}
+		require.Equal(s, want, got)
+		s.waitForCountedEvents(len(want))
+	})
+}
+
+func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
+	run(t, func(s *scenario) {
+		s.startExperiment("")
+		s.proxy.refuse()
+		c := s.start(nil)
+		require.Contains(s, []string{"", "null"}, string(c.do("clientFlags", object{"context": user("ann")}).Result), "not ready")
+		s.proxy.heal()
+		require.Empty(s, c.ready().Error)
+
+		// summary keeps the fields that must be equal. Error messages and revisions may differ.
+		summary := func(response []byte) (flags []object) {
+			var bulk struct{ Flags []object }
+			require.NoError(s, json.Unmarshal(response, &bulk))
+			for _, flag := range bulk.Flags {
+				metadata, _ := flag["metadata"].(object)
+				delete(metadata, "hoist.revision")
+				if len(metadata) == 0 {
+					delete(flag, "metadata")
+				}
+				delete(flag, "errorDetails")
+			}
+			return bulk.Flags
+		}
+		token := s.createToken("cli")
+		compare := func(context object) {
+			got := c.do("clientFlags", object{"context": context}).Result
+			require.Len(s, summary(got), 3)
+			require.Equal(s, summary(s.serverFlags(token, context)), summary(got))
+			require.NotContains(s, string(got), privateValue)
+		}
+		for _, context := range []object{user("ann"), user("bob"), user("cy"), user("dee"), {}} {
+			compare(context)
+		}
+		s.kill("payments")
+		c.waitForVariant("payments", "off")
+		compare(user("ann"))
+		c.flush()
+		exposures, _ := s.sentEvents()
+		require.Empty(s, exposures)
+	})
+}
+
+func TestOffline_ServesExportedFile(t *testing.T) {
+	run(t, func(s *scenario) {
+		s.kill("search")
+		file, exported := s.tempFile(), s.hoist("export --format sdk")
+		require.NoError(s, os.WriteFile(file, []byte(exported), 0o600))
+		offline := object{"offlineFile": file, "addr": nil, "token": nil}
+		c := s.connect(offline)
+		c.next("READY")
+		c.requireServerResults(object{"targetingKey": "ann", "account": 1})
+		require.False(s, c.boolean("search").Stale)
+		require.False(s, c.status().Connected)
+		c.track("purchase", user("ann"), 1)
+		require.True(s, c.do("flush", nil).Accepted)
+		require.Contains(s, c.try("waitCurrent", object{"timeoutMs": 10 * patience.Milliseconds()}).Error, "offline")
+		require.Empty(s, c.logged(""))
+		require.Equal(s, []string{"READY"}, c.eventKinds())
+
+		require.NoError(s, os.WriteFile(file, []byte(exported[:len(exported)/2]), 0o600))
+		_, response := s.tryStart(offline)
+		require.Contains(s, response.Error, file)
+	})
+}

@@ -1,0 +1,153 @@
+// Command goservice is the Go SDK's test service for the contract tests; see sdk/spec/contract.md.
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/transport/client"
+)
+
+type object = map[string]any
+
+type options struct {
+	Addr, Token, Environment, CacheFile, OfflineFile, WhenStale string
+	Application, ApplicationVersion, Instance                   string
+	StaleAfterMs, StartTimeoutMs                                int64
+	CacheWaitMs                                                 *int64
+	ReportUse                                                   *bool
+	SampleContexts                                              bool
+	ExposureAttributes                                          []string
+}
+
+type request struct {
+	Op, Flag, Type, Event string
+	Options               options
+	Default               evaluator.Value
+	Context               object
+	Value                 float64
+	TimeoutMs             int64
+}
+
+type service struct {
+	client *client.Client
+	stdout sync.Mutex
+}
+
+func main() {
+	var s service
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		response, err := s.handle(lines.Bytes())
+		if err != nil {
+			response = object{"error": err.Error()}
+		}
+		s.print(response)
+	}
+	if s.client != nil {
+		if err := s.client.Close(); err != nil {
+			log.Print(err)
+		}
+	}
+}
+
+func (s *service) print(line object) {
+	s.stdout.Lock()
+	defer s.stdout.Unlock()
+	if err := json.NewEncoder(os.Stdout).Encode(line); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func (s *service) handle(line []byte) (object, error) {
+	r := request{TimeoutMs: 10_000}
+	decoder := json.NewDecoder(bytes.NewReader(line))
+	decoder.DisallowUnknownFields()
+	decoder.UseNumber()
+	if err := decoder.Decode(&r); err != nil {
+		return nil, err
+	}
+	if r.Op == "start" {
+		return object{}, s.start(r.Options)
+	}
+	if s.client == nil {
+		return nil, errors.New("the client is not started")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), milliseconds(r.TimeoutMs))
+	defer cancel()
+	about, err := client.ContextFrom(r.Context)
+	if err != nil {
+		return nil, err
+	}
+	switch r.Op {
+	case "ready":
+		return object{}, s.client.Ready(ctx)
+	case "evaluate":
+		return s.evaluate(r, about)
+	case "clientFlags":
+		flags, _ := s.client.ClientFlags(about) // without a result, the field is null
+		return object{"result": flags}, nil
+	case "status":
+		status := s.client.Status()
+		return object{"epoch": status.Epoch, "revision": status.Revision, "connected": status.Connected, "unreadable": s.client.Unreadable()}, nil
+	case "waitCurrent":
+		return object{}, s.client.WaitCurrent(ctx)
+	case "track":
+		s.client.Track(r.Event, about, r.Value)
+		return object{}, nil
+	case "flush":
+		return object{"accepted": s.client.Flush(ctx) == nil}, nil
+	case "close":
+		return object{}, s.client.Close()
+	}
+	return nil, fmt.Errorf("unknown op %q", r.Op)
+}
+
+func (s *service) start(o options) (err error) {
+	config := client.Config{
+		Addr: o.Addr, Token: o.Token, Environment: o.Environment, CacheFile: o.CacheFile, OfflineFile: o.OfflineFile, StartEmpty: true,
+		StaleAfter: milliseconds(o.StaleAfterMs), Application: o.Application, ApplicationVersion: o.ApplicationVersion, Instance: o.Instance,
+		NoUseReport: o.ReportUse != nil && !*o.ReportUse, SampleContexts: o.SampleContexts, ExposureAttributes: o.ExposureAttributes,
+		WhenStale: map[string]client.Staleness{"default": client.ServeDefault, "error": client.ServeError}[o.WhenStale],
+	}
+	if o.CacheWaitMs != nil {
+		config.CacheWait = new(milliseconds(*o.CacheWaitMs))
+	}
+	if s.client, err = client.Open(context.Background(), config); err != nil {
+		return err
+	}
+	go func() {
+		for event := range s.client.Events(context.Background()) {
+			s.print(object{"event": event.Kind, "flags": event.Flags})
+		}
+	}()
+	return nil
+}
+
+func (s *service) evaluate(r request, about *evaluator.Context) (object, error) {
+	switch r.Type {
+	case "boolean":
+		return details(s.client.BoolDetails(r.Flag, r.Default.AsBool(), about)), nil
+	case "string":
+		return details(s.client.StringDetails(r.Flag, r.Default.AsString(), about)), nil
+	case "number":
+		return details(s.client.FloatDetails(r.Flag, r.Default.AsNumber(), about)), nil
+	case "object":
+		return details(s.client.ObjectDetails(r.Flag, r.Default, about)), nil
+	}
+	return nil, fmt.Errorf("unknown type %q", r.Type)
+}
+
+func details[T any](d client.Details[T]) object {
+	return object{"value": d.Value, "variant": d.Variant, "reason": d.Reason, "ruleId": d.RuleID, "label": d.Label, "errorCode": d.ErrorCode, "stale": d.Stale}
+}
+
+func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

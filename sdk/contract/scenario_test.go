@@ -1,0 +1,128 @@
+package contract
+
+import (
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	hoistclient "github.com/hoistflags/hoist/transport/client"
+)
+
+// object is a JSON object.
+type object = map[string]any
+
+// privateValue is an attribute value of every context. It must not appear in a log, or in a request unless the application opted in.
+const privateValue = "private@shop.example"
+
+func user(key string) object { return object{"targetingKey": key, "email": privateValue} }
+
+//go:embed testdata/flags.json
+var initialFlags string
+
+// scenario is one test of one SDK. It has its own environment with the flags of testdata/flags.json, and a proxy in front of the server.
+type scenario struct {
+	*testing.T
+	sdk         sdk
+	server      *server
+	api         *hoistclient.Services // as an administrator, without the proxy
+	environment string
+	token       string // of kind server
+	proxy       *proxy
+}
+
+var environments atomic.Int32
+
+func newScenario(t *testing.T, sdk sdk, server *server) *scenario {
+	s := &scenario{T: t, sdk: sdk, server: server, environment: fmt.Sprintf("env-%d", environments.Add(1))}
+	var err error
+	s.api, err = hoistclient.OpenServices(hoistclient.ServicesConfig{Address: server.url(), Token: server.admin, Environment: s.environment})
+	require.NoError(t, err)
+	_, err = s.api.Environments.Create(t.Context(), &hoistv1.CreateEnvironmentRequest{Key: s.environment})
+	require.NoError(t, err)
+	s.token = s.createToken("srv")
+	s.apply(initialFlags)
+	s.proxy = newProxy(t, server.url())
+	return s
+}
+
+func (s *scenario) createToken(kind string) string {
+	s.Helper()
+	request := &hoistv1.CreateTokenRequest{Kind: kind, Name: kind, Environments: []string{s.environment}}
+	if kind == "cli" {
+		request.Origins = []string{"https://shop.example"}
+	}
+	created, err := s.api.Tokens.Create(s.Context(), request)
+	require.NoError(s, err)
+	return created.GetSecret()
+}
+
+// apply writes the flags and segments of a JSON document.
+func (s *scenario) apply(document string) {
+	s.Helper()
+	var definitions struct{ Flags, Segments []json.RawMessage }
+	require.NoError(s, json.Unmarshal([]byte(document), &definitions))
+	manifest := &hoistv1.Manifest{}
+	for _, flag := range definitions.Flags {
+		manifest.Flags = append(manifest.Flags, flag)
+	}
+	for _, segment := range definitions.Segments {
+		manifest.Segments = append(manifest.Segments, segment)
+	}
+	_, err := s.api.Manifests.Apply(s.Context(), &hoistv1.ApplyRequest{Manifest: manifest})
+	require.NoError(s, err)
+}
+
+func (s *scenario) kill(flag string) {
+	s.Helper()
+	_, err := s.api.Flags.Kill(s.Context(), &hoistv1.KillRequest{Key: flag})
+	require.NoError(s, err)
+}
+
+// hoist runs a command in the scenario's environment. The arguments are separated by spaces.
+func (s *scenario) hoist(command string) string {
+	s.Helper()
+	return s.server.hoist(s.T, append(strings.Fields(command), "--env", s.environment)...)
+}
+
+// serverFlags returns the server's own results for all flags that a token can see, as an OFREP response.
+func (s *scenario) serverFlags(token string, context object) []byte {
+	s.Helper()
+	request, err := http.NewRequestWithContext(s.Context(), http.MethodPost, s.server.url()+"/ofrep/v1/evaluate/flags",
+		strings.NewReader(s.encode(object{"context": context})))
+	require.NoError(s, err)
+	request.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+	response, err := upstream.RoundTrip(request)
+	require.NoError(s, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	require.NoError(s, err)
+	require.Equal(s, http.StatusOK, response.StatusCode, "%s", body)
+	return body
+}
+
+func (s *scenario) encode(value any) string {
+	s.Helper()
+	text, err := json.Marshal(value)
+	require.NoError(s, err)
+	return string(text)
+}
+
+func (s *scenario) tempFile() string { return filepath.Join(s.TempDir(), "flags") }
+
+// writeCache lets a client write a cache file, and returns its path.
+func (s *scenario) writeCache() string {
+	s.Helper()
+	file := s.tempFile()
+	s.connect(object{"cacheFile": file}).exit()
+	require.FileExists(s, file)
+	return file
+}

@@ -1,0 +1,117 @@
+package contract
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster/freeport"
+)
+
+// server is a cluster of one hoist process.
+type server struct {
+	dir       string
+	addresses []string // API, Raft and gossip
+	admin     string   // the bootstrap token
+	process   *exec.Cmd
+	stdin     io.Closer // the process stops if the harness dies
+}
+
+func startServer(t *testing.T, dir string) *server {
+	addresses, err := freeport.Addresses(3)
+	require.NoError(t, err)
+	s := &server{dir: dir, addresses: addresses}
+	s.start(t)
+	s.admin = s.hoist(t, "token", "bootstrap")
+	return s
+}
+
+func (s *server) url() string { return "http://" + s.addresses[0] }
+
+// start runs the process on the existing data directory, and waits until it accepts writes.
+func (s *server) start(t *testing.T) {
+	var log syncBuffer
+	s.process = exec.Command(hoistBinary(), "server", "--bootstrap-expect=1", "--disk-ballast=0", "--stop-with-stdin", "--data-dir", s.dir,
+		"--http", s.addresses[0], "--peer", s.addresses[1], "--gossip", s.addresses[2])
+	s.process.Env, s.process.Stderr = []string{"HOME=" + s.dir}, &log
+	var err error
+	s.stdin, err = s.process.StdinPipe()
+	require.NoError(t, err)
+	require.NoError(t, s.process.Start())
+	defer func() {
+		if t.Failed() {
+			t.Logf("log of the server:\n%s", &log)
+		}
+	}()
+	waitFor(t, "the server to lead", func() bool { return strings.Contains(log.String(), "leads the cluster") })
+	waitFor(t, "the server to be ready", func() bool {
+		response, err := (&http.Client{Transport: upstream}).Get(s.url() + "/readyz")
+		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
+	})
+}
+
+// kill ends the process without a graceful shutdown.
+func (s *server) kill() {
+	s.process.Process.Kill()
+	s.process.Wait()
+}
+
+// hoist runs a command as an administrator, and returns its output.
+func (s *server) hoist(t *testing.T, args ...string) string {
+	t.Helper()
+	command := exec.Command(hoistBinary(), append(args, "--timeout", patience.String())...)
+	var stderr strings.Builder
+	command.Env, command.Stderr = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.url(), "HOIST_TOKEN=" + s.admin}, &stderr
+	out, err := command.Output()
+	require.NoError(t, err, "hoist %s: %s%s", strings.Join(args, " "), out, &stderr)
+	return strings.TrimSpace(string(out))
+}
+
+var shared struct {
+	sync.Mutex
+	server *server
+}
+
+// sharedServer returns the server of all scenarios that do not need their own. The first call starts it.
+func sharedServer(t *testing.T) *server {
+	shared.Lock()
+	defer shared.Unlock()
+	if shared.server == nil {
+		dir, err := os.MkdirTemp("", "hoist-contract-")
+		require.NoError(t, err)
+		shared.server = startServer(t, dir)
+	}
+	return shared.server
+}
+
+func stopSharedServer() {
+	if s := shared.server; s != nil {
+		s.kill()
+		os.RemoveAll(s.dir)
+	}
+}
+
+// syncBuffer collects the output of a process while tests read it.
+type syncBuffer struct {
+	mu     sync.Mutex
+	buffer bytes.Buffer
+}
+
+func (b *syncBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buffer.Write(p)
+}
+
+func (b *syncBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.buffer.String()
+}

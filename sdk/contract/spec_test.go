@@ -1,0 +1,55 @@
+package contract
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+)
+
+func readFile(t *testing.T, path string) string {
+	text, err := os.ReadFile(filepath.Join(root, path))
+	require.NoError(t, err)
+	return string(text)
+}
+
+// constants returns the values of the evaluator's string constants whose names have a prefix.
+func constants(t *testing.T, prefix string) (values []string) {
+	files, err := filepath.Glob(filepath.Join(root, "evaluator", "*.go"))
+	require.NoError(t, err)
+	declaration := regexp.MustCompile(`(?m)^\t` + prefix + `[A-Z]\w* += "([^"]+)"`)
+	for _, file := range files {
+		for _, match := range declaration.FindAllStringSubmatch(readFile(t, "evaluator/"+filepath.Base(file)), -1) {
+			values = append(values, match[1])
+		}
+	}
+	require.NotEmpty(t, values)
+	return values
+}
+
+func TestSpec_VectorsCoverEveryHash(t *testing.T) {
+	row := regexp.MustCompile("(?m)^\\| `(.+)` \\| `(\".*\")` \\| `(\".*\")` \\| (\\d+) \\|$")
+	var covered []string
+	for _, vector := range row.FindAllStringSubmatch(readFile(t, "sdk/spec/hashes.md"), -1) {
+		var salt, key string
+		require.NoError(t, json.Unmarshal([]byte(vector[2]), &salt))
+		require.NoError(t, json.Unmarshal([]byte(vector[3]), &key))
+		require.True(t, evaluator.ValidHash(vector[1]), vector[0])
+		require.Equal(t, vector[4], strconv.FormatUint(uint64(evaluator.Place(vector[1], salt, key)), 10), vector[0])
+		covered = append(covered, vector[1])
+	}
+	require.Subset(t, covered, constants(t, "Hash"))
+}
+
+func TestSpec_DefinesEveryOperatorAndConversion(t *testing.T) {
+	text := readFile(t, "sdk/spec/evaluation.md")
+	for _, name := range append(constants(t, "Op"), constants(t, "As")...) {
+		require.True(t, regexp.MustCompile("(?m)^\\| [^|]*`"+name+"`").MatchString(text), "add %s to sdk/spec/evaluation.md", name)
+	}
+}

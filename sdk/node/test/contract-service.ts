@@ -1,0 +1,66 @@
+// The test service for the contract tests; see sdk/spec/contract.md.
+import { createInterface } from "node:readline";
+import { Client, type Context, type Options } from "../src/index.js";
+
+interface Request {
+  op: string;
+  options: Omit<Options, "whenStale"> & { whenStale?: "serve" | "default" | "error" };
+  flag: string;
+  type: "boolean" | "string" | "number" | "object";
+  default: never;
+  context: Context;
+  event: string;
+  value: number;
+  timeoutMs: number;
+}
+
+let client: Client | undefined;
+
+const print = (line: object) => process.stdout.write(JSON.stringify(line) + "\n");
+
+/** Parses a request, with a bigint for each integer that a number would round. Node 20 does not pass the source text to a reviver. */
+function parse(line: string): Request {
+  const marked = line.replace(/"(?:[^"\\]|\\.)*"|[-+.\deE]+/g, (token) =>
+    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `{"$bigint":"${token}"}` : token,
+  );
+  return JSON.parse(marked, (_, value: { $bigint?: string } | null) => (value?.$bigint ? BigInt(value.$bigint) : value)) as Request;
+}
+
+function start({ whenStale, ...options }: Request["options"]): void {
+  client = new Client({ ...options, whenStale: whenStale === "serve" ? "stale" : whenStale });
+  for (const event of ["READY", "STALE", "CHANGED", "ERROR"] as const) client.on(event, ({ flags }) => print({ event, flags }));
+}
+
+async function handle(request: Request): Promise<object | void> {
+  if (request.op === "start") return start(request.options);
+  if (!client) throw new Error("the client is not started");
+  switch (request.op) {
+    case "ready":
+      return client.ready();
+    case "evaluate": {
+      const details = client[`${request.type}Details`](request.flag, request.default, request.context);
+      const { value, variant, reason, ruleId, label, errorCode, stale } = details;
+      return { value, variant, reason, ruleId, label, errorCode, stale };
+    }
+    case "clientFlags":
+      return { result: client.clientFlags(request.context) };
+    case "status": {
+      const { epoch, revision, connected } = client.status();
+      return { epoch, revision, connected, unreadable: client.unreadable() };
+    }
+    case "waitCurrent":
+      return client.waitCurrent(request.timeoutMs);
+    case "track":
+      return client.track(request.event, request.context, request.value);
+    case "flush":
+      return { accepted: await client.flush() };
+    case "close":
+      return client.close();
+  }
+  throw new Error(`unknown op ${request.op}`);
+}
+
+for await (const line of createInterface(process.stdin)) {
+  print((await handle(parse(line)).catch((error: Error) => ({ error: error.message }))) ?? {});
+}
+await client?.close();

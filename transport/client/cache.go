@@ -13,7 +13,10 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -38,6 +41,8 @@ type cache struct {
 	token               string // prefix of the token's hash; set only if the token selects the environment
 	logger              *slog.Logger
 	failing             bool // the last save failed
+	// historySince is when the replica last switched to another history. The revision of an older file is not comparable.
+	historySince atomic.Pointer[time.Time]
 }
 
 func newCache(cfg ReplicaConfig) *cache {
@@ -161,7 +166,30 @@ func (c *cache) trySave(k cacheState) bool {
 }
 
 func (c *cache) save(k cacheState) error {
+	if c.holdsNewerThan(k) {
+		return nil
+	}
+	if err := os.MkdirAll(filepath.Dir(c.path), 0o755); err != nil {
+		return err
+	}
 	return sealed.Write(c.path, func(w io.Writer) error { return c.write(w, k) })
+}
+
+// holdsNewerThan reports whether another process has saved newer flags. A process whose server lags must not remove a kill from a shared
+// file. An unusable file is never newer.
+func (c *cache) holdsNewerThan(k cacheState) bool {
+	data, err := sealed.Read(c.path)
+	if err != nil {
+		return false
+	}
+	h, _, err := c.decodeHeader(data)
+	if err != nil || time.Until(h.Position.KnownAt) > clockSlack {
+		return false
+	}
+	if since := c.historySince.Load(); h.Position.Epoch != k.position.Epoch || since != nil && !h.Position.KnownAt.After(*since) {
+		return h.Position.KnownAt.After(k.position.KnownAt)
+	}
+	return h.Position.Revision > k.position.Revision || h.ChangedAt > k.snapshot.ChangedAt()
 }
 
 // write encodes the format line, the header, and each record as revision, length and body. Flags precede segments, and the header holds
@@ -210,27 +238,35 @@ func (c *cache) load() (cacheState, error) {
 	return k, nil
 }
 
-// decode is the inverse of write. It rejects a file of another environment, because serving those flags would be worse than serving none.
-func (c *cache) decode(data []byte) (cacheState, error) {
+// decodeHeader returns the header and the encoded records. It rejects a file of another environment, because serving those flags would be
+// worse than serving none.
+func (c *cache) decodeHeader(data []byte) (h cacheHeader, records []byte, err error) {
 	if !bytes.HasPrefix(data, []byte(cacheMagic)) {
-		return cacheState{}, errors.New("is not a cache file of this version")
+		return h, nil, errors.New("is not a cache file of this version")
 	}
-	line, rest, _ := bytes.Cut(data[len(cacheMagic):], []byte("\n"))
-	var h cacheHeader
+	line, records, _ := bytes.Cut(data[len(cacheMagic):], []byte("\n"))
 	if err := json.Unmarshal(line, &h); err != nil {
-		return cacheState{}, fmt.Errorf("has an invalid header: %w", err)
+		return h, nil, fmt.Errorf("has an invalid header: %w", err)
 	}
 	if h.Tenant != c.tenant || h.Environment != c.environment {
-		return cacheState{}, fmt.Errorf("holds environment %q of tenant %q; give every environment a file of its own", h.Environment, h.Tenant)
+		return h, nil, fmt.Errorf("holds environment %q of tenant %q; give every environment a file of its own", h.Environment, h.Tenant)
 	}
 	if h.Token != c.token {
-		return cacheState{}, errors.New("was written with another token, which may be for another environment; a client that names its environment keeps the file")
+		return h, nil, errors.New("was written with another token, which may be for another environment; a client that names its environment keeps the file")
+	}
+	return h, records, nil
+}
+
+// decode is the inverse of write.
+func (c *cache) decode(data []byte) (cacheState, error) {
+	h, rest, err := c.decodeHeader(data)
+	if err != nil {
+		return cacheState{}, err
 	}
 	p := evaluator.Parts{
 		Epoch: h.Position.Epoch, Revision: h.Snapshot, ChangedAt: h.ChangedAt, SegmentRevision: h.Segment, ScopeRevision: h.Scope,
 		ClientRevision: h.Client, Floor: h.Floor, Tombstones: h.Tombstones,
 	}
-	var err error
 	if p.Flags, p.FlagRevisions, rest, err = readRecords(rest, h.Flags, decodeFlag); err != nil {
 		return cacheState{}, err
 	}

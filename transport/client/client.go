@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -89,6 +90,7 @@ type Client struct {
 	whenStale    Staleness
 	hooks        []func(Exposure)
 	emptyContext evaluator.Context // used when the caller passes a nil context
+	closed       atomic.Bool       // set only if there is a replica
 }
 
 // Open subscribes to the environment and waits as Ready does. ctx limits only this call, not the client's lifetime.
@@ -165,7 +167,11 @@ func (c *Client) Status() Status {
 		}
 		return Status{Position: Position{Epoch: s.Epoch(), Revision: s.Revision(), KnownAt: time.Now()}, Connected: true}
 	}
-	return c.replica.Status()
+	status := c.replica.Status()
+	if c.closed.Load() {
+		status.Connected, status.Err = false, errClosed
+	}
+	return status
 }
 
 // Unreadable returns the keys of flags that require a newer release of this package. Getters serve their last known definition, or else the
@@ -189,6 +195,7 @@ func (c *Client) Close() error {
 	if c.replica == nil {
 		return nil
 	}
+	c.closed.Store(true)
 	return c.replica.Close()
 }
 

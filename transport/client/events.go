@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"time"
+
+	"connectrpc.com/connect"
 
 	"github.com/hoistflags/hoist/evaluator"
 )
@@ -56,7 +59,7 @@ type eventCursor struct {
 	client   *Client
 	seen     *evaluator.Snapshot // nil until the first snapshot is available
 	reported EventKind           // EventReady or EventStale
-	failed   string              // message of the last reported error
+	failed   string              // failureKind of the last reported error
 	started  bool                // this consumer has already been woken by the completion of startup
 }
 
@@ -71,8 +74,8 @@ func (o *eventCursor) poll() []Event {
 			o.reported = "" // repeat READY after an ERROR
 		}
 	}
-	if status.Err != nil && status.Err != errNotYet && !o.client.offline() && status.Err.Error() != o.failed { //nolint:errorlint // it is never wrapped
-		o.failed = status.Err.Error()
+	if kind := failureKind(status.Err); kind != "" && kind != o.failed && (o.failed == "" || kind != outage) {
+		o.failed = kind
 		out = append(out, Event{Kind: EventError, Revision: now.Revision(), Err: status.Err})
 	}
 	if now.Epoch() == "" || status.KnownAt.IsZero() {
@@ -97,6 +100,20 @@ func (o *eventCursor) poll() []Event {
 		out = append(out, Event{Kind: kind, Revision: now.Revision()})
 	}
 	return out
+}
+
+const outage = "outage"
+
+// failureKind classifies a status error, so that an outage is one event however many attempts fail. A rejection needs an operator's
+// attention, and is a kind of its own. The result is empty if no stream has failed.
+func failureKind(err error) string {
+	switch {
+	case err == nil, errors.Is(err, errNotYet), errors.Is(err, errOffline), errors.Is(err, errClosed):
+		return ""
+	case isRetryable(err):
+		return outage
+	}
+	return connect.CodeOf(err).String()
 }
 
 // wait blocks until the status or snapshot changes, the data becomes stale, or ctx ends.

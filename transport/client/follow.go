@@ -134,6 +134,9 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 		if !errors.Is(context.Cause(ctx), errIdle) {
 			return err
 		}
+		if r.ownedClient != nil {
+			r.ownedClient.CloseIdleConnections() // they may be half-open too, and the next stream would use one
+		}
 		if !firstMark.IsZero() {
 			return fmt.Errorf("no data received for %s", timeout)
 		}
@@ -226,6 +229,9 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 		return false, fmt.Errorf("it serves another history (epoch %s) and is less up to date than epoch %s, which is served here", a.epoch, served.Epoch)
 	case known.Before(served.KnownAt):
 		known = served.KnownAt // the earlier confirmation still holds
+	}
+	if otherHistory && served.Epoch != "" && r.cache != nil {
+		r.cache.historySince.Store(new(time.Now()))
 	}
 	if a.reset {
 		r.logger.Warn("the server could not verify that the served flags are from its history; they were replaced with a snapshot",

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -96,12 +97,13 @@ func (c *Client) ObjectDetails(key string, otherwise evaluator.Value, about *eva
 
 // Error messages are constants, so that a failed evaluation does not allocate.
 const (
-	detailNotReady = "no flags have arrived yet"
-	detailNotFound = "flag not found"
-	detailKey      = "the flag has a split, but the context has no targeting key"
-	detailContext  = "the flag has a split, but its bucketing attribute is missing or is not a string, integer or boolean"
-	detailType     = "the flag serves a value of another type"
-	detailStale    = "the flag data is older than Config.StaleAfter"
+	detailNotReady   = "no flags have arrived yet"
+	detailNotFound   = "flag not found"
+	detailUnreadable = "this release of the SDK cannot read the flag; upgrade it"
+	detailKey        = "the flag has a split, but the context has no targeting key"
+	detailContext    = "the flag has a split, but its bucketing attribute is missing or is not a string, integer or boolean"
+	detailType       = "the flag serves a value of another type"
+	detailStale      = "the flag data is older than Config.StaleAfter"
 )
 
 // The results of calls that evaluate no flag.
@@ -143,7 +145,9 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 	}
 	if d.ErrorCode != "" {
 		d.Detail = errorDetail(d.ErrorCode)
-		if r != resultNotReady && r != resultStaleError { // the stream's failure is logged instead
+		if r == resultNotFound && c.isUnreadable(key) { // that was logged when the flag arrived
+			d.Detail = detailUnreadable
+		} else if r != resultNotReady && r != resultStaleError { // the stream's failure is logged instead
 			c.warnings.evaluationFailed(key, d.ErrorCode, d.Detail)
 		}
 	} else if evaluated { // after an error the user got the caller's default, not a variant
@@ -175,6 +179,11 @@ func (c *Client) evaluate(s *evaluator.Snapshot, flag *evaluator.Compiled, about
 		return resultNotFound, false
 	}
 	return s.Outcome(flag, about), true
+}
+
+func (c *Client) isUnreadable(key string) bool {
+	_, found := slices.BinarySearch(c.Unreadable(), key)
+	return found
 }
 
 // errorDetail returns the message for an error code.

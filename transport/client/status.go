@@ -29,7 +29,10 @@ type Status struct {
 	Err       error // why the replica is disconnected
 }
 
-var errNotYet = errors.New("no server has responded yet")
+var (
+	errNotYet = errors.New("no server has responded yet")
+	errClosed = errors.New("the client is closed")
+)
 
 // statusVersion pairs a status with a channel that closes when the status is replaced. Both are swapped atomically, so a reader that loads
 // the status and then waits on the channel misses no change.

@@ -23,7 +23,14 @@ import (
 // Track records an outcome for experiments. event is the name that metrics refer to, such as "purchase", and value is its amount, if the
 // metric uses one. Track does not block; events are batched and sent within a second. The getters record exposures automatically.
 func (c *Client) Track(event string, about *evaluator.Context, value float64) {
-	c.events.Track(event, about, value)
+	switch {
+	case c.closed.Load():
+		c.warnings.eventDropped(event, errClosed.Error())
+	case about == nil:
+		c.warnings.eventDropped(event, "the user's context is required")
+	default:
+		c.events.Track(event, about, value)
+	}
 }
 
 // Flush sends the pending exposures, outcomes and evaluation counts, and returns once a server has accepted them. Call it before a

@@ -16,7 +16,7 @@ const (
 	repeatWarningsIn = time.Hour
 )
 
-// warnings logs failed evaluations at most once an hour for each flag and error code. A nil warnings logs nothing.
+// warnings logs failed calls at most once an hour for each flag and error code, or event. A nil warnings logs nothing.
 type warnings struct {
 	logger *slog.Logger
 
@@ -27,24 +27,35 @@ type warnings struct {
 
 type warning struct {
 	key  string
-	code evaluator.ErrorCode
+	code evaluator.ErrorCode // empty if key is the name of an event
 }
 
 func newWarnings(logger *slog.Logger) *warnings { return &warnings{logger: logger} }
 
 // evaluationFailed logs the failure unless it was logged recently, in which case it does not allocate.
 func (w *warnings) evaluationFailed(key string, code evaluator.ErrorCode, detail string) {
-	if w == nil {
-		return
-	}
-	key = key[:min(len(key), maxWarnedKey)]
-	w.mu.RLock()
-	due := w.due(warning{key, code})
-	w.mu.RUnlock()
-	if due && w.record(warning{strings.Clone(key), code}) {
+	if key = key[:min(len(key), maxWarnedKey)]; w.claim(key, code) {
 		w.logger.Warn("a flag could not be evaluated; serving your default",
 			slog.String("flag", strings.Clone(key)), slog.String("code", string(code)), slog.String("error", detail))
 	}
+}
+
+// eventDropped logs that an outcome is not reported, unless that was logged recently.
+func (w *warnings) eventDropped(event, reason string) {
+	if event = event[:min(len(event), maxWarnedKey)]; w.claim(event, "") {
+		w.logger.Warn("an event is not reported", slog.String("event", strings.Clone(event)), slog.String("error", reason))
+	}
+}
+
+// claim reports whether the caller should log a warning now.
+func (w *warnings) claim(key string, code evaluator.ErrorCode) bool {
+	if w == nil {
+		return false
+	}
+	w.mu.RLock()
+	due := w.due(warning{key, code})
+	w.mu.RUnlock()
+	return due && w.record(warning{strings.Clone(key), code})
 }
 
 func (w *warnings) due(topic warning) bool {

@@ -141,8 +141,7 @@ func (strictJSON) Unmarshal(data []byte, message any) error {
 	if limit.CountJSONValues(data) > limit.MaxValues {
 		return limit.ErrTooManyValues
 	}
-	switch m.(type) {
-	case *hoistv1.EvaluateRequest, *hoistv1.EvaluateAllRequest, *hoistv1.RecordEventsRequest: // they hold the strings of end users
+	if _, ok := m.(*hoistv1.RecordEventsRequest); ok { // it holds the strings of end users
 		data = surrogate.Repair(data)
 	}
 	err = protojson.Unmarshal(data, m)

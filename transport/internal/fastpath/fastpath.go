@@ -11,22 +11,26 @@ import (
 	"github.com/hoistflags/hoist/transport/ofrep"
 )
 
-const evaluate = hoistv1connect.EvaluationServiceEvaluateProcedure
+const (
+	evaluate  = hoistv1connect.EvaluationServiceEvaluateProcedure
+	reportUse = hoistv1connect.SyncServiceReportUseProcedure
+)
 
 // MaxWrite is the largest write request, in bytes, that takes the fast path.
 const MaxWrite = 16 << 10
 
-// LaneConfig selects the requests of the fast path: OFREP evaluations, and simple calls of EvaluationService and FlagService.
+// LaneConfig selects the requests of the fast path: OFREP evaluations, simple calls of EvaluationService and FlagService, and the
+// reports of subscribers. Reports go to the Connect handler, and only save the goroutine and timers of net/http.
 func LaneConfig(h http.Handler, logger *slog.Logger, off bool) lane.Config {
 	return lane.Config{
 		Off:     off,
-		Handler: h, Prefixes: []string{ofrep.Prefix + ofrep.FlagsPath, evaluate, "/" + hoistv1connect.FlagServiceName + "/"}, Logger: logger,
+		Handler: h, Prefixes: []string{ofrep.Prefix + ofrep.FlagsPath, evaluate, reportUse, "/" + hoistv1connect.FlagServiceName + "/"}, Logger: logger,
 		Takes: func(r *http.Request) bool {
 			if r.URL.Path[1] == ofrep.Prefix[1] {
 				return true
 			}
 			_, plain := IsCall(r)
-			return plain && r.URL.Path == evaluate || IsWrite(r)
+			return plain && (r.URL.Path == evaluate || r.URL.Path == reportUse) || IsWrite(r)
 		},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
@@ -25,8 +26,7 @@ type confirmOptions struct {
 	reportConnections    int // shared by the clients of a server or edge; 0: one for each client
 }
 
-// confirmResult holds the results for one client count. The costs are those of the server, compared with as many subscribers that do not
-// report.
+// confirmResult holds the results for one client count. The costs are those of the server.
 type confirmResult struct {
 	Subscribers int     `json:"subscribers"`
 	Edges       int     `json:"edges"`
@@ -58,7 +58,8 @@ func benchConfirm(ctx context.Context, a *command.App, sizes []int, o confirmOpt
 	return a.Show(v)
 }
 
-// measureConfirm measures one client count. The baseline gets a server of its own: the Go runtime sizes new goroutine stacks by those it
+// measureConfirm measures one client count. The baseline for memory, subscribers that do not report, gets a
+// server of its own: the Go runtime sizes new goroutine stacks by those it
 // has seen, so a second set of subscribers on one server needs more memory whether or not it reports.
 func measureConfirm(ctx context.Context, a *command.App, size int, o confirmOptions) (confirmResult, error) {
 	baseline, err := runSubscribers(ctx, a, size, o, false)
@@ -71,12 +72,12 @@ func measureConfirm(ctx context.Context, a *command.App, size int, o confirmOpti
 	}
 	q := timing.QuantilesOf(m.times)
 	return confirmResult{Subscribers: size, Edges: o.edges, P50: q.P50, P99: q.P99,
-		CPU: 100 * (m.cost.cpu - baseline.cost.cpu) / meanReportInterval.Seconds(), Memory: (m.cost.heap - baseline.cost.heap) / float64(size)}, nil
+		CPU: 100 * m.cost.cpu / meanReportInterval.Seconds(), Memory: (m.cost.heap - baseline.cost.heap) / float64(size)}, nil
 }
 
 // subscriberRun holds the measurements of one server.
 type subscriberRun struct {
-	cost  resourceUsage   // see measureReports
+	cost  resourceUsage   // see measureReports and liveHeap
 	times []time.Duration // from each kill to its confirmation; empty if the subscribers do not report
 }
 
@@ -112,8 +113,18 @@ func runSubscribers(ctx context.Context, a *command.App, size int, o confirmOpti
 	if err := clients.subscribe(ctx, size, reporting); err != nil {
 		return m, err
 	}
-	if m.cost, err = measureReports(ctx, server, clients); err != nil || !reporting {
+	if reporting {
+		if m.cost.cpu, err = measureReports(ctx, server, clients); err != nil {
+			return m, errors.Join(err, clients.failure())
+		}
+	}
+	if m.cost.heap, err = liveHeap(ctx, server); err != nil || !reporting {
 		return m, errors.Join(err, clients.failure())
+	}
+	for _, one := range clients.all { // the measurement took so long that the first clients could count as silent
+		if err := one.report(nil); err != nil {
+			return m, err
+		}
 	}
 	if err := awaitClients(ctx, server, size+o.edges); err != nil {
 		return m, err
@@ -141,32 +152,57 @@ func awaitClients(ctx context.Context, server *processes.Server, count int) erro
 	}
 }
 
-// measureReports returns the server's CPU time during one periodic report of each client, and its live heap afterwards. The reports are
-// sent at the rate of 10,000 SDKs.
-func measureReports(ctx context.Context, server *processes.Server, clients *reportingClients) (resourceUsage, error) {
-	before, err := readUsage(ctx, server)
+// reportWindow is the interval of progress marks, so every window of this length contains the same background work.
+const reportWindow = 2 * time.Second
+
+// measureReports returns the server's CPU seconds for one periodic report of each client, sent at the rate of 10,000 SDKs. Windows with
+// reports alternate with windows without, whose CPU time is subtracted.
+func measureReports(ctx context.Context, server *processes.Server, clients *reportingClients) (cpu float64, err error) {
+	const pause = meanReportInterval / 10_000
+	last, err := readUsage(ctx, server)
 	if err != nil {
-		return resourceUsage{}, err
+		return 0, err
 	}
-	if err := clients.reportEach(ctx, meanReportInterval/10_000); err != nil {
-		return resourceUsage{}, err
+	window := func(senders []*reportingClient) (float64, error) {
+		end := time.Now().Add(reportWindow)
+		if err := clients.reportEach(ctx, senders, pause); err != nil {
+			return 0, err
+		}
+		if !timing.SleepUntil(ctx, end) {
+			return 0, ctx.Err()
+		}
+		before := last
+		last, err = readUsage(ctx, server)
+		return last.cpu - before.cpu, err
 	}
-	after, err := readUsage(ctx, server)
-	if err != nil {
-		return resourceUsage{}, err
+	for senders := range slices.Chunk(clients.all, int(reportWindow/pause)) {
+		with, err := window(senders)
+		if err != nil {
+			return 0, err
+		}
+		without, err := window(nil)
+		if err != nil {
+			return 0, err
+		}
+		cpu += with - without
 	}
+	return cpu, nil
+}
+
+// liveHeap returns the bytes on the server's heap after a garbage collection.
+func liveHeap(ctx context.Context, server *processes.Server) (float64, error) {
 	for range 2 { // a sync.Pool releases its objects only in the second collection
 		response, err := server.Node.Get(ctx, "/debug/pprof/heap?gc=1")
 		if err != nil {
-			return resourceUsage{}, err
+			return 0, err
 		}
 		_, err = io.Copy(io.Discard, response.Body)
 		if err := errors.Join(err, response.Body.Close()); err != nil {
-			return resourceUsage{}, err
+			return 0, err
 		}
 	}
 	collected, err := readUsage(ctx, server)
-	return resourceUsage{cpu: after.cpu - before.cpu, heap: collected.heap}, err
+	return collected.heap, err
 }
 
 // killAndConfirm kills a flag, waits for count clients to confirm, and undoes the kill.

@@ -108,10 +108,10 @@ func (c *reportingClients) failure() error {
 	return nil
 }
 
-// reportEach sends one periodic report for each client, with a pause between them. Clients that do not report only take the time.
-func (c *reportingClients) reportEach(ctx context.Context, pause time.Duration) error {
+// reportEach sends one periodic report for each sender, with a pause between them.
+func (c *reportingClients) reportEach(ctx context.Context, senders []*reportingClient, pause time.Duration) error {
 	began := time.Now()
-	for i, one := range c.all {
+	for i, one := range senders {
 		if !timing.SleepUntil(ctx, began.Add(time.Duration(i)*pause)) {
 			return ctx.Err()
 		}

@@ -27,6 +27,11 @@ func TestContextFrom_ConvertsCommonTypes(t *testing.T) {
 	require.Equal(t, `{"account":18446744073709551615,"age":7,"company":{"plan":"pro"},"id":9007199254740993,"roles":["a"],`+ //nolint:testifylint // JSONEq rounds
 		`"since":"2024-01-02T00:00:00Z","targetingKey":"ann","value":true}`, string(about.AppendCanonical(nil)))
 
+	numbered, err := ContextFrom(map[string]any{"targetingKey": 5})
+	require.NoError(t, err)
+	key, _ := numbered.Key("")
+	require.Equal(t, "5", key)
+
 	_, err = ContextFrom(map[string]any{"done": make(chan int)})
 	require.ErrorContains(t, err, `attribute "done"`)
 }

@@ -204,7 +204,7 @@ func (p *Provider) Track(_ context.Context, event string, about openfeature.Eval
 	if key := about.TargetingKey(); key != "" {
 		who[openfeature.TargetingKey] = key
 	}
-	if known, err := contextOf(who); err == nil { // the interface cannot return the error
+	if known, err := client.ContextFrom(who); err == nil { // the interface cannot return the error
 		c.Track(event, known, details.Value())
 	}
 }
@@ -219,7 +219,7 @@ func resolve[T any](p *Provider, flag string, otherwise T, about openfeature.Fla
 		out.ResolutionError = openfeature.NewProviderNotReadyResolutionError("the provider has not started")
 		return out
 	}
-	who, err := contextOf(about)
+	who, err := client.ContextFrom(about)
 	if err != nil {
 		out.Reason, out.ResolutionError = openfeature.ErrorReason, openfeature.NewInvalidContextResolutionError(err.Error())
 		return out

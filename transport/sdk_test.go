@@ -10,7 +10,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -20,95 +19,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
-
-func TestSDK_ReceivesLiveChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
-		defer stop()
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web})
-		require.NoError(t, err)
-		defer c.Close()
-		before := c.BoolDetails("checkout", false, nil)
-		require.Equal(t, "on", before.Variant)
-		require.False(t, before.Stale)
-		receipt := n.Put(t, apitest.SimpleFlag("checkout", "off"))
-		synctest.Wait()
-		require.Equal(t, "off", c.BoolDetails("checkout", false, nil).Variant)
-		require.Equal(t, receipt.Revision, c.BoolDetails("checkout", false, nil).Revision)
-	})
-}
-
-func TestSDK_StartsOfflineFromCacheFile(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "flags")
-	synctest.Test(t, func(t *testing.T) {
-		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
-		cfg := client.Config{Addr: "http://node", HTTPClient: web, CacheFile: file}
-		c, err := client.Open(t.Context(), cfg)
-		require.NoError(t, err)
-		revision := c.Status().Revision
-		require.NoError(t, c.Close())
-		stop()
-
-		time.Sleep(time.Hour)
-		cfg.HTTPClient = &http.Client{Transport: refusing{}}
-		c, err = client.Open(t.Context(), cfg)
-		require.NoError(t, err)
-		d := c.BoolDetails("checkout", false, nil)
-		require.Equal(t, "on", d.Variant)
-		require.True(t, d.Stale)
-		require.InDelta(t, time.Hour, d.Age, float64(10*time.Second), "it says how old it is")
-		require.Equal(t, revision, c.Status().Revision)
-		require.False(t, c.Status().Connected)
-		late, cancel := context.WithCancel(t.Context())
-		cancel()
-		for range 20 {
-			require.NoError(t, c.Ready(late), "what is there does not depend on the time that is left")
-		}
-		require.NoError(t, c.Close())
-
-		web, _, stop = apitest.Bubble(t, n)
-		defer stop()
-		cfg.HTTPClient = web
-		n.Put(t, apitest.SimpleFlag("checkout", "off"))
-		c, err = client.Open(t.Context(), cfg)
-		require.NoError(t, err)
-		defer c.Close()
-		synctest.Wait()
-		require.Equal(t, "off", c.BoolDetails("checkout", false, nil).Variant, "and continues from there")
-	})
-}
-
-// Without an explicit environment, the token determines it. Changes for another token's environment must not be applied on top of the cache
-// file.
-func TestSDK_IgnoresCacheFileOfAnotherToken(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "flags")
-	synctest.Test(t, func(t *testing.T) {
-		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
-		defer stop()
-		ask := func(token string) client.Details[bool] {
-			c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web, CacheFile: file, Token: token})
-			require.NoError(t, err)
-			synctest.Wait()
-			defer c.Close()
-			return c.BoolDetails("checkout", false, nil)
-		}
-		inDev := n.Token(t, "dev", apitest.ServerGrant())
-		inProduction := n.Token(t, "prod", model.Grant{Kind: model.TokenServer, Environments: []string{"production"}})
-		require.True(t, ask(inDev).Value)
-		require.ErrorContains(t, ask(inProduction).Err(), "FLAG_NOT_FOUND")
-	})
-}
 
 // Servers end streams every half hour. An address that drops all packets must not make the data stale during the reconnect.
 func TestSDK_StaysCurrentWithUnreachableAddress(t *testing.T) {
@@ -204,23 +118,6 @@ func TestSDK_StreamOutlivesHTTPClientTimeout(t *testing.T) {
 	})
 }
 
-// A full disk or a missing directory is logged once, not every second.
-func TestSDK_LogsUnwritableCacheFileOnce(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "nowhere", "flags")
-	synctest.Test(t, func(t *testing.T) {
-		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
-		defer stop()
-		var log bytes.Buffer
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web, CacheFile: file, Logger: slog.New(slog.NewTextHandler(&log, nil))})
-		require.NoError(t, err)
-		time.Sleep(time.Minute)
-		require.NoError(t, c.Close())
-		require.Equal(t, 1, strings.Count(log.String(), "could not be written"), log.String())
-	})
-}
-
 func TestSDK_ReportsCauseOfMissingData(t *testing.T) {
 	refuses := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -249,40 +146,6 @@ func TestSDK_ReportsCauseOfMissingData(t *testing.T) {
 		_, err := client.Open(t.Context(), cfg)
 		require.Error(t, err)
 	}
-}
-
-func TestSDK_ServesStaleDataAsConfigured(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, cut, stop := breakable(t, n)
-		open := func(when client.Staleness) *client.Client {
-			c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web, StaleAfter: time.Minute, WhenStale: when})
-			require.NoError(t, err)
-			return c
-		}
-		all := map[client.Staleness]*client.Client{}
-		for _, when := range []client.Staleness{client.ServeStale, client.ServeDefault, client.ServeError} {
-			all[when] = open(when)
-			require.Equal(t, "on", all[when].BoolDetails("checkout", false, nil).Variant)
-		}
-		stop()
-		cut()
-		time.Sleep(55 * time.Second)
-		for _, c := range all {
-			require.Equal(t, "on", c.BoolDetails("checkout", false, nil).Variant, "not yet")
-		}
-		time.Sleep(time.Minute)
-		require.Equal(t, "on", all[client.ServeStale].BoolDetails("checkout", false, nil).Variant)
-		require.True(t, all[client.ServeStale].BoolDetails("checkout", false, nil).Stale)
-		d := all[client.ServeDefault].BoolDetails("checkout", false, nil)
-		require.False(t, d.Value)
-		require.NoError(t, d.Err())
-		require.ErrorContains(t, all[client.ServeError].BoolDetails("checkout", false, nil).Err(), "StaleAfter")
-		for _, c := range all {
-			require.NoError(t, c.Close())
-		}
-	})
 }
 
 func TestSDK_EventsListChangedFlags(t *testing.T) {

@@ -87,6 +87,12 @@ func (s *scenario) waitForUsage(flag string, want map[string]uint64) {
 	require.Equal(s, want, got)
 }
 
+// waitForStatusReport waits until the server knows the client, so that a wait for confirmations includes it.
+func (s *scenario) waitForStatusReport() {
+	s.Helper()
+	waitFor(s, "the first status", func() bool { return len(seen[*hoistv1.ReportUseResponse](s.proxy)) > 0 })
+}
+
 func sum(counts map[string]uint64) (total uint64) {
 	for _, n := range counts {
 		total += n
@@ -216,7 +222,7 @@ func TestUsage_Options(t *testing.T) {
 func TestDelivery_KillIsConfirmed(t *testing.T) {
 	run(t, func(s *scenario) {
 		c := s.connect(object{"application": "shop", "applicationVersion": "1.2.3", "instance": "pod-1"})
-		waitFor(s, "the first status", func() bool { return len(seen[*hoistv1.ReportUseResponse](s.proxy)) > 0 })
+		s.waitForStatusReport()
 		s.hoist("flag kill payments --wait-for clients")
 		c.requireVariant("payments", "off")
 		require.Regexp(s, `shop.* on pod-1 .*`+s.sdk.name, s.hoist("clients"))

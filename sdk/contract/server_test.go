@@ -2,7 +2,6 @@ package contract
 
 import (
 	"bytes"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -21,7 +20,6 @@ type server struct {
 	addresses []string // API, Raft and gossip
 	admin     string   // the bootstrap token
 	process   *exec.Cmd
-	stdin     io.Closer // the process stops if the harness dies
 }
 
 func startServer(t *testing.T, dir string) *server {
@@ -41,8 +39,7 @@ func (s *server) start(t *testing.T) {
 	s.process = exec.Command(hoistBinary(), "server", "--bootstrap-expect=1", "--disk-ballast=0", "--stop-with-stdin", "--data-dir", s.dir,
 		"--http", s.addresses[0], "--peer", s.addresses[1], "--gossip", s.addresses[2])
 	s.process.Env, s.process.Stderr = []string{"HOME=" + s.dir}, &log
-	var err error
-	s.stdin, err = s.process.StdinPipe()
+	_, err := s.process.StdinPipe() // stops the process if the harness dies
 	require.NoError(t, err)
 	require.NoError(t, s.process.Start())
 	defer func() {
@@ -51,10 +48,33 @@ func (s *server) start(t *testing.T) {
 		}
 	}()
 	waitFor(t, "the server to lead", func() bool { return strings.Contains(log.String(), "leads the cluster") })
-	waitFor(t, "the server to be ready", func() bool {
-		response, err := (&http.Client{Transport: upstream}).Get(s.url() + "/readyz")
+	waitUntilReady(t, s.url())
+}
+
+func waitUntilReady(t *testing.T, url string) {
+	waitFor(t, url+" to be ready", func() bool {
+		response, err := (&http.Client{Transport: upstream}).Get(url + "/readyz")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
+}
+
+// startEdge runs an edge for the scenario's environment, and returns its URL.
+func (s *scenario) startEdge() string {
+	addresses, err := freeport.Addresses(1)
+	require.NoError(s, err)
+	dir := s.TempDir()
+	edge := exec.Command(hoistBinary(), "edge", "--stop-with-stdin", "--upstream", s.server.url(), "--env", s.environment, "--data-dir", dir,
+		"--http", addresses[0])
+	edge.Env = []string{"HOME=" + dir, "HOIST_TOKEN=" + s.createToken("edg")}
+	_, err = edge.StdinPipe()
+	require.NoError(s, err)
+	require.NoError(s, edge.Start())
+	s.Cleanup(func() {
+		edge.Process.Kill()
+		edge.Wait()
+	})
+	waitUntilReady(s.T, "http://"+addresses[0])
+	return "http://" + addresses[0]
 }
 
 // kill ends the process without a graceful shutdown.

@@ -18,7 +18,7 @@ func TestStream_DeliversChanges(t *testing.T) {
 	run(t, func(s *scenario) {
 		// Frame types of later releases must be ignored.
 		s.proxy.inject(faults{editFrame: func(f *frame) []*frame { return []*frame{{}, f} }})
-		c := s.connect(object{"token": s.token + "\r\n"})
+		c := s.connect(object{"addr": s.proxy.address, "token": s.token + "\r\n"})
 		c.next("READY")
 		require.Equal(s, "off", c.evaluate("checkout", "boolean", user("zoe")).Variant)
 
@@ -240,19 +240,29 @@ func TestWaitCurrent_OpensNewStream(t *testing.T) {
 }
 
 func TestStream_BufferingProxy(t *testing.T) {
-	run(t, func(s *scenario) {
-		s.proxy.inject(faults{buffer: true})
-		c := s.connect(nil)
-		s.hoist("flag kill payments --wait-for clients")
-		c.requireVariant("payments", "off")
-		s.proxy.waitForStream(len(s.proxy.streams()) + 2)
-		require.True(s, c.status().Connected)
+	run(t, pollsWhileBuffered)
+}
 
-		streams := len(s.proxy.streams())
-		s.proxy.heal()
-		waitFor(s, "a return to streaming", func() bool {
-			return slices.ContainsFunc(s.proxy.streams()[streams:], func(r *hoistv1.FollowRequest) bool { return !r.GetPoll() })
-		})
-		require.NotEmpty(s, c.logged("polling"))
+func TestStream_BufferingProxyBeforeEdge(t *testing.T) {
+	run(t, func(s *scenario) {
+		s.proxy = newProxy(s.T, s.startEdge())
+		pollsWhileBuffered(s)
 	})
+}
+
+func pollsWhileBuffered(s *scenario) {
+	s.proxy.inject(faults{buffer: true})
+	c := s.connect(nil)
+	s.waitForStatusReport()
+	s.hoist("flag kill payments --wait-for clients")
+	c.requireVariant("payments", "off")
+	s.proxy.waitForStream(len(s.proxy.streams()) + 2)
+	require.True(s, c.status().Connected)
+
+	streams := len(s.proxy.streams())
+	s.proxy.heal()
+	waitFor(s, "a return to streaming", func() bool {
+		return slices.ContainsFunc(s.proxy.streams()[streams:], func(r *hoistv1.FollowRequest) bool { return !r.GetPoll() })
+	})
+	require.NotEmpty(s, c.logged("polling"))
 }

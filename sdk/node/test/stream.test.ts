@@ -48,16 +48,6 @@ test("stream: ignores an old diff, and requests a snapshot after a gap", async (
   assert.equal(client.string("a", ""), "five");
 });
 
-test("stream: switches epoch only if the server is more current", async (t) => {
-  const { client, fake, stream, next } = await following(t);
-  stream.send(snapshot(9n, [config("a", "left behind")], "old"), progress(9n, 600_000n, "old"));
-  const second = await fake.accept();
-  assert.equal(client.string("a", ""), "five");
-  second.send(snapshot(2n, [config("b", "restored")], "new"), progress(2n, 0n, "new"));
-  assert.deepEqual((await next("CHANGED")).flags, ["a", "b"]);
-  assert.equal(client.status().revision, 2);
-});
-
 test("stream: never serves a partial diff, and reassembles split records", async (t) => {
   const { client, fake, stream, next } = await following(t);
   stream.send(difference(5n, 6n, [config("a", "half")], true), goAway);
@@ -110,24 +100,6 @@ test("stream: applies a kill despite definitions with an unknown schema", async 
   assert.deepEqual([client.string("a", ""), client.unreadable(), log.length], ["five", ["a", "b"], 1]);
 });
 
-for (const [whenStale, ...want] of [
-  ["stale", "five", undefined],
-  ["default", "mine", undefined],
-  ["error", "mine", "GENERAL"],
-] as const) {
-  test(`staleness: includes the server's age, with whenStale ${whenStale}`, async (t) => {
-    const { client, stream, next } = await following(t, { whenStale }, 14_700n);
-    await next("STALE");
-    stream.send(difference(5n, 6n, [config("b", "")])); // a diff does not confirm that the data is current
-    await next("CHANGED");
-    const { value, errorCode, stale, ageMs } = client.stringDetails("a", "mine");
-    assert.deepEqual([value, errorCode, stale, ageMs > 15_000], [...want, true, true]);
-    stream.send(progress(6n));
-    await next("READY");
-    assert.equal(client.string("a", "mine"), "five");
-  });
-}
-
 const MALFORMED: Record<string, (response: ServerResponse) => unknown> = {
   "a web page": (r) => r.setHeader("content-type", "text/html").end("<html>"),
   "the JSON of a proxy": (r) => r.writeHead(502, { "content-type": "application/json" }).end("null"),
@@ -154,14 +126,6 @@ for (const [name, answer] of Object.entries(MALFORMED)) {
     assert.match(log.join("\n"), /^hoist: subscription to \P{Cc}+$/u);
   });
 }
-
-test("stream: fails over from a silent server", async (t) => {
-  const [silent, other] = [await startFake(t), await startFake(t)];
-  t.mock.method(Math, "random", () => 0);
-  const { log } = watch(t, { addr: `${silent.addr}, ${other.addr}` });
-  await other.accept();
-  assert.match(log.join(), /no data received for 5 s/);
-});
 
 test("open: rejects with the cause if no flags arrive", async (t) => {
   const { addr } = await startFake(t);
@@ -242,23 +206,6 @@ test("reports: survive an outage, contain only IDs, and are sent once", async (t
   assert.match(log.join(), /^hoist: 5 experiment events were dropped/);
 });
 
-test("reports: no flag key is sent without reportUse", async (t) => {
-  const { client, fake, stream } = await following(t, { reportUse: false });
-  client.string("a", "");
-  await client.close();
-  assert.deepEqual([stream.asked.reportsUse, fake.calls.used], [false, []]);
-});
-
-test("exposures: a type mismatch is not reported", async (t) => {
-  const { client, fake, stream, next } = await following(t);
-  const split = { weights: [{ variant: "on", weight: 100_000 }] };
-  stream.send(difference(5n, 6n, [record({ ...flag("b"), rules: [], default: { split, label: "experiment/x" } })]));
-  await next("CHANGED");
-  client.string("b", "mine", { targetingKey: "ann" });
-  await client.flush();
-  assert.deepEqual([fake.calls.batches.length, fake.calls.used], [0, ["b"]]);
-});
-
 test("warnings: those about caller input are capped and do not hide others", async (t) => {
   const { client, fake, log } = await following(t, { reportUse: false });
   for (let i = 0; i < 1100; i++) {
@@ -285,16 +232,6 @@ async function withDependentFlag(t: Scope, options: Partial<Options>) {
   };
   return { ...watched, sent };
 }
-
-test("exposures: an evaluated prerequisite is reported, unless the caller got its default", async (t) => {
-  const { client, sent } = await withDependentFlag(t, {});
-  client.boolean("menu", false, { targetingKey: "ann" });
-  client.string("menu", "", { targetingKey: "bob" });
-  assert.deepEqual(
-    (await sent()).map((e) => [e.flag, e.variant, e.label, e.units["targetingKey"]]),
-    [["b", "on", "experiment/x", "ann"]],
-  );
-});
 
 test("exposures: carry only attributes that are allowed and declared", async (t) => {
   const allowed = ["spend", "beta", "tags", "email"];

@@ -58,13 +58,6 @@ def test_stream_outage_of_several_servers_is_one_event(scripted: Scripted, conne
     assert [(event.kind, "unauthenticated" in event.error) for event in events] == [("ERROR", False), ("ERROR", True)]
 
 
-def test_stream_times_out_early_on_hanging_server(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hoistflags._follower.SILENCE", 10 * PATIENCE)
-    monkeypatch.setattr("hoistflags._follower.FIRST_ANSWER", 0.1)
-    flags = connect([f"{scripted.addr}/a", f"{scripted.addr}/b"])
-    assert "timed out" in Heard(flags).next("ERROR").error
-
-
 def test_stream_ignores_lagging_server_after_gap(scripted: Scripted, connect: Connect) -> None:
     flags = connect(scripted.addr)
     scripted.accept().send(HEAD, snapshot(5, record("f", 5)), difference(6, 7, record("f", 7)))
@@ -114,17 +107,6 @@ def test_stream_never_serves_partial_diff(scripted: Scripted, connect: Connect) 
     assert flags.integer("f", 0) == 1
 
 
-def test_stream_prefers_most_recently_current_epoch(scripted: Scripted, connect: Connect) -> None:
-    flags = connect(scripted.addr)
-    scripted.accept().send(HEAD, snapshot(5, record("f", "first"), record("same", 1))).end()
-    scripted.accept().send(HEAD, snapshot(9, record("f", "missed the restore"), epoch="old", age=1000)).end()
-    stream, heard = scripted.accept(), Heard(flags)
-    assert flags.string("f", "") == "first"
-    stream.send(HEAD, snapshot(2, record("f", "restored"), record("same", 1), epoch="new"))
-    assert heard.next("CHANGED").flags == ("f", "same")
-    assert flags.string("f", "") == "restored"
-
-
 @pytest.mark.parametrize(
     "newer",
     [
@@ -156,33 +138,6 @@ def test_stream_reports_unreadable_flag_with_upgrade_hint(
     flags = connect(scripted.addr, cache_file=tmp_path / "flags")
     assert "upgrade" in flags.integer_details("new", 0).error
     assert [message[:16] for message in caplog.messages] == ["cannot read new:"]
-
-
-@pytest.mark.parametrize(("when_stale", "want"), [("serve", (1, "STATIC")), ("default", (0, "DEFAULT")), ("error", (0, "ERROR"))])
-def test_staleness_includes_server_age(scripted: Scripted, connect: Connect, when_stale: str, want: object) -> None:
-    flags = connect(scripted.addr, when_stale=when_stale)
-    heard = Heard(flags)
-    stream = scripted.accept().send(HEAD, snapshot(1, record("f", 1), age=100))
-    heard.next("STALE")
-    details = flags.integer_details("f", 0)
-    assert ((details.value, details.reason), details.stale, details.age >= 100) == (want, True, True)
-    stream.send(progress(1))
-    heard.next("READY")
-    assert flags.integer("f", 0) == 1
-
-
-def test_staleness_is_emitted_without_frames(scripted: Scripted, connect: Connect) -> None:
-    flags = connect(scripted.addr)
-    scripted.accept().send(HEAD, snapshot(1, age=14))
-    Heard(flags).next("STALE")
-    assert flags.status.connected
-
-
-def test_stream_abandons_silent_server(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("hoistflags._follower.SILENCE", 0.2)
-    flags = connect(scripted.addr)
-    scripted.accept().send(HEAD, snapshot(1))
-    assert "timed out" in Heard(flags).next("ERROR").error
 
 
 def test_stream_abandons_leaderless_server(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:

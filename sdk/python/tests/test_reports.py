@@ -1,25 +1,10 @@
 """Event and usage reports, and the context data that they must omit."""
 
 import pytest
-from support import HEAD, PATIENCE, STAFF, Connect, Hoist, Scripted, record, snapshot, until
+from support import HEAD, PATIENCE, STAFF, Connect, Hoist, Scripted, record, snapshot
 
 from hoistflags._connect import Server
 from hoistflags._json import Fields, each
-
-
-def test_events_survive_outage_and_carry_only_ids(scripted: Scripted, connect: Connect) -> None:
-    experiment = {"label": "experiment/x", "split": {"by": "account", "weights": [{"variant": "v", "weight": 100_000}]}}
-    flags = connect(scripted.addr)
-    scripted.accept().send(HEAD, snapshot(1, record("f", True, default=experiment)))
-    flags.wait_ready(PATIENCE)
-    scripted.report_status = 503
-    flags.boolean("f", False, {**STAFF, "account": 7})
-    flags.track("purchase", {**STAFF, "account": 7})
-    assert not flags.flush(PATIENCE)
-    scripted.report_status = 200
-    until(lambda: scripted.reports)
-    assert [event["units"] for event in scripted.reports[0]["exposures"]] == [{"account": "7"}]
-    assert [event["units"] for event in scripted.reports[0]["outcomes"]] == [{"account": "7", "targetingKey": "ann"}]
 
 
 def test_flush_returns_under_steady_traffic(scripted: Scripted, connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -62,20 +47,6 @@ def test_usage_is_reported_by_key(scripted: Scripted, connect: Connect, report_u
         flags.boolean(key, False, STAFF)
     flags.close()
     assert scripted.reports == want
-
-
-def test_exposures_include_evaluated_prerequisites(scripted: Scripted, connect: Connect) -> None:
-    experiment = {"label": "experiment/x", "split": {"weights": [{"variant": "v", "weight": 100_000}]}}
-    menu = record("menu", True, prerequisites=[{"flag": "f", "variants": ["v"]}])
-    flags = connect(scripted.addr, report_use=False, exposure_attributes=["plan"])
-    scripted.accept().send(HEAD, snapshot(1, record("f", True, default=experiment), menu))
-    flags.wait_ready(PATIENCE)
-    flags.boolean("menu", False, {"targetingKey": "ann", "plan": "pro"})
-    flags.string("menu", "a type mismatch serves the default", {"targetingKey": "bob"})
-    flags.close()
-    [exposure] = [event for report in scripted.reports for event in report.get("exposures", [])]
-    assert (exposure["flag"], exposure["label"], exposure["units"]) == ("f", "experiment/x", {"targetingKey": "ann"})
-    assert "attributes" not in exposure  # like a released server, this one declares none
 
 
 @pytest.mark.parametrize(

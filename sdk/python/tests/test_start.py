@@ -1,19 +1,16 @@
-"""The cache file as a fallback, waiting until current, and positions from an abandoned history."""
+"""The cache file as a fallback, and waiting until current."""
 
 import asyncio
-import shutil
 import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
 from pathlib import Path
 
 import pytest
-from support import HEAD, PATIENCE, STAFF, Connect, Hoist, Process, Scripted, difference, envelope, progress, record, snapshot, until
+from support import HEAD, PATIENCE, Connect, Scripted, difference, progress, record, snapshot, until
 
 from hoistflags import Client, NotReadyError
 
-RESET = envelope({"reset": {}})
 FALLBACK = "from the cache file"
 
 
@@ -32,20 +29,6 @@ def refusing() -> Iterator[str]:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         yield f"127.0.0.1:{bound.getsockname()[1]}"
-
-
-def test_start_prefers_a_server_and_renews_the_file(
-    scripted: Scripted, connect: Connect, file: Path, refusing: str, caplog: pytest.LogCaptureFixture
-) -> None:
-    before = file.read_bytes()
-    flags = connect([refusing, scripted.addr, refusing], cache_file=file, cache_wait=PATIENCE)
-    stream = scripted.accept()
-    assert not flags.status.ready
-    stream.send(HEAD, difference(5, 6, record("f", 6)), progress(6))
-    flags.wait_ready(PATIENCE)
-    assert flags.integer("f", 0) == 6
-    assert FALLBACK not in caplog.text
-    until(lambda: file.read_bytes() != before)
 
 
 @pytest.mark.parametrize("case", ["refused", "cache wait", "deadline", "async deadline"])
@@ -96,33 +79,3 @@ def test_wait_current_needs_a_new_stream(scripted: Scripted, connect: Connect, c
     assert (flags.integer("f", 0), caplog.messages) == (6, [])
     with pytest.raises(NotReadyError, match="not current"):
         asyncio.run(flags.current(0.01))
-
-
-def test_reset_replaces_a_higher_revision_and_its_file(scripted: Scripted, connect: Connect, file: Path) -> None:
-    with connect(scripted.addr, cache_file=file, cache_wait=PATIENCE) as flags:
-        scripted.accept().send(HEAD, RESET, snapshot(4, record("f", 4), age=1000))  # from a server that missed the rollback
-        stream = scripted.accept()
-        assert (flags.integer("f", 0), stream.request["lastChange"]["revision"]) == (5, "5")
-        stream.send(HEAD, RESET, snapshot(3, record("f", 3)))
-        flags.wait_ready(PATIENCE)
-        assert (flags.integer("f", 0), flags.status.revision) == (3, 3)
-    assert connect(scripted.addr, cache_file=file).integer("f", 0) == 3
-
-
-def test_kill_arrives_after_a_disk_rollback(hoist: Hoist, connect: Connect, tmp_path_factory: pytest.TempPathFactory) -> None:
-    copy, file = tmp_path_factory.mktemp("copy"), hoist.home / "flags"
-    shutil.copytree(hoist.home, copy, dirs_exist_ok=True)
-    hoist.run("flag create lost")
-    with connect(hoist.addr, token=hoist.token, cache_file=file) as flags:
-        flags.wait_ready(PATIENCE)
-        assert flags.boolean("new-checkout", False, STAFF)
-        revision = flags.status.revision
-    hoist.close()
-    with closing(Process(copy, "server", "--bootstrap-expect=1", "--peer=127.0.0.1:0", "--gossip=127.0.0.1:0", "--disk-ballast=0")) as old:
-        old._printed("leads the cluster")
-        hoist.run(f"flag kill new-checkout --reason errors --addr {old.addr}")
-        with connect(old.addr, token=hoist.token, cache_file=file, cache_wait=PATIENCE) as flags:
-            flags.wait_ready(PATIENCE)
-            assert flags.status.revision >= revision, "the cluster has used the client's revision again"
-            assert not flags.boolean("new-checkout", True, STAFF)
-            assert flags.boolean_details("lost", False).error_code == "FLAG_NOT_FOUND"

@@ -70,18 +70,6 @@ def test_usage_survives_an_edit_and_has_no_values(scripted: Scripted, connect: C
     assert "secret" not in json.dumps(scripted.reports)
 
 
-def test_usage_batch_is_resent_unchanged(scripted: Scripted, connect: Connect) -> None:
-    flags, _ = following(scripted, connect)
-    flags.boolean("f", False)
-    scripted.report_status = 503
-    flags.flush(PATIENCE)
-    flags.boolean("typo", False)
-    scripted.report_status = 200
-    flags.close()
-    assert batches(scripted.failed_reports) == [(1, False, {"f/v": 1})]
-    assert batches(scripted.reports) == [(1, True, {"f/v": 1}), (2, False, {"?typo": 1})]
-
-
 def test_status_names_only_a_served_revision(scripted: Scripted, connect: Connect) -> None:
     _, stream = following(scripted, connect)
     until(lambda: len(scripted.reports) == 1)

@@ -27,7 +27,7 @@ const repository = "../../../../"
 func manual(t *testing.T) map[string]string {
 	t.Helper()
 	pages := map[string]string{}
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "examples/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "examples/*.md", "sdk/spec/*.md"} {
 		paths, err := filepath.Glob(repository + pattern)
 		require.NoError(t, err)
 		for _, path := range paths {

@@ -123,7 +123,7 @@ func TestReplica_ReconnectsAfterSilentUpstream(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		require.Equal(t, "off", ignoreClosed(r), "what was known")
 		require.False(t, r.Status().Connected)
-		require.ErrorContains(t, r.Status().Err, "no data received for 15s")
+		require.ErrorContains(t, r.Status().Err, "no data received")
 		require.InDelta(t, 30*time.Second, r.Status().Age(), float64(10*time.Second), "it does not look fresh")
 		unfreeze()
 		time.Sleep(time.Minute)

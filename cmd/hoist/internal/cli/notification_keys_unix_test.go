@@ -48,15 +48,21 @@ func TestNotification_KeysInACluster(t *testing.T) {
 		mustRun(t, create(fmt.Sprint("quiet", i), "--events", "tenant.deleted")...)
 	}
 
-	// A leader with another key delays notifications, and loses none.
+	// One server with another key is visible from every server.
 	setKeys(newKey, servers[1])
-	mustRun(t, "cluster", "transfer", "node-2")
-	mustRun(t, "flag", "create", "delayed")
-	awaitOutput(t, `(?s)status +undecryptable: key \w+ is not in the secrets_key_file of node-2.*retrying.*the leader cannot decrypt`, "notification", "get", "chat")
+	awaitOutput(t, `status +undecryptable: key \w+ is not in the secrets_key_file of node-2`, "notification", "get", "chat")
 	awaitOutput(t, `problem +key \w+ is not in the secrets_key_file of node-2: while it leads, 22 `, "doctor")
 	awaitOutput(t, `secrets_key_file of node-2; an operator must give every server the same file`, create("more", "--dry-run")...)
+
+	// A leader without the key delays notifications, and loses none.
+	setKeys(newKey, servers[0], servers[2])
+	mustRun(t, "cluster", "transfer", "node-2")
+	mustRun(t, "flag", "create", "delayed")
+	awaitOutput(t, `retrying.*the leader cannot decrypt`, "notification", "get", "chat")
 	require.Empty(t, got.String())
+	setKeys(oldKey, servers[0], servers[2])
 	mustRun(t, "cluster", "transfer", "node-1")
+	setKeys(oldKey, servers[1])
 	for _, c := range servers {
 		awaitOutput(t, `flag/delayed +dev +delivered +200`, "notification", "get", "chat", "--addr", c.HTTP)
 	}
@@ -92,6 +98,7 @@ func TestNotification_KeysInACluster(t *testing.T) {
 	for key, outcome := range map[string]int{newKey: 0, oldKey: failure.ExitFailed} {
 		address, _ := hoisttest.RunServer(t, "--insecure-no-auth", "--secrets-key-file", file(t, "key", key), "--notification-allowlist", "127.0.0.1")
 		t.Setenv("HOIST_ADDR", address)
+		mustRun(t, "health", "--current", "--wait", "--timeout", "30s")
 		mustRun(t, "cluster", "restore", backup, "--yes")
 		require.Equal(t, outcome, hoist(t, "notification", "test", "chat").Code)
 		if outcome != 0 {

@@ -48,6 +48,8 @@ resource "hoist_environment" "x" {
   name               = "Quality"
   required_approvals = 0
   approvers          = ["b", "a"]
+  approver_scopes    = jsonencode({ a = { terms = ["owner:web", "key:a*"] } })
+  team_approval      = true
   max_step           = 12.3
   guard              = "off"
   depends_on         = [hoist_tenant.x]
@@ -81,6 +83,7 @@ resource "hoist_template" "x" {
 resource "hoist_segment" "x" {
   environment = "dev"
   key         = "beta"
+  owner       = "growth"
   include     = ["zoë <&>", "adam"]
   rules       = jsonencode([{ if = [{ attribute = "plan", operator = "in", values = ["<team>", 1.50], negate = false }] }])
 }
@@ -177,7 +180,7 @@ func TestResources_UpdateAndReplace(t *testing.T) {
 	oldToken := w.attribute("hoist_token.x", "id")
 	w.hoist("flag", "enable", "plain")
 	w.writeFile("late.tf", `resource "terraform_data" "late" { input = "known at apply" }`)
-	w.edit(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
+	w.edit(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`, `approver_scopes`, `#`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
 		`format = "json"`, `format = "slack"`, `secret = "0123456789abcdef"`, ``, `"87.5%", dark = "12.5%"`, `"50%", dark = "50%"`,
 		`"terraform" }`, `terraform_data.late.output }`, `jsonencode("off")`, "jsonencode(\"on\")\n lifecycle { ignore_changes = [enabled] }")
 	require.Equal(t, map[string]string{"terraform_data.late": "create", "hoist_token.x": "replace", "hoist_environment.x": "update", "hoist_template.x": "update",
@@ -186,7 +189,7 @@ func TestResources_UpdateAndReplace(t *testing.T) {
 	require.Contains(t, w.flag("theme"), `"weight":50000`)
 	require.Contains(t, w.flag("plain"), `"enabled":true`)
 	require.NotContains(t, w.call("NotificationService/Get", `{"key":"hook"}`), "secretRevision")
-	require.NotContains(t, w.call("EnvironmentService/List", `{}`), "approvers")
+	require.NotContains(t, w.call("EnvironmentService/List", `{}`), "approver")
 
 	w.edit(`"30d"`, `"720h"`, `["z", "y"]`, `["y", "z"]`, `"2m"`, `"120s"`, `jsonencode("on")`, `jsonencode({ variant = "on" })`)
 	require.Empty(t, w.plan().changes, "another notation is not a change")

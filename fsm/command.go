@@ -123,6 +123,7 @@ func commandDescriptors() []*descriptor {
 		&deleteTemplateDescriptor,
 		&revertDescriptor,
 		&endGuardDescriptor,
+		&offboardMemberDescriptor,
 		&putNotificationTargetDescriptor,
 		&deleteNotificationTargetDescriptor,
 		&testNotificationTargetDescriptor,

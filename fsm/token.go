@@ -355,13 +355,18 @@ func (c RevokeToken) apply(d *draft) error {
 		d.object = old.Revision
 		return nil
 	}
-	t := *old
+	revokeToken(d, c, old)
+	return nil
+}
+
+// revokeToken stores the token as revoked and writes the audit event.
+func revokeToken(d *draft, c RevokeToken, old *Token) {
+	s, t := d.state, *old
 	t.Received = model.AlertHistory{}
 	// RevokedAt must not be 0, which means not revoked.
 	t.RevokedAt, t.RevokedBy, t.Reason, t.Revision = max(1, s.now), d.proposal.Actor, c.Reason, s.index
 	s.tokenTable.put(&t, &s.rest)
 	auditToken(d, c, old, &t, c.Reason)
-	return nil
 }
 
 // reserveTokenSlot reports whether the tenant can hold another token. At the limit it evicts the oldest expired or revoked token. Revoked

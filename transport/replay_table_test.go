@@ -234,7 +234,7 @@ func replayCases() []replayCase {
 		method, path, _ := strings.Cut(rows[i].pattern, " ")
 		rows[i].pattern = method + " /api/v1" + path
 	}
-	return slices.Concat(rows, procedureRows(), experimentRows(), templateRows(), notificationRows(), guardRows(), routeRows())
+	return slices.Concat(rows, procedureRows(), experimentRows(), templateRows(), notificationRows(), guardRows(), memberRows(), routeRows())
 }
 
 func procedureRows() []replayCase {

@@ -76,6 +76,7 @@ var architecture = []rule{
 	{folder: "internal/shortform", imports: []string{"evaluator"}, modules: []string{strictJSON}, pure: true},
 	{folder: "internal/planfile", imports: []string{"evaluator", "fsm/model"}, modules: []string{strictJSON}},
 	{folder: "internal/valueschema", imports: []string{"evaluator", "internal/spelling"}},
+	{folder: "internal/flagmanifest", imports: []string{"evaluator"}, modules: []string{}, pure: true},
 	{folder: "internal/schema", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// Test support.

@@ -43,6 +43,9 @@ func SamePersonIn(version int, a, b Actor) bool {
 	return SamePerson(a, b)
 }
 
+// NormalizeUser returns a string that is equal for all spellings of a user's name or email address.
+func NormalizeUser(name string) string { return normalizeName(name) }
+
 // normalizeName lower-cases a name and removes white space and invisible characters. The result must be the same on every server and
 // release, so only Latin, Greek and Cyrillic letters are lower-cased; their case mappings are stable across Unicode versions.
 func normalizeName(name string) string {

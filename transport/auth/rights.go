@@ -48,6 +48,9 @@ var Procedures = map[string]Right{
 	hoistv1connect.SegmentServiceHistoryProcedure:     {Verb: fsm.VerbReadConfig},
 	hoistv1connect.SegmentServiceRestoreProcedure:     {Verb: fsm.Restore{Object: model.ObjectSegment}.Verb()},
 
+	hoistv1connect.MemberServiceListProcedure:     {Verb: fsm.VerbReadTokens},
+	hoistv1connect.MemberServiceOffboardProcedure: {Verb: fsm.OffboardMember{}.Verb()},
+
 	hoistv1connect.TenantServiceListProcedure:   {Verb: fsm.VerbReadTenant},
 	hoistv1connect.TenantServiceCreateProcedure: {Verb: fsm.CreateTenant{}.Verb()},
 	hoistv1connect.TenantServiceDeleteProcedure: {Verb: fsm.DeleteTenant{}.Verb()},

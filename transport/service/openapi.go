@@ -7,6 +7,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/flagmanifest"
 	"github.com/hoistflags/hoist/internal/schema"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/rest"
@@ -62,6 +63,7 @@ func bodyTypes() map[string]any {
 
 		"AuditList": auditList{}, "AuditRow": auditBody{}, "AuditReport": auditReport{},
 		"HistoryQuery": evaluateAtBody{}, "ChangesQuery": changesBody{}, "Revert": revertBody{},
+		"Offboard": offboardRequest{}, "FlagManifest": flagmanifest.Manifest{},
 		"Tenant": tenantBody{}, "TenantList": rest.List[tenantBody]{},
 		"Environment": environmentBody{}, "EnvironmentList": rest.List[environmentBody]{}, "NewEnvironment": environmentRequest{},
 		"EnvironmentOrder": environmentOrder{}, "Policy": model.Policy{}, "EffectivePolicy": policyBody{},
@@ -103,6 +105,8 @@ func Schemas() ([]byte, error) {
 
 // addMessages defines the responses that are encoded from protobuf messages.
 func addMessages(d *schema.Definitions) {
+	d.AddMessage(&hoistv1.ListTenantMembersResponse{})
+	d.AddMessage(&hoistv1.OffboardMemberResponse{})
 	d.AddMessage(&hoistv1.GetUsageResponse{})
 	d.AddMessage(&hoistv1.ListUsageResponse{})
 	d.AddMessage(&hoistv1.StartRolloutResponse{})

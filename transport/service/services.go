@@ -97,6 +97,7 @@ func (s *Services) Connect(common ...connect.HandlerOption) []Mounted {
 		newMounted(s.withUploads(hoistv1connect.NewSegmentServiceHandler(segmentService{s.items}, large...))),
 		newMounted(hoistv1connect.NewEnvironmentServiceHandler(environmentService{s.writer}, common...)),
 		newMounted(hoistv1connect.NewTenantServiceHandler(tenantService{s.writer}, common...)),
+		newMounted(hoistv1connect.NewMemberServiceHandler(memberService{s.writer, s.auditLog}, common...)),
 		newMounted(s.withUploads(hoistv1connect.NewManifestServiceHandler(manifestService{s.writer}, large...))),
 		newMounted(hoistv1connect.NewClusterServiceHandler(cluster, common...)),
 		newMounted(hoistv1connect.NewBackupServiceHandler(backupService{cluster}, common...)).
@@ -126,8 +127,9 @@ func (s *Services) Routes() []rest.Route {
 	return slices.Concat(
 		s.configRoutes(),
 		tenantService{s.writer}.routes(),
+		memberService{s.writer, s.auditLog}.routes(),
 		environmentService{s.writer}.routes(),
-		[]rest.Route{rest.On("GET "+configPath+"/stale", auth.Right{Verb: fsm.VerbReadConfig}, s.Flags().staleList)},
+		[]rest.Route{rest.On("GET "+configPath+"/stale", auth.Right{Verb: fsm.VerbReadConfig}, s.Flags().staleList), flagManifestRoute()},
 		auditService{s.items}.routes(),
 		historyService{s.items}.routes(),
 		rolloutREST{s.rollouts()}.routes(),

@@ -21,6 +21,7 @@ function describeDefaultChange(before: FlagJson, after: FlagJson): string {
 const details: [keyof FlagJson, string][] = [
   ["variants", "Variants"],
   ["value", "Value"],
+  ["schema", "Schema"],
   ["off", "Off variant"],
   ["prerequisites", "Prerequisites"],
   ["name", "Name"],
@@ -156,6 +157,7 @@ const verbs: Record<string, string> = {
   "schedule.resume": "Schedule resumed",
   "token.create": "Token created",
   "token.revoke": "Token revoked",
+  "member.offboard": "User offboarded",
   "token.bootstrap": "Bootstrap token created",
   "session.open": "Signed in",
   "person.sign-in": "Signed in",

@@ -30,7 +30,8 @@ func Flag(a *command.App) *cobra.Command {
 		flagSwitchCommand(a, "enable", "Enable a flag: evaluate its rules", true),
 		flagSwitchCommand(a, "disable", "Disable a flag: serve its off variant to all users", false),
 		flagKillCommand(a), flagUnkillCommand(a), flagArchiveCommand(a), flagDeleteCommand(a),
-		flagHistoryCommand(a), flagRestoreCommand(a), flagUndoCommand(a), flagUsageCommand(a), flagStaleCommand(a), flagRefsCommand(a), scheduleCommand(a),
+		flagHistoryCommand(a), flagRestoreCommand(a), flagUndoCommand(a), flagUsageCommand(a), flagStaleCommand(a), flagRefsCommand(a),
+		flagManifestCommand(a), scheduleCommand(a),
 	)
 }
 

@@ -107,7 +107,7 @@ commands connect to a running server: 127.0.0.1:7700, unless --addr, HOIST_ADDR 
 	add("run", server.Command(a), server.Edge(a), operator.Command(a), server.Dev(a), demo.Command(a))
 	add("flags", cli.Eval(a), cli.Flag(a), cli.Segment(a), cli.Env(a), cli.Tenant(a), cli.Rollout(a), cli.Template(a), cli.Guard(a), cli.Experiment(a), cli.Metric(a), cli.Route(a), cli.Promotion(a), cli.Change(a),
 		cli.Apply(a), cli.Diff(a), cli.Export(a), imports.Command(a), cli.Validate(a), cli.Init(a), schemaCommand(a))
-	add("operate", cli.Cluster(a), cli.Token(a), cli.Certificate(a), cli.Audit(a), cli.Clients(a), cli.Health(a), cli.Doctor(a),
+	add("operate", cli.Cluster(a), cli.Token(a), cli.Member(a), cli.Certificate(a), cli.Audit(a), cli.Clients(a), cli.Health(a), cli.Doctor(a),
 		cli.Notification(a), cli.UI(a), cli.Login(a), cli.Logout(a), server.Settings(a), bench.Command(a), versionCommand(a))
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")

@@ -19,9 +19,9 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 	// These do not write to the replicated state of an environment. A name covers its subcommands, and a last word every noun.
 	withoutOptions := []string{"list", "get", "history", "status", "watch", "diff", "drift", "explain", "replay", "stale", "plan", "export",
 		"eval", "audit", "clients", "health", "doctor", "ui", "login", "logout", "cluster", "bench", "operator", "token bootstrap", "token show",
-		"flag usage", "flag refs", "metric sources"}
+		"flag usage", "flag refs", "flag manifest", "metric sources"}
 	// These write, but no policy rejects them, so they cannot be part of a change request.
-	alwaysDirect := []string{"env", "tenant", "token", "metric", "change", "promotion", "experiment create", "experiment delete",
+	alwaysDirect := []string{"env", "tenant", "token", "member", "metric", "change", "promotion", "experiment create", "experiment delete",
 		"rollout pause", "rollout abort", "rollout approve", "rollout dismiss", "guard cancel", "notification"}
 
 	writes := 0

@@ -169,6 +169,7 @@ type Node struct {
 	Audit       hoistv1connect.AuditServiceClient
 	History     hoistv1connect.HistoryServiceClient
 	Tokens      hoistv1connect.TokenServiceClient
+	Members     hoistv1connect.MemberServiceClient
 	Sessions    hoistv1connect.SessionServiceClient
 	Changes     hoistv1connect.ChangeServiceClient
 	Promotes    hoistv1connect.PromotionServiceClient
@@ -219,6 +220,7 @@ func Dial(w Target) (*Node, error) {
 		History:     hoistv1connect.NewHistoryServiceClient(client, base, interceptors),
 		Audit:       hoistv1connect.NewAuditServiceClient(client, base, interceptors),
 		Tokens:      hoistv1connect.NewTokenServiceClient(client, base, interceptors),
+		Members:     hoistv1connect.NewMemberServiceClient(client, base, interceptors),
 		Sessions:    hoistv1connect.NewSessionServiceClient(client, base, interceptors),
 		Changes:     hoistv1connect.NewChangeServiceClient(client, base, interceptors),
 		Guards:      hoistv1connect.NewGuardServiceClient(client, base, interceptors),

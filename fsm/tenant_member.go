@@ -1,0 +1,256 @@
+package fsm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// Member is a user of a tenant. Members are not stored: they are derived from the owners of tokens, and from the actors of pending work,
+// who have no token of their own if they act through a gateway.
+type Member struct {
+	Name    string   // as in the newest token
+	Emails  []string // sorted
+	Tokens  []*Token // newest first, including those that have ended
+	Pending []PendingWork
+}
+
+// PendingWork is an open change request, a live rollout or a waiting schedule that a member has created or approved. One of Change,
+// Rollout and Schedule is set.
+type PendingWork struct {
+	Environment string
+	Change      *Change
+	Rollout     *model.Rollout
+	Schedule    *model.Schedule
+	Approved    bool        // the member approved it, or consented to its rollback; otherwise the member created it
+	By          model.Actor // the member, with the token that was used
+}
+
+// Members lists the users of a tenant, sorted by name. Names are compared as those of approvers are.
+func (s *State) Members(tenant string) []*Member {
+	byName := map[string]*Member{}
+	member := func(name, email string) *Member {
+		key := model.NormalizeUser(name)
+		if byName[key] == nil {
+			byName[key] = &Member{Name: name}
+		}
+		m := byName[key]
+		if email != "" && !m.hasEmail(email) {
+			m.Emails = append(m.Emails, email)
+			slices.Sort(m.Emails)
+		}
+		return m
+	}
+	for _, t := range s.Tokens(tenant) {
+		// By default a trigger is its own owner. The anonymous token of a deleted tenant has none.
+		if t.Owner != "" && (t.Kind != model.TokenTrigger || t.Owner != cmp.Or(t.Name, t.ID)) {
+			m := member(t.Owner, t.Email)
+			m.Tokens = append(m.Tokens, t)
+		}
+	}
+	for _, e := range s.Environments(tenant) {
+		for _, work := range e.pendingWork() {
+			if work.By.Kind == model.ActorUser && work.By.ID != "" {
+				m := member(work.By.ID, work.By.Email)
+				m.Pending = append(m.Pending, work)
+			}
+		}
+	}
+	members := make([]*Member, 0, len(byName))
+	for _, key := range slices.Sorted(maps.Keys(byName)) {
+		members = append(members, byName[key])
+	}
+	return members
+}
+
+func (e *Environment) pendingWork() (list []PendingWork) {
+	for _, c := range e.Changes() {
+		consents := c.Approvals
+		switch {
+		case c.Open():
+			list = append(list, PendingWork{Environment: e.key, Change: c, By: c.Author})
+		case c.Status == ChangeCompleted:
+			consents = c.Undo
+		default:
+			continue
+		}
+		for _, a := range consents {
+			list = append(list, PendingWork{Environment: e.key, Change: c, Approved: true, By: a.By})
+		}
+	}
+	for _, r := range e.LiveRollouts() {
+		// An approval step that has all its approvals is decided.
+		if step := r.Current(); r.Phase.Live() && step != nil && (step.Approval == nil || len(r.Approvals) < step.Approval.Needed()) {
+			for _, by := range r.Approvals {
+				list = append(list, PendingWork{Environment: e.key, Rollout: r, Approved: true, By: by})
+			}
+		}
+	}
+	for _, x := range e.Scheduled() {
+		if !x.Schedule.Stated() && x.ScheduleStatus() != "ended" {
+			list = append(list, PendingWork{Environment: e.key, Schedule: x.Schedule, By: x.By})
+		}
+	}
+	return list
+}
+
+func sameUser(a, b string) bool { return model.NormalizeUser(a) == model.NormalizeUser(b) }
+
+func (m *Member) hasEmail(email string) bool {
+	return slices.ContainsFunc(m.Emails, func(own string) bool { return sameUser(own, email) })
+}
+
+// Personal reports whether the token is used by its owner, and not by an application.
+func (t *Token) Personal() bool { return t.Kind == model.TokenAdmin || t.Kind == model.TokenBreakGlass }
+
+const verbOffboardMember = "member.offboard"
+
+// OffboardMember revokes a user's personal tokens in a tenant, and withdraws the approvals that the user gave through other tokens. It is
+// idempotent.
+type OffboardMember struct {
+	Tenant string `json:"tenant"`
+	User   string `json:"user"` // name or email address
+	Reason string `json:"reason,omitempty"`
+}
+
+var offboardMemberDescriptor = descriptor{number: 95, decode: decode[OffboardMember], rights: rights{verbOffboardMember: {Role: model.RoleAdmin, Reach: model.ReachTenant}}}
+
+// Verb returns the name of the command in audit events and permissions.
+func (OffboardMember) Verb() string { return verbOffboardMember }
+
+func (OffboardMember) descriptor() *descriptor { return &offboardMemberDescriptor }
+func (OffboardMember) wide() bool              { return true }
+func (OffboardMember) since() int              { return 4 }
+
+func (c OffboardMember) target() model.Target {
+	return model.Target{Tenant: c.Tenant, Object: model.ObjectTenant, Key: c.Tenant}
+}
+
+func (c OffboardMember) check() evaluator.Problems {
+	if c.User == "" {
+		return problem("/user", "command.required", textf("name the user to offboard"))
+	}
+	return append(checkText("/user", c.User, maxActor), checkText("/reason", c.Reason, maxReason)...)
+}
+
+// Match returns the members that the command offboards: the one with that name, and the one with that email address. These differ if the
+// user both signs in by email and owns tokens under a name. An address that several members share selects none of them.
+func (c OffboardMember) Match(members []*Member) ([]*Member, error) {
+	var named, byEmail []*Member
+	var sharing []string
+	for _, m := range members {
+		if sameUser(m.Name, c.User) {
+			named = append(named, m)
+		} else if m.hasEmail(c.User) {
+			byEmail, sharing = append(byEmail, m), append(sharing, m.Name)
+		}
+	}
+	switch {
+	case len(byEmail) == 1:
+		return append(named, byEmail...), nil
+	case len(named) > 0:
+		return named, nil
+	case len(byEmail) == 0:
+		return nil, notFound(c, textf("user %q not found", c.User))
+	}
+	return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()},
+		textf("%q is the email address of several users: %s; offboard each by name", c.User, strings.Join(sharing, ", ")))
+}
+
+func (c OffboardMember) apply(d *draft) error {
+	s := d.state
+	if d.proposal.ExpectedRevision != nil {
+		return withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String()}, textf("a member has no revision; omit the expected revision"))
+	}
+	members, err := c.Match(s.Members(c.Tenant))
+	if err != nil {
+		return err
+	}
+	var personal []*Token
+	for _, m := range members {
+		for _, t := range m.Tokens {
+			if t.Personal() && !t.Ended(s.now) {
+				personal = append(personal, t)
+			}
+		}
+	}
+	if err := c.checkRevocations(d, personal); err != nil {
+		return err
+	}
+	for _, t := range personal {
+		revokeToken(d, RevokeToken{Tenant: c.Tenant, ID: t.ID, Reason: c.Reason}, t)
+	}
+	for _, m := range members {
+		for _, work := range m.Pending {
+			// A revoked token invalidates its approvals, but a gateway's token stays valid.
+			if t, ok := s.Token(work.By.Token); work.Approved && (!ok || !t.Ended(s.now)) {
+				withdrawApproval(s, c.Tenant, work)
+				d.changed = true
+			}
+		}
+	}
+	if !d.changed {
+		return nil
+	}
+	for _, m := range members {
+		s.audit.append(model.Audit{Index: s.index, At: s.now, Actor: d.proposal.Actor, RequestID: d.proposal.RequestID, Correlation: d.proposal.Correlation,
+			Tenant: c.Tenant, Verb: c.Verb(), Target: nodeName("member", m.Name), Reason: cmp.Or(c.Reason, d.proposal.Comment)})
+	}
+	d.object = s.index
+	return nil
+}
+
+// checkRevocations rejects revoking a token for all tenants without such a token, and revoking the last admin of the tenant or the cluster.
+func (c OffboardMember) checkRevocations(d *draft, revoked []*Token) error {
+	s := d.state
+	by, limited := s.Token(d.proposal.Actor.Token)
+	limited = limited && !by.Everywhere
+	if at := slices.IndexFunc(revoked, func(t *Token) bool { return t.Everywhere }); at >= 0 && limited {
+		return denied(c.Verb(), c.target(), textf("token %s of %s is valid for all tenants, so nothing was revoked; offboard with a token for all tenants", revoked[at].ID, revoked[at].Owner))
+	}
+	administers := func(t *Token) bool {
+		return t.Role == model.RoleAdmin && len(t.Environments) == 0 && len(t.Scope) == 0 && !t.Ended(s.now)
+	}
+	// A tenant's admins cannot count on a token of another tenant, which they do not know.
+	tenantAdmin := func(t *Token) bool { return administers(t) && (t.Tenant == c.Tenant || t.Everywhere && !limited) }
+	clusterAdmin := func(t *Token) bool { return administers(t) && t.Everywhere }
+	isLast := func(admin func(*Token) bool) bool {
+		last := slices.ContainsFunc(revoked, admin)
+		s.EachToken(func(t *Token) { last = last && (!admin(t) || slices.Contains(revoked, t)) })
+		return last
+	}
+	e := &model.Error{Kind: model.KindState, Op: c.Verb(), Target: c.target().String()}
+	switch {
+	case isLast(clusterAdmin):
+		return withDetail(e, textf("%s is the last admin of the cluster; first run hoist token create --kind admin --role admin --everywhere --owner NAME", c.User))
+	case isLast(tenantAdmin):
+		return withDetail(e, textf("%s is the last admin of the tenant; first run hoist token create --kind admin --role admin --owner NAME", c.User))
+	}
+	return nil
+}
+
+// withdrawApproval removes a member's approval from a change request or a rollout.
+func withdrawApproval(s *State, tenant string, work PendingWork) {
+	stored, _ := s.Environment(tenant, work.Environment)
+	e := stored.clone()
+	if work.Change != nil {
+		old, _ := e.Change(work.Change.ID)
+		given := func(a Consent) bool { return a.By == work.By }
+		c := *old
+		if c.Open() {
+			c.Approvals = slices.DeleteFunc(slices.Clone(c.Approvals), given)
+		}
+		c.Undo = slices.DeleteFunc(slices.Clone(c.Undo), given)
+		putChange(s, e, old, &c)
+	} else {
+		old, _ := e.Rollout(work.Rollout.ID)
+		r := *old
+		r.Approvals = slices.DeleteFunc(slices.Clone(r.Approvals), func(a model.Actor) bool { return a == work.By })
+		s.rolloutTable().put(e, old, &r)
+	}
+	s.replaceEnvironment(e)
+}

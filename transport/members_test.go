@@ -1,0 +1,61 @@
+package transport_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport/internal/apitest"
+)
+
+// memberRows returns the replay cases of offboarding.
+func memberRows() []replayCase {
+	bob := func(w *twins) string {
+		w.mustSend(connectCall("TokenService/Create", `{"kind":"brk","owner":"bob"}`))
+		return `{"user":"bob"}`
+	}
+	return []replayCase{
+		{pattern: "POST /api/v1/members/offboard", other: `{"user":"cy"}`, write: func(w *twins) operation { return ann("POST", "/members/offboard", bob(w)) }},
+		{pattern: "/hoist.v1.MemberService/Offboard", other: `{"user":"cy"}`, write: func(w *twins) operation { return connectCall("MemberService/Offboard", bob(w)) }},
+	}
+}
+
+func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
+	n := apitest.NewNode(t)
+	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n.Write(t, fsm.CreateTenant{Tenant: "shop"})
+	grant := func(name string, g model.Grant) []string {
+		g.Kind = model.TokenAdmin
+		return apitest.Bearer(n.Token(t, name, g))
+	}
+	root, admin := grant("root", model.Grant{Tenant: "default", Role: model.RoleAdmin, Everywhere: true}), grant("admin", model.Grant{Tenant: "default", Role: model.RoleAdmin})
+	bob := grant("bob", model.Grant{Tenant: "default", Role: model.RoleOperator, Email: "bob@example.com"})
+	grant("robert", model.Grant{Tenant: "default", Role: model.RoleViewer, Email: "bob@example.com"})
+	grant("bobInShop", model.Grant{Tenant: "shop", Role: model.RoleViewer, Owner: "Bob"})
+	grant("carol", model.Grant{Tenant: "shop", Role: model.RoleViewer})
+	preview := func(user string, caller []string) apitest.Response {
+		return apitest.Post(t, web.URL+"/api/v1/members/offboard?dryRun=true", `{"user":"`+user+`"}`, caller...)
+	}
+	require.Equal(t, []any{"shop"}, apitest.Field(t, preview("bob", root).Body, "report", "otherTenants"))
+	require.Empty(t, apitest.Field(t, preview("bob", admin).Body, "report", "otherTenants"))
+	require.Equal(t, []any{"robert"}, apitest.Field(t, preview("bob", admin).Body, "report", "relatedUsers"))
+	require.Equal(t, http.StatusNotFound, preview("carl", admin).Status)
+	require.NotContains(t, preview("carl", admin).Body, "carol")
+	require.NotContains(t, apitest.Do(t, "GET", web.URL+"/api/v1/members", "", admin...).Body, "shop")
+	require.Equal(t, http.StatusForbidden, apitest.Do(t, "GET", web.URL+"/api/v1/members", "", bob...).Status)
+}
+
+func TestFlagManifestRoute_ChecksTheEnvironmentInThePath(t *testing.T) {
+	n := apitest.NewNode(t)
+	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	viewer := n.Token(t, "viewer", model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Environments: []string{"staging"}})
+	get := func(environment, token string) apitest.Response {
+		return apitest.Do(t, "GET", web.URL+"/api/v1/config/environments/"+environment+"/openfeature.json", "", apitest.Bearer(token)...)
+	}
+	require.JSONEq(t, `{"flags":{}}`, get("staging", viewer).Body)
+	require.Equal(t, http.StatusForbidden, get("dev", viewer).Status)
+	require.Equal(t, http.StatusForbidden, get("dev", n.Token(t, "client", apitest.ClientGrant())).Status)
+}

@@ -1,0 +1,284 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/spelling"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/rest"
+	"github.com/hoistflags/hoist/transport/wire"
+)
+
+// memberService implements hoist.v1.MemberService and its REST routes.
+type memberService struct {
+	*writer
+	log *auditLog
+}
+
+func (s memberService) List(ctx context.Context, r *hoistv1.ListTenantMembersRequest) (*hoistv1.ListTenantMembersResponse, error) {
+	who, err := s.callerFrom(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.await(ctx, r.GetRead()); err != nil {
+		return nil, err
+	}
+	return s.list(ctx, s.store.State(), who.Tenant, r.GetAll())
+}
+
+func (s memberService) list(ctx context.Context, state *fsm.State, tenant string, all bool) (*hoistv1.ListTenantMembersResponse, error) {
+	out := &hoistv1.ListTenantMembersResponse{Position: s.position(state)}
+	recent := map[string]int64{} // by normalized user
+	for _, row := range state.Audit(0, math.MaxInt) {
+		if row.Tenant == tenant && row.Actor.Kind != model.ActorSystem {
+			recent[model.NormalizeUser(row.Actor.ID)], recent[model.NormalizeUser(row.Actor.Owner)] = row.At, row.At
+		}
+	}
+	for _, m := range state.Members(tenant) {
+		encoded := encodeMember(m)
+		if !all && len(m.Tokens) > 0 && len(encoded.GetTokens()) == 0 {
+			continue
+		}
+		at, ok := recent[model.NormalizeUser(m.Name)]
+		if !ok {
+			var err error
+			if at, err = s.archivedActivity(ctx, state, tenant, m); err != nil {
+				return nil, err
+			}
+		}
+		if at > 0 {
+			encoded.LastActivity = timestamppb.New(time.UnixMilli(at))
+		}
+		out.Members = append(out.Members, encoded)
+	}
+	return out, nil
+}
+
+// archivedActivity returns the time of a member's newest audit event among those that the state has dropped, in unix ms, or 0.
+func (s memberService) archivedActivity(ctx context.Context, state *fsm.State, tenant string, m *fsm.Member) (at int64, err error) {
+	oldest := state.Audit(0, 1)
+	if s.log.ledger == nil || len(oldest) == 0 || oldest[0].Seq == 1 {
+		return 0, nil
+	}
+	spellings := map[string]bool{m.Name: true} // the archive's index is case-sensitive
+	for _, t := range m.Tokens {
+		spellings[t.Owner] = true
+	}
+	for name := range spellings {
+		rows, err := s.log.ledger.Find(model.AuditFilter{Tenant: tenant, User: name, Bare: true}, oldest[0].Seq, 1)
+		if err != nil {
+			return 0, err
+		}
+		for _, row := range rows {
+			at = max(at, row.At)
+		}
+	}
+	return at, ctx.Err()
+}
+
+func validTokens(tokens []*fsm.Token) []*fsm.Token {
+	now := time.Now().UnixMilli()
+	return slices.DeleteFunc(slices.Clone(tokens), func(t *fsm.Token) bool { return t.Ended(now) })
+}
+
+func validSessions(t *fsm.Token) (sessions []*hoistv1.Session) {
+	for i := range t.Sessions {
+		if t.Sessions[i].Counts(time.Now().UnixMilli()) {
+			sessions = append(sessions, sessionMessage(&t.Sessions[i], nil))
+		}
+	}
+	return sessions
+}
+
+func encodeMember(m *fsm.Member) *hoistv1.TenantMember {
+	out := &hoistv1.TenantMember{User: m.Name, Emails: m.Emails, EnvironmentRoles: map[string]string{}}
+	var roles []model.Role
+	for _, t := range validTokens(m.Tokens) {
+		out.Tokens, out.Sessions = append(out.Tokens, wire.EncodeToken(t)), append(out.Sessions, validSessions(t)...)
+		out.Groups = append(out.Groups, t.Groups...)
+		roles = slices.AppendSeq(append(roles, t.Role), maps.Values(t.Roles))
+		for environment, role := range t.Roles {
+			out.EnvironmentRoles[environment] = string(role)
+		}
+		if t.Issuer != "" {
+			out.Issuer = t.Issuer
+		}
+	}
+	slices.Sort(out.Groups)
+	out.Groups = slices.Compact(out.Groups)
+	for _, role := range model.Roles() {
+		if slices.Contains(roles, role) {
+			out.Roles = append(out.Roles, string(role))
+		}
+	}
+	return out
+}
+
+func (s memberService) Offboard(ctx context.Context, r *hoistv1.OffboardMemberRequest) (*hoistv1.OffboardMemberResponse, error) {
+	req, err := s.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	return s.offboard(ctx, req, r.GetUser(), r.GetReason())
+}
+
+// offboard reports on the state before the write. The command finds the tokens again when it is applied, so it also revokes a token that
+// was created in between.
+func (s memberService) offboard(ctx context.Context, req request, user, reason string) (*hoistv1.OffboardMemberResponse, error) {
+	c := fsm.OffboardMember{Tenant: req.who.Tenant, User: user, Reason: reason}
+	if err := fsm.Check(c); err != nil {
+		return nil, err
+	}
+	out := &hoistv1.OffboardMemberResponse{}
+	var err error
+	out.Receipt, err = s.write(ctx, req, computed(func(state *fsm.State) (fsm.Command, error) {
+		members := state.Members(c.Tenant)
+		matched, err := c.Match(members)
+		if e, ok := errors.AsType[*model.Error](err); ok && e.Kind == model.KindNotFound {
+			e.Detail += nearestMember(members, user)
+			e.Hint = "hoist member list --all"
+		}
+		if err == nil {
+			out.Report = offboardReport(state, req.who, members, matched)
+		}
+		return c, err
+	}))
+	if err != nil {
+		return nil, err
+	}
+	if out.GetReceipt().GetReplayed() {
+		out.Report = nil
+	}
+	return out, nil
+}
+
+// nearestMember suggests the name or email address with the fewest edits from user, if at most half of user differs.
+func nearestMember(members []*fsm.Member, user string) (suggestion string) {
+	user = model.NormalizeUser(user)
+	limit := max(2, len(user)/2)
+	for _, m := range members {
+		for _, name := range append([]string{m.Name}, m.Emails...) {
+			if distance := spelling.Distance(user, model.NormalizeUser(name)); distance <= limit {
+				suggestion, limit = fmt.Sprintf("; did you mean %q?", name), distance-1
+			}
+		}
+	}
+	return suggestion
+}
+
+func offboardReport(state *fsm.State, who auth.Caller, members, matched []*fsm.Member) *hoistv1.OffboardReport {
+	out := &hoistv1.OffboardReport{}
+	names, identities := map[string]bool{}, map[string]bool{} // normalized; identities also holds the email addresses
+	for _, m := range matched {
+		out.Users = append(out.Users, m.Name)
+		names[model.NormalizeUser(m.Name)] = true
+		for _, identity := range append([]string{m.Name}, m.Emails...) {
+			identities[model.NormalizeUser(identity)] = true
+		}
+		addHoldings(out, m)
+	}
+	known := func(identity string) bool { return identities[model.NormalizeUser(identity)] }
+	for _, m := range members {
+		if !slices.Contains(matched, m) && len(validTokens(m.Tokens)) > 0 && (known(m.Name) || slices.ContainsFunc(m.Emails, known)) {
+			out.RelatedUsers = append(out.RelatedUsers, m.Name)
+		}
+	}
+	for _, t := range validTokens(state.Tokens(who.Tenant)) {
+		if t.Issuer == "" && names[model.NormalizeUser(t.CreatedBy.ID)] && !names[model.NormalizeUser(t.Owner)] {
+			out.CreatedTokens = append(out.CreatedTokens, wire.EncodeToken(t))
+		}
+	}
+	if who.Token == nil || who.Token.Record.Everywhere {
+		tenants := map[string]bool{}
+		state.EachToken(func(t *fsm.Token) {
+			if t.Tenant != who.Tenant && !t.Ended(time.Now().UnixMilli()) && (known(t.Owner) || known(t.Email)) {
+				tenants[t.Tenant] = true
+			}
+		})
+		out.OtherTenants = slices.Sorted(maps.Keys(tenants))
+	}
+	return out
+}
+
+// addHoldings adds a member's tokens, sessions and pending work to a report.
+func addHoldings(out *hoistv1.OffboardReport, m *fsm.Member) {
+	for _, t := range m.Tokens {
+		if t.Issuer != "" && !slices.Contains(out.GetBlockedIssuers(), t.Issuer) {
+			out.BlockedIssuers = append(out.BlockedIssuers, t.Issuer)
+		}
+	}
+	for _, t := range validTokens(m.Tokens) {
+		if t.Personal() {
+			out.RevokedTokens, out.EndedSessions = append(out.RevokedTokens, wire.EncodeToken(t)), append(out.EndedSessions, validSessions(t)...)
+		} else {
+			out.ServiceTokens = append(out.ServiceTokens, wire.EncodeToken(t))
+		}
+	}
+	for _, work := range m.Pending {
+		item := &hoistv1.PendingItem{Environment: work.Environment}
+		switch {
+		case work.Rollout != nil:
+			item.Kind, item.Id, item.Subject = "rollout", work.Rollout.ID, work.Rollout.Flag
+		case work.Schedule != nil:
+			item.Kind, item.Id, item.Subject = "schedule", work.Schedule.ID, work.Schedule.Flag
+		case work.Change.Kind == fsm.ChangePromotion:
+			item.Kind, item.Id, item.Subject = "promotion", work.Change.ID, work.Change.Title
+		default:
+			item.Kind, item.Id, item.Subject = "change", work.Change.ID, work.Change.Title
+		}
+		if work.Approved {
+			out.VoidApprovals = append(out.VoidApprovals, item)
+		} else {
+			out.Pending = append(out.Pending, item)
+		}
+	}
+}
+
+func (s memberService) routes() []rest.Route {
+	const path = "/api/v1/members"
+	return []rest.Route{
+		rest.On("GET "+path, auth.Right{Verb: fsm.VerbReadTokens}, s.index),
+		rest.On("POST "+path+"/offboard", auth.Right{Verb: fsm.OffboardMember{}.Verb()}, s.offboardByREST),
+	}
+}
+
+func (s memberService) index(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	all, err := rest.Bool(r.HTTP, "all")
+	if err != nil {
+		return nil, err
+	}
+	out, err := s.list(ctx, r.State, r.Caller.Tenant, all)
+	if err != nil {
+		return nil, err
+	}
+	return replyProto(out, &rest.Reply{})
+}
+
+// offboardRequest names the user in the body, because a name can contain any character.
+type offboardRequest struct {
+	User   string `json:"user"`             // Name or email address, in any case.
+	Reason string `json:"reason,omitempty"` // Recorded with the tokens and in the audit log.
+}
+
+func (s memberService) offboardByREST(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
+	var in offboardRequest
+	if err := rest.DecodeBody(r.Body, &in); err != nil {
+		return nil, err
+	}
+	out, err := s.offboard(ctx, newRESTRequest(r), in.User, in.Reason)
+	if err != nil {
+		return nil, err
+	}
+	return replyProto(out, &rest.Reply{Receipt: out.GetReceipt()})
+}

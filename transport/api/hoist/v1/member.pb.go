@@ -40,9 +40,11 @@ type TenantMember struct {
 	// retains no such event.
 	LastActivity *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=last_activity,json=lastActivity,proto3" json:"last_activity,omitempty"`
 	// The identity provider, if the user can sign in through one.
-	Issuer        string `protobuf:"bytes,8,opt,name=issuer,proto3" json:"issuer,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Issuer string `protobuf:"bytes,8,opt,name=issuer,proto3" json:"issuer,omitempty"`
+	// The higher roles that the identity provider's groups grant in single environments.
+	EnvironmentRoles map[string]string `protobuf:"bytes,9,rep,name=environment_roles,json=environmentRoles,proto3" json:"environment_roles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *TenantMember) Reset() {
@@ -129,6 +131,13 @@ func (x *TenantMember) GetIssuer() string {
 		return x.Issuer
 	}
 	return ""
+}
+
+func (x *TenantMember) GetEnvironmentRoles() map[string]string {
+	if x != nil {
+		return x.EnvironmentRoles
+	}
+	return nil
 }
 
 type ListTenantMembersRequest struct {
@@ -553,7 +562,7 @@ var File_hoist_v1_member_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_member_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/member.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/session.proto\x1a\x14hoist/v1/token.proto\"\x99\x02\n" +
+	"\x15hoist/v1/member.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/session.proto\x1a\x14hoist/v1/token.proto\"\xb9\x03\n" +
 	"\fTenantMember\x12\x12\n" +
 	"\x04user\x18\x01 \x01(\tR\x04user\x12\x16\n" +
 	"\x06emails\x18\x02 \x03(\tR\x06emails\x12\x14\n" +
@@ -562,7 +571,11 @@ const file_hoist_v1_member_proto_rawDesc = "" +
 	"\x06tokens\x18\x05 \x03(\v2\x0f.hoist.v1.TokenR\x06tokens\x12-\n" +
 	"\bsessions\x18\x06 \x03(\v2\x11.hoist.v1.SessionR\bsessions\x12?\n" +
 	"\rlast_activity\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\flastActivity\x12\x16\n" +
-	"\x06issuer\x18\b \x01(\tR\x06issuer\"W\n" +
+	"\x06issuer\x18\b \x01(\tR\x06issuer\x12Y\n" +
+	"\x11environment_roles\x18\t \x03(\v2,.hoist.v1.TenantMember.EnvironmentRolesEntryR\x10environmentRoles\x1aC\n" +
+	"\x15EnvironmentRolesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"W\n" +
 	"\x18ListTenantMembersRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12)\n" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"}\n" +
@@ -609,7 +622,7 @@ func file_hoist_v1_member_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_member_proto_rawDescData
 }
 
-var file_hoist_v1_member_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_hoist_v1_member_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_hoist_v1_member_proto_goTypes = []any{
 	(*TenantMember)(nil),              // 0: hoist.v1.TenantMember
 	(*ListTenantMembersRequest)(nil),  // 1: hoist.v1.ListTenantMembersRequest
@@ -618,39 +631,41 @@ var file_hoist_v1_member_proto_goTypes = []any{
 	(*OffboardMemberResponse)(nil),    // 4: hoist.v1.OffboardMemberResponse
 	(*OffboardReport)(nil),            // 5: hoist.v1.OffboardReport
 	(*PendingItem)(nil),               // 6: hoist.v1.PendingItem
-	(*Token)(nil),                     // 7: hoist.v1.Token
-	(*Session)(nil),                   // 8: hoist.v1.Session
-	(*timestamppb.Timestamp)(nil),     // 9: google.protobuf.Timestamp
-	(*ReadOptions)(nil),               // 10: hoist.v1.ReadOptions
-	(*Position)(nil),                  // 11: hoist.v1.Position
-	(*WriteOptions)(nil),              // 12: hoist.v1.WriteOptions
-	(*Receipt)(nil),                   // 13: hoist.v1.Receipt
+	nil,                               // 7: hoist.v1.TenantMember.EnvironmentRolesEntry
+	(*Token)(nil),                     // 8: hoist.v1.Token
+	(*Session)(nil),                   // 9: hoist.v1.Session
+	(*timestamppb.Timestamp)(nil),     // 10: google.protobuf.Timestamp
+	(*ReadOptions)(nil),               // 11: hoist.v1.ReadOptions
+	(*Position)(nil),                  // 12: hoist.v1.Position
+	(*WriteOptions)(nil),              // 13: hoist.v1.WriteOptions
+	(*Receipt)(nil),                   // 14: hoist.v1.Receipt
 }
 var file_hoist_v1_member_proto_depIdxs = []int32{
-	7,  // 0: hoist.v1.TenantMember.tokens:type_name -> hoist.v1.Token
-	8,  // 1: hoist.v1.TenantMember.sessions:type_name -> hoist.v1.Session
-	9,  // 2: hoist.v1.TenantMember.last_activity:type_name -> google.protobuf.Timestamp
-	10, // 3: hoist.v1.ListTenantMembersRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 4: hoist.v1.ListTenantMembersResponse.members:type_name -> hoist.v1.TenantMember
-	11, // 5: hoist.v1.ListTenantMembersResponse.position:type_name -> hoist.v1.Position
-	12, // 6: hoist.v1.OffboardMemberRequest.write:type_name -> hoist.v1.WriteOptions
-	5,  // 7: hoist.v1.OffboardMemberResponse.report:type_name -> hoist.v1.OffboardReport
-	13, // 8: hoist.v1.OffboardMemberResponse.receipt:type_name -> hoist.v1.Receipt
-	7,  // 9: hoist.v1.OffboardReport.revoked_tokens:type_name -> hoist.v1.Token
-	8,  // 10: hoist.v1.OffboardReport.ended_sessions:type_name -> hoist.v1.Session
-	6,  // 11: hoist.v1.OffboardReport.void_approvals:type_name -> hoist.v1.PendingItem
-	7,  // 12: hoist.v1.OffboardReport.service_tokens:type_name -> hoist.v1.Token
-	7,  // 13: hoist.v1.OffboardReport.created_tokens:type_name -> hoist.v1.Token
-	6,  // 14: hoist.v1.OffboardReport.pending:type_name -> hoist.v1.PendingItem
-	1,  // 15: hoist.v1.MemberService.List:input_type -> hoist.v1.ListTenantMembersRequest
-	3,  // 16: hoist.v1.MemberService.Offboard:input_type -> hoist.v1.OffboardMemberRequest
-	2,  // 17: hoist.v1.MemberService.List:output_type -> hoist.v1.ListTenantMembersResponse
-	4,  // 18: hoist.v1.MemberService.Offboard:output_type -> hoist.v1.OffboardMemberResponse
-	17, // [17:19] is the sub-list for method output_type
-	15, // [15:17] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	8,  // 0: hoist.v1.TenantMember.tokens:type_name -> hoist.v1.Token
+	9,  // 1: hoist.v1.TenantMember.sessions:type_name -> hoist.v1.Session
+	10, // 2: hoist.v1.TenantMember.last_activity:type_name -> google.protobuf.Timestamp
+	7,  // 3: hoist.v1.TenantMember.environment_roles:type_name -> hoist.v1.TenantMember.EnvironmentRolesEntry
+	11, // 4: hoist.v1.ListTenantMembersRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 5: hoist.v1.ListTenantMembersResponse.members:type_name -> hoist.v1.TenantMember
+	12, // 6: hoist.v1.ListTenantMembersResponse.position:type_name -> hoist.v1.Position
+	13, // 7: hoist.v1.OffboardMemberRequest.write:type_name -> hoist.v1.WriteOptions
+	5,  // 8: hoist.v1.OffboardMemberResponse.report:type_name -> hoist.v1.OffboardReport
+	14, // 9: hoist.v1.OffboardMemberResponse.receipt:type_name -> hoist.v1.Receipt
+	8,  // 10: hoist.v1.OffboardReport.revoked_tokens:type_name -> hoist.v1.Token
+	9,  // 11: hoist.v1.OffboardReport.ended_sessions:type_name -> hoist.v1.Session
+	6,  // 12: hoist.v1.OffboardReport.void_approvals:type_name -> hoist.v1.PendingItem
+	8,  // 13: hoist.v1.OffboardReport.service_tokens:type_name -> hoist.v1.Token
+	8,  // 14: hoist.v1.OffboardReport.created_tokens:type_name -> hoist.v1.Token
+	6,  // 15: hoist.v1.OffboardReport.pending:type_name -> hoist.v1.PendingItem
+	1,  // 16: hoist.v1.MemberService.List:input_type -> hoist.v1.ListTenantMembersRequest
+	3,  // 17: hoist.v1.MemberService.Offboard:input_type -> hoist.v1.OffboardMemberRequest
+	2,  // 18: hoist.v1.MemberService.List:output_type -> hoist.v1.ListTenantMembersResponse
+	4,  // 19: hoist.v1.MemberService.Offboard:output_type -> hoist.v1.OffboardMemberResponse
+	18, // [18:20] is the sub-list for method output_type
+	16, // [16:18] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_member_proto_init() }
@@ -667,7 +682,7 @@ func file_hoist_v1_member_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_member_proto_rawDesc), len(file_hoist_v1_member_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

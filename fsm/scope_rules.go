@@ -56,7 +56,7 @@ var scopeRules = map[string]scopeRule{
 
 	verbSetPolicy: scopeDenied, verbOrder: scopeDenied, verbCreateEnvironment: scopeDenied, verbDeleteEnvironment: scopeDenied,
 	verbPutBudget: scopeDenied, verbKillRollouts: scopeDenied, verbFreezeTenant: scopeDenied, verbUnfreezeTenant: scopeDenied,
-	VerbFollowTokens: scopeDenied, verbReportRoutes: scopeDenied,
+	verbOffboardMember: scopeDenied, VerbFollowTokens: scopeDenied, verbReportRoutes: scopeDenied,
 
 	VerbReadNotifications: scopeDenied, verbCreateNotificationTarget: scopeDenied, verbUpdateNotificationTarget: scopeDenied,
 	verbDeleteNotificationTarget: scopeDenied, verbTestNotificationTarget: scopeDenied,

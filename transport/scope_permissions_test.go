@@ -36,6 +36,7 @@ var scopeDecisions = map[string]scopeDecision{
 	"Guard":        {unlimited: "Get List", limited: "Cancel"},
 	"History":      {unlimited: "EvaluateAt Changes DiffRevert", limited: "Revert"},
 	"Manifest":     {unlimited: "Diff Export", limited: "Apply"},
+	"Member":       {unlimited: "List", denied: "Offboard"},
 	"Notification": {denied: "Create Update Get List Delete Test Reencrypt Health"},
 	"Promotion":    {unlimited: "Get List Compare Drift", limited: "Create Move"},
 	"Rollout":      {unlimited: "Get History GetBudget List Watch ListMetricSources", limited: "Start Move Freeze Unfreeze", denied: "SetBudget KillAll"},

@@ -108,6 +108,9 @@ func encodeMember(m *fsm.Member) *hoistv1.TenantMember {
 		out.Tokens, out.Sessions = append(out.Tokens, wire.EncodeToken(t)), append(out.Sessions, validSessions(t)...)
 		out.Groups = append(out.Groups, t.Groups...)
 		roles = slices.AppendSeq(append(roles, t.Role), maps.Values(t.Roles))
+		for _, scoped := range t.ScopedRoles {
+			roles = append(roles, scoped.Role)
+		}
 		for environment, role := range t.Roles {
 			out.EnvironmentRoles[environment] = string(role)
 		}

@@ -65,7 +65,7 @@ evaluations do not count.`,
 }
 
 // rolesOf describes the roles of a token with their limits, such as "editor in dev for owner:payments".
-func rolesOf(t *hoistv1.Token) []string {
+func rolesOf(t *hoistv1.Token) (roles []string) {
 	describe := func(role string, environments, scope []string) string {
 		if len(environments) > 0 {
 			role += " in " + strings.Join(environments, ",")
@@ -75,13 +75,15 @@ func rolesOf(t *hoistv1.Token) []string {
 		}
 		return role
 	}
-	switch {
-	case t.GetRole() == "":
-		return nil
-	case t.GetEverywhere():
-		return []string{t.GetRole() + " of every tenant"}
+	if t.GetEverywhere() {
+		roles = append(roles, t.GetRole()+" of every tenant")
+	} else if t.GetRole() != "" {
+		roles = append(roles, describe(t.GetRole(), t.GetEnvironments(), t.GetScope()))
 	}
-	return []string{describe(t.GetRole(), t.GetEnvironments(), t.GetScope())}
+	for _, scoped := range t.GetScopedRoles() {
+		roles = append(roles, describe(scoped.GetRole(), scoped.GetEnvironments(), scoped.GetScope()))
+	}
+	return roles
 }
 
 // countByKind returns text such as "2 admin, 1 server".

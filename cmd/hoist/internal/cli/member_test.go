@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+func TestMember_ListAndOffboard(t *testing.T) {
+	dev(t)
+	root := os.Getenv("HOIST_TOKEN")
+	create := func(args ...string) string {
+		return strings.TrimSpace(mustRun(t, append([]string{"token", "create"}, args...)...))
+	}
+	ann := create("--kind", "admin", "--role", "editor", "--owner", "ann", "--email", "ann@example.com", "--group", "release", "--scope", "key:pay.*")
+	backend := create("--kind", "server", "--owner", "Ann", "--name", "billing")
+	require.Regexp(t, `Ann +editor for key:pay\.\* +release +1 admin, 1 server +0 +none recorded`, mustRun(t, "member", "list"))
+
+	withToken(t, ann)
+	mustRun(t, "flag", "create", "pay.new")
+	mustRun(t, "flag", "schedule", "create", "pay.new", "--enable", "--at", "2099-01-01T00:00:00Z")
+	mustRun(t, "flag", "set", "pay.new", "--name", "New", "--change", "Rename it")
+	withToken(t, root)
+	require.NotRegexp(t, `Ann .*none recorded`, mustRun(t, "member", "list"))
+	mustFail(t, failure.ExitNotFound, `did you mean "ann@example.com"`, "member", "offboard", "anne@example.com")
+
+	preview := mustRun(t, "member", "offboard", "ANN@example.com", "--dry-run")
+	require.Regexp(t, `(?s)Would be revoked.*`+tokenID(ann)+`.*Service tokens.*billing.*Rename it.*schedule.*identity provider`, preview)
+	require.Contains(t, mustRun(t, "token", "list"), tokenID(ann))
+
+	require.Contains(t, mustRun(t, "member", "offboard", "ann", "--reason", "left"), "Revoked")
+	require.Contains(t, mustRun(t, "audit", "list"), "member.offboard")
+	require.Regexp(t, `(?s)no change.*billing`, mustRun(t, "member", "offboard", "ann"))
+	withToken(t, ann)
+	mustFail(t, failure.ExitDenied, "revoked", "flag", "list")
+	withToken(t, backend)
+	mustRun(t, "eval", "pay.new")
+}

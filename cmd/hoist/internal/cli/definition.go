@@ -46,7 +46,7 @@ func (d *definition) addFlags(c *cobra.Command) {
 	f.StringVar(&d.serve, "default", "", "variant served when no rule matches")
 	f.StringVar(&d.split, "split", "", "percentage split served when no rule matches: on=10%,off=90%")
 	f.StringVar(&d.value, "value", "", "value of a config")
-	f.StringVar(&d.schema, "schema", "", `JSON Schema that every value must match: a YAML or JSON file, or inline JSON; "" removes it`)
+	f.StringVar(&d.schema, "schema", "", "JSON Schema that every value must match: a YAML or JSON file, or inline JSON; none removes it")
 	f.BoolVar(&d.enabled, "enabled", false, "enable the flag; otherwise a new flag serves its off variant")
 	f.BoolVar(&d.clientVisible, "client-visible", false, "make the flag visible to browsers and mobile apps")
 }
@@ -95,9 +95,9 @@ func (d *definition) apply(cmd *cobra.Command, flag *hoistv1.Flag) error {
 	return d.applyServe(cmd, flag)
 }
 
-// readSchema parses a JSON Schema that is given inline or as the path of a file. It returns nil for an empty source.
+// readSchema parses a JSON Schema that is given inline or as the path of a file. It returns nil for "none".
 func readSchema(cmd *cobra.Command, source string) (*structpb.Value, error) {
-	if source == "" {
+	if source == "none" {
 		return nil, nil
 	}
 	data := []byte(source)

@@ -53,5 +53,5 @@ func TestValueSchema_FromFilesToManifest(t *testing.T) {
 
 	require.JSONEq(t, `{"flags":{"pool":{"flagType":"integer","defaultValue":5}}}`, mustRun(t, "flag", "manifest", "--scope", "owner:db"))
 	require.JSONEq(t, mustRun(t, "flag", "manifest", "-f", valid), mustRun(t, "flag", "manifest"))
-	mustRun(t, "flag", "set", "pool", "--schema", "", "--value", "6.5")
+	mustRun(t, "flag", "set", "pool", "--schema", "none", "--value", "6.5")
 }

@@ -83,12 +83,12 @@ func TestScope_RESTWritesAndWarnings(t *testing.T) {
 	put := func(path, body string, caller []string) apitest.Response {
 		return apitest.Do(t, http.MethodPut, web.URL+"/api/v1/config/"+path, body, append(caller, "X-Tenant-ID", "default")...)
 	}
-	apitest.RequireCode(t, put("flags/rank?environment=dev", offFlag("rank", `,"owner":"payments"`), editor), http.StatusForbidden, "PERM_DENIED")
-	got := put("flags/pay?environment=dev", offFlag("pay", `,"owner":"payments","metadata":{"a":1}`), editor)
+	apitest.RequireCode(t, put("feature-flags/rank?environment=dev", offFlag("rank", `,"owner":"payments"`), editor), http.StatusForbidden, "PERM_DENIED")
+	got := put("feature-flags/pay?environment=dev", offFlag("pay", `,"owner":"payments","metadata":{"a":1}`), editor)
 	require.Equal(t, http.StatusOK, got.Status, got.Body)
 	require.Contains(t, got.Header.Values("Hoist-Warning"), `"other teams: flag pay is used by search (rank)"`)
 
 	got = put("environments/dev/policy", `{"approvers":["pay"],"approverScopes":{"pay":["owner:payments"]},"teamApproval":true}`, root)
 	require.Equal(t, map[string]any{"pay": []any{"owner:payments"}}, apitest.Field(t, got.Body, "policy", "approverScopes"))
-	require.Contains(t, put("flags/pay?environment=dev", offFlag("pay", `,"owner":"payments"`), editor).Body, "ENV_PROTECTED")
+	require.Contains(t, put("feature-flags/pay?environment=dev", offFlag("pay", `,"owner":"payments"`), editor).Body, "ENV_PROTECTED")
 }

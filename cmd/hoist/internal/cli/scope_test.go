@@ -14,14 +14,15 @@ import (
 const teamFiles = `segments:
   - {key: vip, owner: payments, include: [ann]}
 flags:
-  - {key: fee, type: boolean, owner: payments}
+  - {key: fee, type: boolean, owner: payments, default: "on"}
 `
 
 const otherTeamFlag = `  - key: rank
     type: boolean
     owner: search
+    default: "off"
     rules:
-      - {id: vip, if: [{operator: segment, values: [vip]}], then: {variant: "on"}}
+      - {id: vip, if: [{operator: segment, values: [vip]}], then: "on"}
 `
 
 func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {

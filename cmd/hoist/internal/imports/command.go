@@ -41,6 +41,7 @@ type job struct {
 	prune, force, skipInvalid bool
 	contexts, listen, ofrep   string
 	rehashed                  []string
+	owner                     string
 }
 
 // Command returns the "hoist import" command.
@@ -71,6 +72,7 @@ Importing again applies the changes since the last import, like "hoist apply". T
 	f.StringVar(&j.options.Environment, "source-env", "", "environment to import from a file that has several")
 	f.StringVar(&j.options.Project, "project", "", "import only this Unleash project or flagd flag set")
 	f.StringVar(&j.options.Resource, "resource", "", "import only this FeatureFlag or ConfigMap file of a Kubernetes manifest: [NAMESPACE/]NAME[/FILE]")
+	f.StringVar(&j.owner, "owner", "", "owner of the imported flags and segments that have none yet")
 	f.BoolVar(&j.skipInvalid, "skip-invalid", false, "skip items that cannot be imported")
 	f.BoolVar(&j.prune, "prune", false, "delete all objects of the environment that are not in the import")
 	f.BoolVar(&j.force, "force", false, "also overwrite flags that were not imported, and changes made by a rollout or schedule")
@@ -124,7 +126,7 @@ func (j *job) checkOptions(cmd *cobra.Command) error {
 	case len(j.rehashed) > 0 && j.source != "":
 		return failure.Usage(cmd, "--rehash changes flags that were already imported and takes no file; separate several keys with commas")
 	case len(j.rehashed) > 0:
-		return without("with --rehash", "from", "dialect", "source-env", "project", "resource", "skip-invalid", "prune", "compare", "listen", "ofrep")
+		return without("with --rehash", "from", "dialect", "source-env", "project", "resource", "owner", "skip-invalid", "prune", "compare", "listen", "ofrep")
 	case strings.EqualFold(j.from, "cloudbees"):
 		return &failure.Error{Code: failure.ExitUsage, Message: "CloudBees trees are read by hoist apply", Try: "hoist apply DIR --format cloudbees"}
 	case j.system == nil:
@@ -138,5 +140,5 @@ func (j *job) checkOptions(cmd *cobra.Command) error {
 	case j.source == "-" && j.contexts == "-":
 		return failure.Usage(cmd, "only one of the flags and the contexts can be read from standard input")
 	}
-	return without("with --compare or --listen, which write nothing", "skip-invalid", "prune", "force", "change", "edit-change", "if-revision", "wait", "wait-for", "comment")
+	return without("with --compare or --listen, which write nothing", "owner", "skip-invalid", "prune", "force", "change", "edit-change", "if-revision", "wait", "wait-for", "comment")
 }

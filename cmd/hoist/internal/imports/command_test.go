@@ -33,6 +33,17 @@ func editedExample(t *testing.T, old, new string) string {
 	return File(t, "flags.json", strings.ReplaceAll(string(data), old, new))
 }
 
+func TestImport_ScopedEditor(t *testing.T) {
+	Dev(t)
+	MustRun(t, "flag", "create", "theirs", "--owner", "ads")
+	WithToken(t, strings.TrimSpace(MustRun(t, "token", "create", "--kind", "admin", "--role", "editor", "--scope", "owner:search")))
+	MustFail(t, failure.ExitDenied, "outside your scope", fromFlagd(flags)...)
+	MustRun(t, fromFlagd(flags, "--owner", "search")...)
+	again := Run(t, fromFlagd(flags, "--prune")...)
+	require.Contains(t, again.Stdout, ": no change", "the owners are kept")
+	require.Contains(t, again.Stderr, "outside your scope: flag theirs")
+}
+
 func TestImport_FullMigration(t *testing.T) {
 	Dev(t)
 	require.Contains(t, MustRun(t, fromFlagd(flags, "--dry-run")...), "2 exact, 0 different, 0 left out")

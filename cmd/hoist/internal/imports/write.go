@@ -42,7 +42,25 @@ func (j *job) write(ctx context.Context, result *importer.Result) error {
 	if err := j.reconcile(present, result); err != nil {
 		return err
 	}
+	j.assignOwners(present, result.Content)
 	return j.apply(ctx, n, result.Content, r)
+}
+
+// assignOwners keeps the owners of existing items, because scopes depend on them, and gives the other items the owner from --owner.
+func (j *job) assignOwners(present, imported fsm.Content) {
+	flags, segments := map[string]string{}, map[string]string{}
+	for _, f := range present.Flags {
+		flags[f.Key] = f.Owner
+	}
+	for _, s := range present.Segments {
+		segments[s.Key] = s.Owner
+	}
+	for _, f := range imported.Flags {
+		f.Owner = cmp.Or(flags[f.Key], j.owner)
+	}
+	for _, s := range imported.Segments {
+		s.Owner = cmp.Or(segments[s.Key], j.owner)
+	}
 }
 
 // readEnvironment fetches the environment's content. The import depends on it, so the write is made conditional on its revision.

@@ -74,7 +74,7 @@ func TestPermissions_EveryProcedureHasAScopeDecision(t *testing.T) {
 }
 
 func TestScope_RESTWritesAndWarnings(t *testing.T) {
-	n := apitest.NewNode(t)
+	n := apitest.NewestNode(t)
 	n.Put(t, offFlag("pay", `,"owner":"payments"`))
 	n.Put(t, offFlag("rank", `,"owner":"search","prerequisites":[{"flag":"pay","variants":["on"]}]`))
 	root := apitest.Bearer(n.Token(t, "root", model.Grant{Role: model.RoleAdmin}))

@@ -62,7 +62,7 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	require.Contains(t, output("segment", "add", "vip", "bob", "--dry-run"), warning)
 	require.Contains(t, output("segment", "add", "vip", "bob"), warning)
 	require.Contains(t, output("segment", "set", "vip", "--include", "cy"), warning, "it keeps the owner")
-	require.Contains(t, mustRun(t, "export"), "owner: payments\n    include")
+	require.Regexp(t, `key: vip,?\s+owner: payments`, mustRun(t, "export"))
 
 	withToken(t, root)
 	mustRun(t, "flag", "enable", "rank")

@@ -13,6 +13,7 @@ type Compiled struct {
 	key           string
 	hash          uint64            // of key, for the index
 	record        []byte            // canonical JSON, see Record
+	owner         string            // not in the record, see Owner
 	metadata      []Attribute       // sorted by name
 	formatted     map[string]string // JSON of values that need forced fractions, by variant; see formatFractions
 	references    *References       // nil when there are none
@@ -81,6 +82,7 @@ func CompileOf(f *Flag, record []byte) (*Compiled, error) {
 		archived:      f.Archived,
 		clientVisible: f.ClientVisible,
 		record:        record,
+		owner:         f.Owner,
 		metadata:      sortedMetadata(f.Metadata),
 		formatted:     formatFractions(f),
 		form:          uint8(f.Form()),

@@ -13,6 +13,8 @@ type Difference struct {
 	Segments        []*CompiledSegment
 	RemovedFlags    []string
 	RemovedSegments []string
+	// AddedSegments are the keys of the Segments that entered a filtered snapshot. A reader may lack them, so an edit is not enough.
+	AddedSegments []string
 }
 
 // Empty reports whether nothing changed.
@@ -22,7 +24,9 @@ func (d Difference) Empty() bool {
 
 // Since returns the changes after revision. It returns false if the tombstones from that time have been pruned; the caller then needs a
 // full snapshot. The difference is empty for a revision at or above the snapshot's own.
-func (s *Snapshot) Since(revision uint64) (Difference, bool) {
+func (s *Snapshot) Since(revision uint64) (Difference, bool) { return s.since(revision, s.filtered) }
+
+func (s *Snapshot) since(revision uint64, reissued bool) (Difference, bool) {
 	d := Difference{From: revision, To: max(revision, s.revision)}
 	if revision >= s.revision {
 		return d, true
@@ -38,6 +42,9 @@ func (s *Snapshot) Since(revision uint64) (Difference, bool) {
 		d.Segments = append(d.Segments, segment)
 		return true
 	})
+	if reissued {
+		s.addReissued(&d)
+	}
 	// A key that was removed and recreated counts as changed, not as removed.
 	s.tombstones.since(revision, func(t *Tombstone) {
 		if _, _, back := s.Flag(t.Key); !t.Segment && !back {

@@ -23,6 +23,9 @@ import (
 type Live struct {
 	current atomic.Pointer[generation]
 	publish sync.Mutex // held by Publish only; readers load the pointer
+
+	filter  *filter      // set in the result of Filter, which uses no other field
+	changes changedNames // shared by the filters of this Live
 }
 
 // generation is a snapshot and the channel that closes when the next one replaces it.
@@ -38,8 +41,13 @@ func NewLive(s *Snapshot) *Live {
 	return l
 }
 
-// Snapshot returns the current snapshot: one atomic load, no lock.
-func (l *Live) Snapshot() *Snapshot { return l.current.Load().snapshot }
+// Snapshot returns the current snapshot: one atomic load, no lock. The result of Filter locks while it catches up with a change.
+func (l *Live) Snapshot() *Snapshot {
+	if l.filter != nil {
+		return l.filter.current().snapshot
+	}
+	return l.current.Load().snapshot
+}
 
 // Publish makes s the current snapshot and wakes every waiter.
 func (l *Live) Publish(s *Snapshot) {
@@ -52,6 +60,9 @@ func (l *Live) Publish(s *Snapshot) {
 
 // Wait blocks until the current snapshot differs from seen and returns it. It returns the context's error if ctx ends first.
 func (l *Live) Wait(ctx context.Context, seen *Snapshot) (*Snapshot, error) {
+	if l.filter != nil {
+		return l.filter.wait(ctx, seen)
+	}
 	for {
 		now := l.current.Load()
 		if now.snapshot != seen {

@@ -1,6 +1,9 @@
 package evaluator
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // Parts holds the contents of a snapshot for storage or transfer. RestoreSnapshot rebuilds a snapshot with the same evaluation results,
 // differences and scope revisions.
@@ -20,6 +23,9 @@ type Parts struct {
 	// Branch counts how often a subscriber has replaced its state with a snapshot that may not continue it. It is local to a process,
 	// and 0 on servers.
 	Branch uint64
+	// OwnerRevisions has, by key, the revision at which a flag's owner changed without its record. A later revision is safe too.
+	OwnerRevisions map[string]uint64
+	WithoutOwners  bool // see Snapshot.HasOwners
 }
 
 // Parts returns the contents of the snapshot, with flags and segments sorted by key.
@@ -33,6 +39,7 @@ func (s *Snapshot) Parts() Parts {
 		ClientRevision:  s.clientRevision,
 		Floor:           s.tombstones.floor,
 		Branch:          s.branch,
+		WithoutOwners:   s.withoutOwners,
 		Flags:           slices.Clone(s.Flags()),
 		Segments:        s.Segments(),
 		Tombstones:      slices.Concat(s.tombstones.chunks...),
@@ -44,6 +51,13 @@ func (s *Snapshot) Parts() Parts {
 	for _, segment := range p.Segments {
 		_, revision, _ := s.Segment(segment.key)
 		p.SegmentRevisions = append(p.SegmentRevisions, revision)
+	}
+	if !s.filtered && s.reissued.Len() > 0 {
+		p.OwnerRevisions = make(map[string]uint64, s.reissued.Len())
+		s.reissued.All(func(key string, _ struct{}, revision uint64) bool {
+			p.OwnerRevisions[key] = revision
+			return true
+		})
 	}
 	return p
 }
@@ -73,6 +87,15 @@ func RestoreSnapshot(p Parts) *Snapshot {
 		referrers:       empty.referrers,
 		history:         history{}.with(p.Revision, p.ChangedAt),
 		branch:          p.Branch,
+		reissued:        empty.reissued,
+		withoutOwners:   p.WithoutOwners,
+	}
+	if len(p.OwnerRevisions) > 0 {
+		reissued := empty.reissued.Edit()
+		for _, key := range slices.Sorted(maps.Keys(p.OwnerRevisions)) {
+			reissued.Put(key, struct{}{}, min(p.OwnerRevisions[key], p.Revision))
+		}
+		s.reissued = reissued.Done()
 	}
 	if st.refs != nil {
 		s.referrers = st.refs.Done()

@@ -20,11 +20,16 @@ type Snapshot struct {
 	flags           *Index[*Compiled]
 	segments        *Index[*CompiledSegment]
 	referrers       *Index[*referrers] // reverse index, by key of the referenced flag
-	tombstones      tombstones
-	history         history
-	branch          uint64                // see Parts.Branch
-	order           atomic.Pointer[order] // flags sorted by key, computed on first use
-	earlier         *order                // an ancestor's order, from which order is computed incrementally
+	// reissued has the revision at which a flag's owner changed or, in a filtered snapshot, at which an item entered. Its keys are those
+	// of a referrers set.
+	reissued      *Index[struct{}]
+	filtered      bool // see Live.Filter
+	withoutOwners bool // see HasOwners
+	tombstones    tombstones
+	history       history
+	branch        uint64                // see Parts.Branch
+	order         atomic.Pointer[order] // flags sorted by key, computed on first use
+	earlier       *order                // an ancestor's order, from which order is computed incrementally
 }
 
 // Changes holds everything that one log entry changed in an environment.
@@ -34,6 +39,7 @@ type Changes struct {
 	Flags           []*Compiled
 	Segments        []*CompiledSegment
 	Members         []MemberEdit // edits that the segments accept, see CompiledSegment.Takes
+	Owners          []*Compiled  // flags whose record is already served, and whose owner may have changed
 	RemovedFlags    []string
 	RemovedSegments []string
 	Origin          *Origin // set by subscribers; nil if the changes were made locally
@@ -43,7 +49,12 @@ type Changes struct {
 // Origin holds the scope revisions of the upstream snapshot from which a subscriber received changes. They may be ahead of what the changes
 // imply, because changes that cancelled out advanced them too. With an Origin, removing an unknown key still creates a tombstone, because a
 // downstream subscriber may have that key.
-type Origin struct{ ScopeRevision, ClientRevision, SegmentRevision uint64 }
+// Changes with an Origin advance the snapshot's revision even if they are empty.
+type Origin struct {
+	ScopeRevision, ClientRevision, SegmentRevision uint64
+
+	WithoutOwners bool // the upstream sends no owners, so they are unknown from now on
+}
 
 // EmptySnapshot returns a snapshot without flags at revision 0.
 func EmptySnapshot(epoch string) *Snapshot {
@@ -52,6 +63,7 @@ func EmptySnapshot(epoch string) *Snapshot {
 		flags:     &Index[*Compiled]{},
 		segments:  &Index[*CompiledSegment]{},
 		referrers: &Index[*referrers]{},
+		reissued:  &Index[struct{}]{},
 		history:   history{}.with(0, 0),
 	}
 }
@@ -88,11 +100,14 @@ func (s *Snapshot) Segment(key string) (segment *CompiledSegment, revision uint6
 }
 
 // With returns the snapshot that results from applying c. Its cost depends only on what changes. A flag or segment whose record is already
-// served does not count as changed, and if nothing changes, With returns s itself.
+// served keeps its revision, and if nothing changes, With returns s itself.
 func (s *Snapshot) With(c Changes) *Snapshot {
 	step := newSnapshotBuilder(s, c)
 	for _, f := range c.Flags {
 		step.putFlag(f)
+	}
+	for _, f := range c.Owners {
+		step.putOwner(f)
 	}
 	for _, key := range c.RemovedFlags {
 		step.removeFlag(key)
@@ -111,15 +126,16 @@ func (s *Snapshot) With(c Changes) *Snapshot {
 
 // snapshotBuilder applies one set of Changes to a snapshot.
 type snapshotBuilder struct {
-	old     *Snapshot
-	next    *Snapshot
-	changes Changes
-	flags   *Edit[*Compiled]
-	segs    *Edit[*CompiledSegment]
-	refs    *Edit[*referrers]
-	touched []*Compiled // old and new versions of changed flags
-	removed []Tombstone // tombstones for the removals
-	changed bool        // anything served has changed
+	old      *Snapshot
+	next     *Snapshot
+	changes  Changes
+	flags    *Edit[*Compiled]
+	segs     *Edit[*CompiledSegment]
+	refs     *Edit[*referrers]
+	reissued *Edit[struct{}]
+	touched  []*Compiled // old and new versions of changed flags
+	removed  []Tombstone // tombstones for the removals
+	changed  bool        // anything served has changed
 }
 
 // newSnapshotBuilder starts from the indexes of s. Each index is copied only when it is first edited.
@@ -134,6 +150,9 @@ func newSnapshotBuilder(s *Snapshot, c Changes) *snapshotBuilder {
 		flags:           s.flags,
 		segments:        s.segments,
 		referrers:       s.referrers,
+		reissued:        s.reissued,
+		filtered:        s.filtered,
+		withoutOwners:   s.withoutOwners || c.Origin != nil && c.Origin.WithoutOwners,
 		tombstones:      s.tombstones,
 		branch:          s.branch,
 		earlier:         s.newestOrder(),
@@ -162,6 +181,9 @@ func (st *snapshotBuilder) putFlag(f *Compiled) {
 	old, _, known := st.old.Flag(f.key)
 	// Records omit descriptive fields, so editing a description notifies no clients.
 	if known && bytes.Equal(old.record, f.record) {
+		if old.owner != f.owner {
+			st.putOwner(f)
+		}
 		return
 	}
 	st.editFlags().Put(f.key, f, st.changes.Revision)
@@ -179,6 +201,7 @@ func (st *snapshotBuilder) removeFlag(key string) {
 		return
 	}
 	st.addTombstone(Tombstone{Key: key})
+	st.forgetReissue(key)
 	st.trackChange(old, nil)
 }
 
@@ -210,6 +233,7 @@ func (st *snapshotBuilder) removeSegment(key string) {
 		return
 	}
 	st.addTombstone(Tombstone{Segment: true, Key: key})
+	st.forgetReissue(segmentReferrer(key))
 	st.next.segmentRevision = st.changes.Revision
 	st.updateReferrers(segmentReferrer(key), old.flagReferences(), nil)
 }
@@ -235,6 +259,9 @@ func (st *snapshotBuilder) done() *Snapshot {
 	if st.refs != nil {
 		st.next.referrers = st.refs.Done()
 	}
+	if st.reissued != nil {
+		st.next.reissued = st.reissued.Done()
+	}
 	st.next.tombstones = st.next.tombstones.with(st.removed, st.next.changedAt)
 	st.next.history = st.old.history.with(st.next.revision, st.next.changedAt)
 	// This must follow the edits, because it reads the new flags and referrers.
@@ -248,9 +275,9 @@ func (st *snapshotBuilder) done() *Snapshot {
 	return st.next
 }
 
-// originAhead reports whether any upstream scope revision is ahead of the local one.
+// originAhead reports whether any upstream revision is ahead of the local one, or the upstream has stopped sending owners.
 func (st *snapshotBuilder) originAhead() bool {
 	from := st.changes.Origin
 	return from != nil && (from.ScopeRevision > st.old.scopeRevision || from.ClientRevision > st.old.clientRevision ||
-		from.SegmentRevision > st.old.segmentRevision)
+		from.SegmentRevision > st.old.segmentRevision || st.next.revision > st.old.revision || st.next.withoutOwners != st.old.withoutOwners)
 }

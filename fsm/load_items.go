@@ -131,6 +131,12 @@ func (l *loader) storeItem(o *pendingItem) {
 	} else {
 		l.parts.Flags = append(l.parts.Flags, o.flag)
 		l.parts.FlagRevisions = append(l.parts.FlagRevisions, o.served)
+		if o.item.Revision > o.served { // only descriptive fields changed last, perhaps the owner
+			if l.parts.OwnerRevisions == nil {
+				l.parts.OwnerRevisions = map[string]uint64{}
+			}
+			l.parts.OwnerRevisions[o.item.Key] = o.item.Revision
+		}
 	}
 	l.env.declared.add(o.declared)
 	l.state.domain.add(o.domain)

@@ -18,7 +18,6 @@ import (
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/metrics"
 	"github.com/hoistflags/hoist/transport/ofrep"
-	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
@@ -117,13 +116,13 @@ func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, who auth.Ca
 	if who.May(auth.Procedures[evaluateProcedure], environment) != nil {
 		return false
 	}
-	place, err := p.server.places.Get(who.Scope(environment))
+	caller := who.View()
+	place, err := p.server.places.For(who.Scope(environment), caller.Filter)
 	if err != nil || p.server.places.Others[place.Scope] != nil {
 		return false
 	}
 	snapshot, at := p.server.places.Snapshot(place)
 	flag, revision, ok := snapshot.Flag(string(j.call.Key))
-	caller := source.View{Client: who.Client()}
 	if !ok || !caller.Sees(flag) {
 		return false
 	}

@@ -77,7 +77,7 @@ func (p *fastSubscriber) serve() error {
 	ctx, leave := p.server.auth.Streams.Guard(p.request.Context(), p.who.Token)
 	defer leave()
 	from := clients.Caller{Protocol: clients.Sync, Token: p.who.Record(), Address: p.request.RemoteAddr}
-	return streamError(ctx, p.server.sendFrames(ctx, p.who.Scope(p.follow.GetEnvironment()), from, &p.follow, p.send))
+	return streamError(ctx, p.server.sendFrames(ctx, p.who, from, &p.follow, p.send))
 }
 
 // begin authenticates the subscriber, reads its request and authorizes it.

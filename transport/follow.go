@@ -8,10 +8,13 @@ import (
 
 	"connectrpc.com/connect"
 
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 	"github.com/hoistflags/hoist/transport/stream"
@@ -38,18 +41,19 @@ func (s *Server) follow(ctx context.Context, r *hoistv1.FollowRequest, out *conn
 	}
 	r.ReportsUse = reportsUse(who, r)
 	from := clients.Caller{Protocol: clients.Sync, Token: who.Record(), Address: out.Conn().Peer().Addr}
-	return s.sendFrames(ctx, who.Scope(r.GetEnvironment()), from, r, func(f *stream.Frame, _ bool) error { return out.Send(f) })
+	return s.sendFrames(ctx, who, from, r, func(f *stream.Frame, _ bool) error { return out.Send(f) })
 }
 
 // sendFrames sends frames until the stream ends. It returns nil, an *fsm.Error or the context's error. If more is set, another frame
 // follows immediately, so send need not flush.
-func (s *Server) sendFrames(ctx context.Context, scope model.Scope, from clients.Caller, r *hoistv1.FollowRequest, send func(f *stream.Frame, more bool) error) error {
+func (s *Server) sendFrames(ctx context.Context, who auth.Caller, from clients.Caller, r *hoistv1.FollowRequest, send func(f *stream.Frame, more bool) error) error {
 	leave, err := s.streams.Open("follow", false)
 	if err != nil {
 		return err
 	}
 	defer leave()
-	cursor, err := s.openCursor(ctx, scope, r)
+	scope := who.Scope(r.GetEnvironment())
+	cursor, err := s.openCursor(ctx, who, r)
 	if err != nil {
 		return s.followError(err, scope)
 	}
@@ -82,7 +86,17 @@ func (s *Server) sendFrames(ctx context.Context, scope model.Scope, from clients
 }
 
 // openCursor starts reading the environment's stream at the subscriber's position.
-func (s *Server) openCursor(ctx context.Context, scope model.Scope, r *hoistv1.FollowRequest) (*stream.Cursor, error) {
+func (s *Server) openCursor(ctx context.Context, who auth.Caller, r *hoistv1.FollowRequest) (*stream.Cursor, error) {
+	scope := who.Scope(r.GetEnvironment())
+	var filtered *evaluator.Live
+	if filter := who.View().Filter; filter != nil {
+		p, err := s.places.For(scope, filter)
+		if err != nil {
+			return nil, err
+		}
+		filtered = p.Live
+	}
+	isEdge := who.Token != nil && who.Token.Record.Kind == model.TokenEdge
 	var last *stream.Change
 	if m := r.GetLastChange(); m != nil {
 		last = &stream.Change{Epoch: m.GetEpoch(), Revision: m.GetRevision(), ChangedAt: m.GetChangedAt()}
@@ -90,6 +104,8 @@ func (s *Server) openCursor(ctx context.Context, scope model.Scope, r *hoistv1.F
 	return s.hub.Follow(ctx, stream.Request{
 		Tenant: scope.Tenant, Environment: scope.Environment, Age: s.streams.Life(), Form: r.GetForm(), MemberEdits: r.GetMemberEdits(),
 		At: stream.Position{Epoch: r.GetEpoch(), Revision: r.GetRevision()}, LastChange: last, Poll: r.GetPoll(),
+		Filtered: filtered, SameToken: r.GetSameToken(), ScopedKeysExist: !isEdge && s.auth.Current().HasScopedServers(scope),
+		Owners: r.GetOwners() && who.May(auth.Right{Verb: fsm.VerbFollowTokens}, scope.Environment) == nil, HasOwners: r.GetHasOwners(),
 	})
 }
 

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 
+	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
@@ -105,7 +107,7 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 	if batch != nil && (batch.GetId().GetSession() == "" || batch.GetId().GetSequence() == 0) {
 		return nil, rest.Malformed("usage.id", "a batch needs a session and a sequence of at least 1, so that its retries count once")
 	}
-	p, err := u.places.Get(who.Scope(r.GetEnvironment()))
+	p, err := u.places.For(who.Scope(r.GetEnvironment()), who.View().Filter)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +116,9 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 		if err := source.AwaitRevision(ctx, u.places.Source, p.Scope, r.GetStatus().GetRevision(), source.MinRevisionWait); err != nil {
 			return nil, err
 		}
+	}
+	if p.Filtered() {
+		countAsUnknown(p.Live.Snapshot(), batch)
 	}
 	known := markDayOfUse(p, r)
 	if batch == nil && r.GetStatus() == nil && (len(known) > 0 || r.GetWhole()) { // a subscriber of an earlier release
@@ -132,6 +137,21 @@ func (u *usageReporter) receive(ctx context.Context, r *hoistv1.ReportUseRequest
 		p.People.AddReported(batch, who.Client())
 	}
 	return &hoistv1.ReportUseResponse{Accepted: true}, nil
+}
+
+// countAsUnknown turns the counts of flags that s lacks into counts of unknown keys, so that a scoped token cannot add usage to a flag
+// outside its scope.
+func countAsUnknown(s *evaluator.Snapshot, batch *hoistv1.UsageBatch) {
+	for _, part := range batch.GetApplications() {
+		part.Counts = slices.DeleteFunc(part.GetCounts(), func(c *hoistv1.VariantCount) bool {
+			_, _, known := s.Flag(c.GetFlag())
+			unknown := !known && evaluator.ValidKey(c.GetFlag()) // an edge reports bulk reads under a name that is not a key
+			if unknown {
+				part.UnknownKeys = append(part.UnknownKeys, &hoistv1.UnknownKeyCount{Key: c.GetFlag(), Count: c.GetCount()})
+			}
+			return unknown
+		})
+	}
 }
 
 // markDayOfUse marks the reported keys for the log, and returns those that are flags. It skips unknown keys: the subscriber may be stale,

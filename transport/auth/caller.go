@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // Request headers that identify the actor and scope. The names are in canonical form, so they can index an http.Header directly.
@@ -136,6 +137,14 @@ func (g *Authenticator) CallerFrom(ctx context.Context) (Caller, error) {
 
 // Client reports whether the caller is restricted to the results of client-visible flags.
 func (c Caller) Client() bool { return c.Token != nil && c.Token.Client }
+
+// View returns which flags and result details the caller may see.
+func (c Caller) View() source.View {
+	if c.Token == nil {
+		return source.View{}
+	}
+	return source.View{Client: c.Token.Client, Trial: c.Person(), Filter: c.Token.Filter}
+}
 
 // Person reports whether the caller is an operator rather than an application. An operator's evaluations count neither as flag usage nor as
 // exposures. It returns false if authentication is disabled.

@@ -22,6 +22,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/sealed"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 const (
@@ -230,11 +231,11 @@ func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse) error {
 	if held := k.held.Load(); m.GetEpoch() == held.epoch && m.GetRevision() > 0 && m.GetRevision() < held.revision {
 		return fmt.Errorf("the upstream's tokens (revision %d) are older than this edge's (revision %d)", m.GetRevision(), held.revision)
 	}
-	if m.GetOpen() && len(m.GetTokens()) == 0 {
+	if m.GetOpen() && len(m.GetTokens())+len(m.GetScopedTokens()) == 0 {
 		k.cfg.Logger.Warn("the upstream has authentication disabled and no tokens, so this edge rejects all clients; start this edge with --insecure-no-auth too, or the upstream without it")
 	}
 	var tokens []*fsm.Token
-	for _, record := range m.GetTokens() {
+	for _, record := range slices.Concat(m.GetTokens(), m.GetScopedTokens()) {
 		t := &fsm.Token{}
 		if err := json.Unmarshal(record, t); err != nil { // skip a token of a newer kind, so that revocations of other tokens still apply
 			k.cfg.Logger.Warn("a token requires a newer release and is rejected by this edge", slog.Any("error", err))
@@ -264,13 +265,26 @@ func (k *Keyring) replace(next keyringState) {
 	close(old.replaced)
 }
 
+// cachedToken is a token in the cache file. The digest of a scoped SDK key is in ScopedDigest. After a downgrade, an earlier release would
+// ignore the scope; it finds no digest instead, and rejects the token.
+type cachedToken struct {
+	fsm.Token
+	ScopedDigest string `json:"scopedDigest,omitempty"`
+}
+
 // save writes the token hashes to the cache file. A failure is only logged: the edge keeps serving, but could not authenticate clients
 // after a restart without its upstream.
 func (k *Keyring) save(tokens []*fsm.Token) {
 	if k.cfg.CacheFile == "" {
 		return
 	}
-	sorted := slices.SortedFunc(slices.Values(tokens), func(a, b *fsm.Token) int { return cmp.Compare(a.ID, b.ID) })
+	sorted := make([]cachedToken, len(tokens))
+	for i, t := range tokens {
+		if sorted[i].Token = *t; source.NewFilter(&t.Grant) != nil {
+			sorted[i].Digest, sorted[i].ScopedDigest = "", t.Digest
+		}
+	}
+	slices.SortFunc(sorted, func(a, b cachedToken) int { return cmp.Compare(a.ID, b.ID) })
 	data, err := json.Marshal(sorted, json.Deterministic(true), jsontext.Multiline(true))
 	if err == nil {
 		err = sealed.Write(k.cfg.CacheFile, func(w io.Writer) error { _, err := w.Write(data); return err })
@@ -289,13 +303,18 @@ func (k *Keyring) restore() {
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	var tokens []*fsm.Token
+	var cached []cachedToken
 	if err == nil {
-		err = json.Unmarshal(data, &tokens)
+		err = json.Unmarshal(data, &cached)
 	}
 	if err != nil {
 		k.cfg.Logger.Error("cannot read the token cache; fetching the tokens from the upstream", slog.Any("error", err))
 		return
+	}
+	tokens := make([]*fsm.Token, len(cached))
+	for i, t := range cached {
+		t.Digest = cmp.Or(t.ScopedDigest, t.Digest)
+		tokens[i] = &t.Token
 	}
 	k.replace(keyringState{tokens: tokens})
 }

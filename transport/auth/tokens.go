@@ -43,6 +43,8 @@ type Authenticator struct {
 
 // TokenSet is every token at one version. It is immutable.
 type TokenSet struct {
+	scopedServers map[model.Scope]bool // see HasScopedServers
+
 	epoch    string
 	revision uint64
 	ByID     map[string]*Token
@@ -51,6 +53,11 @@ type TokenSet struct {
 
 // Unread reports whether no tokens have been loaded yet.
 func (b *TokenSet) Unread() bool { return b.epoch == "" && b.revision == 0 }
+
+// HasScopedServers reports whether an environment has a scoped server token, even one that has ended.
+func (b *TokenSet) HasScopedServers(environment model.Scope) bool {
+	return b.scopedServers[environment]
+}
 
 // NoTokensYet returns the NOT_READY error for requests that arrive before tokens are loaded. Clients retry after it, whereas they give up
 // after an authentication error.
@@ -65,6 +72,7 @@ type Token struct {
 	Digest [32]byte        // SHA-256 of the token string
 	Scope  model.Scope     // the token's only environment; empty if it has several
 	Client bool            // restricted to the results of client-visible flags
+	Filter *source.Filter  // the scope of a server or client token; nil: all flags
 	Rate   *limit.Rate     // nil: no limit
 	Pages  map[string]bool // allowed browser origins
 
@@ -109,7 +117,8 @@ func (g *Authenticator) rebuild() *TokenSet {
 	if old.epoch == epoch && old.revision == revision && old.ByID != nil {
 		return old
 	}
-	next := &TokenSet{epoch: epoch, revision: revision, ByID: make(map[string]*Token, len(all)), Origins: map[string]bool{}}
+	next := &TokenSet{epoch: epoch, revision: revision, ByID: make(map[string]*Token, len(all)), Origins: map[string]bool{},
+		scopedServers: map[model.Scope]bool{}}
 	for _, t := range all {
 		p := old.ByID[t.ID]
 		// Comparing pointers is enough: a token that changes gets a new *fsm.Token.
@@ -117,6 +126,9 @@ func (g *Authenticator) rebuild() *TokenSet {
 			p = newToken(t, p)
 		}
 		next.ByID[t.ID] = p
+		if p.Filter != nil && t.Kind == model.TokenServer {
+			next.scopedServers[p.Scope] = true
+		}
 		if t.RevokedAt == 0 {
 			maps.Copy(next.Origins, p.Pages)
 		}
@@ -128,7 +140,7 @@ func (g *Authenticator) rebuild() *TokenSet {
 // newToken precomputes a Token from its record. It reuses the previous version's rate limiter, so that editing a token does not reset its
 // allowance.
 func newToken(t *fsm.Token, before *Token) *Token {
-	p := &Token{Record: t, Client: t.Kind == model.TokenClient, Pages: make(map[string]bool, len(t.Origins))}
+	p := &Token{Record: t, Client: t.Kind == model.TokenClient, Filter: source.NewFilter(&t.Grant), Pages: make(map[string]bool, len(t.Origins))}
 	for _, origin := range t.Origins {
 		p.Pages[origin] = true
 	}

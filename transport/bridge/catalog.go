@@ -90,6 +90,9 @@ func (c *Catalog) Of(p *source.Place) (*Document, error) {
 	held.Lock()
 	defer held.Unlock()
 	old, s := held.document, p.Live.Snapshot()
+	if s.Epoch() == "" {
+		return nil, p.NotReady()
+	}
 	if old.Snapshot == s {
 		return old, nil
 	}
@@ -112,7 +115,9 @@ func (c *Catalog) Of(p *source.Place) (*Document, error) {
 		return nil, err
 	}
 	next.Text, next.ETag = string(text), fmt.Sprintf(`"%.16x"`, sha256.Sum256(text))
-	c.cfg.LeftOut.WithLabelValues(p.Scope.Tenant, p.Scope.Environment, c.protocol.Name).Set(float64(len(leftOut)))
+	if !p.Filtered() { // the gauge describes the whole environment
+		c.cfg.LeftOut.WithLabelValues(p.Scope.Tenant, p.Scope.Environment, c.protocol.Name).Set(float64(len(leftOut)))
+	}
 	held.document = next
 	return next, nil
 }

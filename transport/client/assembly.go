@@ -61,6 +61,7 @@ func (a *assembly) addSnapshotPart(p *hoistv1.SnapshotPart) error {
 	parts := evaluator.Parts{
 		Epoch: p.GetEpoch(), Revision: p.GetRevision(), ChangedAt: p.GetChangedAt(), Floor: p.GetRevision(),
 		ScopeRevision: p.GetScopeRevision(), ClientRevision: p.GetClientRevision(), SegmentRevision: p.GetSegmentRevision(),
+		WithoutOwners: !p.GetOwners(),
 	}
 	parts.Branch = a.snapshot.Branch()
 	if a.reset || a.unverified && (parts.Revision != a.snapshot.Revision() || parts.ChangedAt != a.snapshot.ChangedAt()) {
@@ -125,6 +126,9 @@ func (a *assembly) applyProgress(p *hoistv1.Progress) error {
 	if p.GetEpoch() != a.epoch {
 		return &gapError{own: a.revision, to: p.GetRevision()}
 	}
+	if a.snapshot.HasOwners() && !p.GetOwners() { // such an upstream passes a change of an owner with a mark alone
+		a.snapshot = a.snapshot.With(evaluator.Changes{Origin: &evaluator.Origin{WithoutOwners: true}})
+	}
 	a.revision = max(a.revision, p.GetRevision())
 	return nil
 }
@@ -132,6 +136,17 @@ func (a *assembly) applyProgress(p *hoistv1.Progress) error {
 // applyDifference applies each record at the revision of its own change, so that watch results and event positions match the server's. The
 // intermediate snapshots are never published.
 func applyDifference(s *evaluator.Snapshot, d *hoistv1.Difference, changes decodedRecords) *evaluator.Snapshot {
+	// A record does not tell when its owner changed, so that counts as happening at the end.
+	var owners []*evaluator.Compiled
+	if d.GetOwners() {
+		changes.flags = slices.DeleteFunc(slices.Clone(changes.flags), func(f revised[*evaluator.Compiled]) bool {
+			if f.revision < d.GetTo() {
+				owners = append(owners, f.item)
+			}
+			have, revision, ok := s.Flag(f.item.Key())
+			return ok && revision == f.revision && bytes.Equal(have.Record(), f.item.Record())
+		})
+	}
 	steps := []uint64{d.GetTo()} // removals are applied at this revision
 	for _, f := range changes.flags {
 		steps = append(steps, f.revision)
@@ -148,8 +163,10 @@ func applyDifference(s *evaluator.Snapshot, d *hoistv1.Difference, changes decod
 			Flags: itemsAtRevision(changes.flags, at), Segments: itemsAtRevision(changes.segments, at), Members: itemsAtRevision(changes.members, at)}
 		if at == d.GetTo() {
 			c.RemovedFlags, c.RemovedSegments = splitRemovals(d.GetRemovals())
+			c.Owners = owners
 			c.Origin = &evaluator.Origin{
 				ScopeRevision: d.GetScopeRevision(), ClientRevision: d.GetClientRevision(), SegmentRevision: d.GetSegmentRevision(),
+				WithoutOwners: !d.GetOwners(),
 			}
 		}
 		// Two steps are needed because a snapshot ignores a put that leaves a record unchanged.

@@ -71,6 +71,10 @@ type cacheHeader struct {
 	Form        int                   `json:"form,omitempty"` // newest definition format that the writer supported; absent in the first release
 	Unread      []string              `json:"unread,omitempty"`
 	Tombstones  []evaluator.Tombstone `json:"tombstones,omitempty"`
+
+	HasOwners      bool              `json:"hasOwners,omitempty"`
+	Owners         map[string]string `json:"owners,omitempty"` // by flag key
+	OwnerRevisions map[string]uint64 `json:"ownerRevisions,omitempty"`
 }
 
 // cacheState is the content of a cache file.
@@ -196,10 +200,17 @@ func (c *cache) holdsNewerThan(k cacheState) bool {
 // their counts.
 func (c *cache) write(to io.Writer, k cacheState) error {
 	p := k.snapshot.Parts()
+	owners := map[string]string{}
+	for _, f := range p.Flags {
+		if f.Owner() != "" {
+			owners[f.Key()] = f.Owner()
+		}
+	}
 	head, err := json.Marshal(cacheHeader{
 		Tenant: c.tenant, Environment: c.environment, Token: c.token, Position: k.position, Snapshot: p.Revision, ChangedAt: p.ChangedAt,
 		Scope: p.ScopeRevision, Client: p.ClientRevision, Segment: p.SegmentRevision, Floor: p.Floor,
 		Flags: len(p.Flags), Segments: len(p.Segments), Tombstones: p.Tombstones, Form: evaluator.NewestForm, Unread: k.unread,
+		HasOwners: !p.WithoutOwners, Owners: owners, OwnerRevisions: p.OwnerRevisions,
 	})
 	if err != nil {
 		return err
@@ -265,9 +276,12 @@ func (c *cache) decode(data []byte) (cacheState, error) {
 	}
 	p := evaluator.Parts{
 		Epoch: h.Position.Epoch, Revision: h.Snapshot, ChangedAt: h.ChangedAt, SegmentRevision: h.Segment, ScopeRevision: h.Scope,
-		ClientRevision: h.Client, Floor: h.Floor, Tombstones: h.Tombstones,
+		ClientRevision: h.Client, Floor: h.Floor, Tombstones: h.Tombstones, WithoutOwners: !h.HasOwners, OwnerRevisions: h.OwnerRevisions,
 	}
-	if p.Flags, p.FlagRevisions, rest, err = readRecords(rest, h.Flags, decodeFlag); err != nil {
+	decodeWithOwner := func(body []byte) (*evaluator.Compiled, error) {
+		return decodeOwnedFlag(body, func(key string) string { return h.Owners[key] })
+	}
+	if p.Flags, p.FlagRevisions, rest, err = readRecords(rest, h.Flags, decodeWithOwner); err != nil {
 		return cacheState{}, err
 	}
 	if p.Segments, p.SegmentRevisions, _, err = readRecords(rest, h.Segments, decodeSegment); err != nil {

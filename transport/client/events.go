@@ -149,7 +149,7 @@ func changedFlags(before, after *evaluator.Snapshot) []string {
 	var out []string
 	other := !after.SameHistory(before)
 	for _, f := range after.Flags() {
-		if other || after.ClosureRevision(f.Key()) > before.Revision() {
+		if _, _, known := before.Flag(f.Key()); other || !known || after.ClosureRevision(f.Key()) > before.Revision() {
 			out = append(out, f.Key())
 		}
 	}

@@ -71,7 +71,7 @@ func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
 	}
 	request := &hoistv1.FollowRequest{
 		Epoch: a.epoch, Revision: at.Revision, ReportsUse: r.use != nil, Form: evaluator.NewestForm, MemberEdits: true, Client: r.reports.Client(),
-		Poll: r.polling.active,
+		Poll: r.polling.active, Owners: true, HasOwners: s.HasOwners(), SameToken: r.sameToken,
 	}
 	if at.Epoch != "" {
 		request.LastChange = &hoistv1.LastChange{Epoch: at.Epoch, Revision: s.Revision(), ChangedAt: s.ChangedAt()}
@@ -250,6 +250,7 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))
 	}
 	if mark {
+		r.sameToken = true
 		r.confirmed.Store(covered)
 	}
 	r.setStatus(Status{Position: Position{Epoch: a.epoch, Revision: a.revision, KnownAt: known}, Connected: true})

@@ -42,7 +42,7 @@ func decodeRecords(records []*hoistv1.Record) (d decodedRecords, err error) {
 func (d *decodedRecords) add(r *hoistv1.Record, body []byte) bool {
 	switch r.GetKind() {
 	case hoistv1.RecordKind_RECORD_KIND_FLAG:
-		compiled, err := decodeFlag(body)
+		compiled, err := decodeOwnedFlag(body, func(string) string { return r.GetOwner() })
 		if err == nil {
 			d.flags = append(d.flags, revised[*evaluator.Compiled]{compiled, r.GetRevision()})
 		}
@@ -116,10 +116,16 @@ func (d *decodedRecords) stillUnread(before []string, removals []*hoistv1.Remova
 }
 
 func decodeFlag(body []byte) (*evaluator.Compiled, error) {
+	return decodeOwnedFlag(body, func(string) string { return "" })
+}
+
+// decodeOwnedFlag compiles a record. Records have no owner, so ownerOf returns it for the flag's key.
+func decodeOwnedFlag(body []byte, ownerOf func(key string) string) (*evaluator.Compiled, error) {
 	f, err := evaluator.DecodeFlag(body)
 	if err != nil {
 		return nil, err
 	}
+	f.Owner = ownerOf(f.Key)
 	return evaluator.Compile(f)
 }
 

@@ -63,6 +63,7 @@ type Replica struct {
 
 	// Owned by the stream goroutine.
 	needsSnapshot bool // the next stream must start with a snapshot
+	sameToken     bool // a server has confirmed the served flags for this token
 	polling       polling
 	warnedOf      connect.Code // the last rejection that was logged as a warning during this outage
 

@@ -57,7 +57,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.Fail(w, r, apierror.From(err))
 		return
 	}
-	place, err := h.Places.Get(scope)
+	view := who.View()
+	place, err := h.Places.For(scope, view.Filter)
 	if err != nil {
 		h.Fail(w, r, apierror.From(err))
 		return
@@ -66,7 +67,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	snapshot := place.Live.Snapshot()
 	flag, revision, found := snapshot.Flag(key)
 	// The visitor can set any header, so only the token names the application.
-	view, application := source.View{Client: who.Client()}, usage.ApplicationOf(who.Record(), nil)
+	application := usage.ApplicationOf(who.Record(), nil)
 	result := evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: evaluator.ErrorFlagNotFound}
 	if found && view.Sees(flag) {
 		result = snapshot.EvaluateCompiled(flag, about)

@@ -35,7 +35,7 @@ func (o *Handler) serveBulk(w http.ResponseWriter, r *http.Request, v caller) {
 			return
 		}
 	}
-	p, err := o.awaitEnvironment(r, scope)
+	p, err := o.awaitEnvironment(r, v)
 	if err != nil {
 		o.unavailable(w, scope, "", err)
 		return
@@ -80,7 +80,8 @@ func (o *Handler) awaitEvent(r *http.Request, scope model.Scope) error {
 // tagVersion is hashed into every ETag. Increment it when the body format changes.
 const tagVersion = 3
 
-// computeETag hashes all inputs of the bulk response, without evaluating any flag. Equal ETags imply equal bodies.
+// computeETag hashes all inputs of the bulk response, without evaluating any flag. Equal ETags imply equal bodies, apart from
+// the overall revision that a scoped token gets.
 func (o *Handler) computeETag(j *job, token streamToken, version *contentVersion) string {
 	b := append(j.scratch[:0], tagVersion)
 	b = appendSized(b, version.id)
@@ -127,6 +128,9 @@ func (o *Handler) appendBulk(j *job, p *source.Place, s *evaluator.Snapshot, v c
 // appendBulkEnd appends everything after the last flag. unavailable names the edge's sources that failed.
 func (o *Handler) appendBulkEnd(dst []byte, p *source.Place, s *evaluator.Snapshot, v caller, token streamToken, unavailable string) []byte {
 	revision := s.ScopeRevision(v.Client)
+	if p.Filtered() { // its scope revisions differ between servers
+		revision = s.Revision()
+	}
 	dst = append(dst, `],"metadata":{"hoist.revision":`...)
 	dst = strconv.AppendUint(dst, revision, 10)
 	if unavailable != "" {

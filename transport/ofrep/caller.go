@@ -57,7 +57,7 @@ func (o *Handler) authenticate(w http.ResponseWriter, r *http.Request, key strin
 			return caller{}, false
 		}
 	}
-	return caller{scope: p.Scope, pass: p, View: source.View{Client: p.Client}}, true
+	return caller{scope: p.Scope, pass: p, View: auth.Caller{Token: p}.View()}, true
 }
 
 // application returns the application under which the caller's evaluations are counted.

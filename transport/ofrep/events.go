@@ -73,7 +73,7 @@ func (o *Handler) admitListener(ctx context.Context, query url.Values) (l listen
 		return l, err
 	}
 	l.pass, l.client = pass, token.client()
-	if l.place, err = o.Places.Get(token.scope); err != nil {
+	if l.place, err = o.Places.For(token.scope, auth.Caller{Token: pass}.View().Filter); err != nil {
 		return l, err
 	}
 	l.leave, err = o.Streams.Open("sse", l.client)

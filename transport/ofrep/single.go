@@ -29,7 +29,7 @@ func (o *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller, 
 		o.serveFederatedSingle(other, w, r, v, key, j)
 		return
 	}
-	p, err := o.awaitEnvironment(r, scope)
+	p, err := o.awaitEnvironment(r, v)
 	if err != nil {
 		o.unavailable(w, scope, key, err)
 		return
@@ -77,14 +77,14 @@ func (o *Handler) rejectRequest(w http.ResponseWriter, scope model.Scope, key st
 	o.fail(w, scope, known.status, key, known.code, known.detail)
 }
 
-// awaitEnvironment waits for the request's minimum revision and returns its environment.
-func (o *Handler) awaitEnvironment(r *http.Request, scope model.Scope) (*source.Place, error) {
+// awaitEnvironment waits for the request's minimum revision and returns the caller's part of its environment.
+func (o *Handler) awaitEnvironment(r *http.Request, v caller) (*source.Place, error) {
 	if demanded := r.Header["Hoist-Min-Revision"]; len(demanded) > 0 {
-		if err := o.awaitMinRevision(r, scope, demanded[0]); err != nil {
+		if err := o.awaitMinRevision(r, v.scope, demanded[0]); err != nil {
 			return nil, err
 		}
 	}
-	return o.Places.Get(scope)
+	return o.Places.For(v.scope, v.Filter)
 }
 
 func (o *Handler) awaitMinRevision(r *http.Request, scope model.Scope, demanded string) error {

@@ -52,7 +52,11 @@ func versionOf(p *source.Place, s *evaluator.Snapshot, client bool) *contentVers
 		return v
 	}
 	v := &contentVersion{epoch: s.Epoch(), branch: s.Branch(), revision: s.ScopeRevision(client)}
-	v.id = v.position() + "-" + cache.digest(s, source.View{Client: client})
+	digest, newest := cache.digest(s, source.View{Client: client})
+	if !p.Filtered() { // the scope revision of a filtered snapshot depends on when this server read it
+		newest = v.revision
+	}
+	v.id = v.epoch + "." + strconv.FormatUint(newest, 10) + "-" + digest
 	cache.newest.Store(v)
 	return v
 }
@@ -64,8 +68,8 @@ func (v *contentVersion) position() string { return v.epoch + "." + strconv.Form
 func epochOf(id string) string { return id[:max(strings.LastIndexByte(id, '.'), 0)] }
 
 // digest hashes the visible flags and everything that they refer to. None of that changes without the scope revision. Segments can
-// be large, so their hashes are kept for the next call.
-func (c *versionCache) digest(s *evaluator.Snapshot, view source.View) string {
+// be large, so their hashes are kept for the next call. newest is the latest revision of a visible flag.
+func (c *versionCache) digest(s *evaluator.Snapshot, view source.View) (digest string, newest uint64) {
 	h := sha256.New()
 	segments := map[*evaluator.CompiledSegment][sha256.Size]byte{}
 	referred := map[*evaluator.Compiled]bool{}
@@ -94,10 +98,12 @@ func (c *versionCache) digest(s *evaluator.Snapshot, view source.View) string {
 	}
 	for _, flag := range s.Flags() {
 		if view.Sees(flag) {
+			_, revision, _ := s.Flag(flag.Key())
+			newest = max(newest, revision)
 			h.Write(flag.Record())
 			follow(flag.References())
 		}
 	}
 	c.segments = segments
-	return hex.EncodeToString(h.Sum(nil)[:8])
+	return hex.EncodeToString(h.Sum(nil)[:8]), newest
 }

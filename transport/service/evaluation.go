@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/clients"
@@ -44,7 +45,7 @@ func (s EvaluationService) prepareEvaluation(ctx context.Context, environment st
 	if err != nil {
 		return evaluationInput{}, err
 	}
-	out := evaluationInput{View: source.View{Client: who.Client(), Trial: who.Person()}}
+	out := evaluationInput{View: who.View()}
 	out.application = applicationOf(ctx, who)
 	if err := who.Meter(); err != nil {
 		return evaluationInput{}, err
@@ -57,7 +58,7 @@ func (s EvaluationService) prepareEvaluation(ctx context.Context, environment st
 		return evaluationInput{}, err
 	}
 	out.others = s.Places.Others[scope]
-	if out.place, err = s.Places.Get(scope); err == nil && !out.Trial {
+	if out.place, err = s.Places.For(scope, out.Filter); err == nil && !out.Trial {
 		out.place.Clients.Evaluated(clients.Connect, who.Record())
 	}
 	return out, err
@@ -175,6 +176,10 @@ func (s EvaluationService) Explain(ctx context.Context, r *hoistv1.ExplainReques
 		return nil, other.Refusal("explain", r.GetKey())
 	}
 	if r.GetAt() != 0 {
+		if who.Filter != nil { // the flag or its dependencies may have been outside the scope then
+			return nil, &model.Error{Kind: model.KindDenied, Op: "explain", Target: "at",
+				Detail: "a scoped server token cannot read earlier revisions; omit at, or use an admin token"}
+		}
 		if snapshot, err = s.Places.Source.Past(who.place.Scope, r.GetKey(), r.GetAt()); err != nil {
 			return nil, err
 		}

@@ -57,10 +57,11 @@ func (s EventService) record(ctx context.Context, who auth.Caller, scope model.S
 	if err := validateTimestamps(r); err != nil {
 		return nil, err
 	}
-	if !who.Client() {
+	view := who.View()
+	if !view.Client && view.Filter == nil {
 		return s.Events.Record(ctx, scope, r)
 	}
-	hidden, err := s.dropHiddenExposures(scope, r)
+	hidden, err := s.dropHiddenExposures(view, scope, r)
 	if err != nil {
 		return nil, err
 	}
@@ -74,17 +75,17 @@ func (s EventService) record(ctx context.Context, who auth.Caller, scope model.S
 	return redactForClient(out), nil
 }
 
-// dropHiddenExposures removes the exposures of flags that a client token cannot see. Such a token is public, so it must not affect their
+// dropHiddenExposures removes the exposures of flags that a client token or a scoped token cannot see, so that it cannot affect their
 // experiments.
-func (s EventService) dropHiddenExposures(scope model.Scope, r *hoistv1.RecordEventsRequest) (hidden int, err error) {
-	place, err := s.Places.Get(scope)
+func (s EventService) dropHiddenExposures(view source.View, scope model.Scope, r *hoistv1.RecordEventsRequest) (hidden int, err error) {
+	place, err := s.Places.For(scope, view.Filter)
 	if err != nil {
 		return 0, err
 	}
 	snapshot, all := place.Live.Snapshot(), len(r.GetExposures())
 	r.Exposures = slices.DeleteFunc(r.GetExposures(), func(e *hoistv1.ExposureEvent) bool {
 		flag, _, found := snapshot.Flag(e.GetFlag())
-		return !found || !source.View{Client: true}.Sees(flag)
+		return !found || view.Client && !view.Sees(flag)
 	})
 	return all - len(r.GetExposures()), nil
 }
@@ -108,7 +109,7 @@ func validateTimestamps(r *hoistv1.RecordEventsRequest) error {
 	return nil
 }
 
-// redactForClient merges the results that would reveal to a client token which flags, variants, experiments or metrics exist.
+// redactForClient merges the results that would reveal to a client or scoped token which flags, variants, experiments or metrics exist.
 func redactForClient(all *hoistv1.RecordEventsResponse) *hoistv1.RecordEventsResponse {
 	out := &hoistv1.RecordEventsResponse{}
 	var hidden *hoistv1.EventResult

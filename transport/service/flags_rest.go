@@ -94,7 +94,7 @@ func (c collection) evaluate(_ context.Context, r *rest.Call) (*rest.Reply, erro
 	if err := evaluator.ParseContext(raw, &subject); err != nil {
 		return nil, err
 	}
-	p, err := c.places.Get(r.Scope)
+	p, err := c.places.For(r.Scope, r.Caller.View().Filter)
 	if err != nil {
 		return nil, err
 	}

@@ -113,7 +113,11 @@ func (s TokenFeed) tokensMessage(who auth.Caller, environments []string, b *auth
 		return m
 	}
 	for _, p := range b.ByID {
-		if t := p.Record; t.RevokedAt == 0 && t.Kind != model.TokenTrigger && (t.Everywhere || t.Tenant == who.Tenant) && coversAny(t, environments) {
+		switch t := p.Record; {
+		case t.Kind == model.TokenTrigger || !t.Everywhere && t.Tenant != who.Tenant || !coversAny(t, environments):
+		case p.Filter != nil && (t.RevokedAt == 0 || t.Kind == model.TokenServer):
+			m.ScopedTokens = append(m.ScopedTokens, tokenRecord(t))
+		case t.RevokedAt == 0:
 			m.Tokens = append(m.Tokens, tokenRecord(t))
 		}
 	}
@@ -129,7 +133,7 @@ func coversAny(t *fsm.Token, environments []string) bool {
 	return false
 }
 
-// tokenRecord encodes the fields of a token that an edge needs. It omits the creator, groups, sessions and SSO identity, and the name
+// tokenRecord encodes the fields of a token that an edge needs. It omits the creator, the revoker, groups, sessions and SSO identity, and the name
 // of an operator's token. Other names identify applications in usage counts.
 func tokenRecord(t *fsm.Token) []byte {
 	short := *t
@@ -137,6 +141,7 @@ func tokenRecord(t *fsm.Token) []byte {
 	if t.Kind == model.TokenAdmin || t.Kind == model.TokenBreakGlass {
 		short.Name = ""
 	}
+	short.RevokedBy, short.Reason = model.Actor{}, ""
 	short.Issuer, short.Subject, short.Roles, short.ScopedRoles = "", "", nil, nil
 	record, err := json.Marshal(&short, json.Deterministic(true))
 	if err != nil {

@@ -66,6 +66,9 @@ func (s EvaluationService) Watch(ctx context.Context, r *hoistv1.WatchRequest, o
 	idle := time.Now()
 	for {
 		snapshot, at := s.Places.Snapshot(who.place)
+		if snapshot.Epoch() == "" {
+			return who.place.NotReady()
+		}
 		m := w.diff(snapshot)
 		if now := time.Now(); !isEmptyUpdate(m) || !now.Before(idle) {
 			m.Position = positionMessage(at)

@@ -45,6 +45,9 @@ type Other struct {
 
 // Evaluate evaluates one flag. The error is NOT_READY and names the source.
 func (o *Other) Evaluate(ctx context.Context, v View, key string, c *evaluator.Context) (Answer, error) {
+	if !v.Filter.selectsFederated(key) {
+		return NotFound(key), nil
+	}
 	a, err := o.Provider.Evaluate(ctx, v, key, c)
 	if err != nil {
 		return Answer{}, o.unavailable(err)
@@ -133,7 +136,7 @@ func (o *Others) EvaluateAll(ctx context.Context, v View, c *evaluator.Context) 
 			unavailable = append(unavailable, other.Name)
 		}
 		for _, a := range got[i] {
-			if o.Of(a.Key) != other {
+			if o.Of(a.Key) != other || !v.Filter.selectsFederated(a.Key) {
 				continue
 			}
 			if errs[i] != nil {

@@ -26,6 +26,9 @@ type Place struct {
 	Counts  [metrics.APIs]metrics.Counters
 	Cohort  *metrics.Cohorts // counts what rollouts serve
 	Cache   sync.Map         // per-handler data derived from the flags; freed with the environment
+
+	isFiltered bool // Live holds only the flags of a scope; see Places.For
+	filtered   filteredPlaces
 }
 
 // Count records one evaluation of a flag in the metrics.
@@ -180,7 +183,8 @@ func (s *Places) Exposed(p *Place, flag string, r *evaluator.Result, c *evaluato
 	}
 }
 
-// Get returns an environment's Place, or an error if the environment is missing or not ready.
+// Get returns the Place with all flags of an environment, or an error if the environment is missing or not ready. Handlers that serve
+// server or client tokens must use For.
 func (s *Places) Get(scope model.Scope) (*Place, error) {
 	p := s.Find(scope)
 	if p == nil || p.Live.Snapshot().Epoch() == "" {

@@ -11,6 +11,8 @@ import (
 type View struct {
 	Client bool // only client-visible flags, without details of their rules
 	Trial  bool // an operator is trying flags, so evaluations count neither as usage nor as exposures
+	// Filter is the scope of an SDK key. Pass it to Places.For: Sees does not check it.
+	Filter *Filter
 }
 
 // Sees reports whether flag is visible to the caller.

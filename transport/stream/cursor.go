@@ -20,6 +20,7 @@ type Cursor struct {
 	pending        []*Frame  // delivered before the cursor advances
 	own            uint64    // the subscriber's revision after all delivered frames
 	history        historyID // history of the subscriber's state; zero if it has none
+	hasOwners      bool      // the subscriber's state has the current owners of flags
 	needsCatchUp   bool      // after pending, catch up from the snapshot's revision
 	needsFirstMark bool      // the first catch-up ends with a progress mark
 	leaving        bool      // the pending frame is the last one
@@ -115,7 +116,7 @@ func (c *Cursor) step(ctx context.Context) error {
 		return c.leaveHistory(next.history)
 	case next.confirm > 0:
 		c.queueConfirm(next)
-	case next.from > c.own: // a gap
+	case next.from > c.own, next.owners != c.hasOwners: // a gap, or an edge has gained or lost the owners
 		return c.catchUp(ctx)
 	case next.to > c.own, next.mark && next.to == c.own:
 		c.pending = next.frames
@@ -177,14 +178,14 @@ func (c *Cursor) catchUp(ctx context.Context) error {
 	if holds && c.history != historyOf(now) {
 		return c.leaveHistory(historyOf(now))
 	}
-	if holds {
+	if holds && (c.hasOwners || !f.sendsOwners(now)) {
 		// Prefer a difference, if one is available and not larger than the snapshot.
 		frames, ok, err := f.since(now, c.own, given)
 		if err != nil {
 			return err
 		}
 		if ok {
-			c.pending = frames
+			c.pending, c.hasOwners = frames, f.sendsOwners(now)
 			return c.queueFirstMark(applied)
 		}
 	}
@@ -195,7 +196,7 @@ func (c *Cursor) catchUp(ctx context.Context) error {
 	if holds && c.history != historyOf(b.snapshot) {
 		return c.leaveHistory(historyOf(b.snapshot))
 	}
-	c.history, c.own = historyOf(b.snapshot), b.snapshot.Revision()
+	c.history, c.own, c.hasOwners = historyOf(b.snapshot), b.snapshot.Revision(), f.sendsOwners(b.snapshot)
 	c.pending, c.needsCatchUp = b.frames, true
 	return nil
 }
@@ -206,7 +207,7 @@ func (c *Cursor) queueFirstMark(revision uint64) error {
 		return nil
 	}
 	c.needsFirstMark = false
-	frame, err := c.feed.encodeProgress(c.history.epoch, max(revision, c.own))
+	frame, err := c.feed.encodeProgress(c.history.epoch, max(revision, c.own), c.hasOwners)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -20,10 +21,10 @@ type packer struct {
 }
 
 // add appends one record, splitting it across frames if necessary.
-func (p *packer) add(kind hoistv1.RecordKind, key string, revision uint64, body []byte) {
+func (p *packer) add(kind hoistv1.RecordKind, key, owner string, revision uint64, body []byte) {
 	for {
 		// Approximate encoding overhead of a record.
-		overhead := len(key) + 24
+		overhead := len(key) + len(owner) + 24
 		if p.size > 0 && p.size+overhead >= partSize {
 			p.flush(false)
 		}
@@ -32,7 +33,7 @@ func (p *packer) add(kind hoistv1.RecordKind, key string, revision uint64, body 
 			p.flush(false)
 			continue
 		}
-		p.records = append(p.records, &hoistv1.Record{Kind: kind, Key: key, Revision: revision, Body: body[:n], More: n < len(body)})
+		p.records = append(p.records, &hoistv1.Record{Kind: kind, Key: key, Owner: owner, Revision: revision, Body: body[:n], More: n < len(body)})
 		p.size += n + overhead
 		if body = body[n:]; len(body) == 0 {
 			return
@@ -51,7 +52,7 @@ func encodeSnapshot(s *view, epoch string) ([]*Frame, error) {
 	var failed error
 	p := packer{emit: func(records []*hoistv1.Record, last bool) {
 		part := &hoistv1.SnapshotPart{
-			Epoch: epoch, Revision: s.Revision(), ChangedAt: s.ChangedAt(), Index: int32(len(frames)), Last: last, Records: records,
+			Epoch: epoch, Revision: s.Revision(), ChangedAt: s.frameTime(), Index: int32(len(frames)), Last: last, Records: records, Owners: s.owners,
 			ScopeRevision: s.ScopeRevision(false), ClientRevision: s.ScopeRevision(true), SegmentRevision: s.SegmentRevision(),
 		}
 		frame, err := encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: part}}, 0, s.Revision(), last)
@@ -74,7 +75,7 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 	gone := removals(d)
 	p := packer{emit: func(records []*hoistv1.Record, last bool) {
 		m := &hoistv1.Difference{
-			Epoch: s.Epoch(), From: d.From, To: d.To, ChangedAt: s.ChangedAt(), Upserts: records, More: !last,
+			Epoch: s.Epoch(), From: d.From, To: d.To, ChangedAt: s.frameTime(), Upserts: records, More: !last, Owners: s.owners,
 			ScopeRevision: s.ScopeRevision(false), ClientRevision: s.ScopeRevision(true), SegmentRevision: s.SegmentRevision(),
 		}
 		if last {
@@ -95,6 +96,10 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 func editsOf(s *evaluator.Snapshot, d evaluator.Difference) (edits []*hoistv1.MemberEdit, whole []*evaluator.CompiledSegment) {
 	remaining := partSize
 	for _, g := range d.Segments {
+		if _, added := slices.BinarySearch(d.AddedSegments, g.Key()); added {
+			whole = append(whole, g)
+			continue
+		}
 		e, ok := g.EditSinceWithin(d.From, remaining)
 		_, revision, _ := s.Segment(g.Key())
 		m := &hoistv1.MemberEdit{Segment: g.Key(), Revision: revision, Remove: e.Remove, Append: e.Append, Included: uint32(g.Included())}
@@ -118,9 +123,9 @@ func removals(d evaluator.Difference) []*hoistv1.Removal {
 	return out
 }
 
-func (f *feed) encodeProgress(epoch string, revision uint64) (*Frame, error) {
+func (f *feed) encodeProgress(epoch string, revision uint64, owners bool) (*Frame, error) {
 	cfg, tenant, environment := &f.hub.cfg, f.key.tenant, f.key.environment
-	m := &hoistv1.Progress{Epoch: epoch, Revision: revision, AgeMs: cfg.Age(tenant, environment).Milliseconds(), AcceptsReports: true,
+	m := &hoistv1.Progress{Epoch: epoch, Revision: revision, AgeMs: cfg.Age(tenant, environment).Milliseconds(), AcceptsReports: true, Owners: owners,
 		AcceptsContexts: cfg.AcceptsContexts != nil && cfg.AcceptsContexts(tenant, environment)}
 	return encode(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: m}}, 0, revision, true)
 }

@@ -29,6 +29,7 @@ type node struct {
 	history  historyID
 	from, to uint64 // takes a subscriber at revision from or later to revision to
 	mark     bool   // a progress mark; from is 0
+	owners   bool   // see feed.sendsOwners
 	confirm  uint64 // the revision of a confirmation request, which changes no position
 	frames   []*Frame
 	bytes    int                  // total size of frames
@@ -114,16 +115,18 @@ func (f *feed) advance(next *evaluator.Snapshot) {
 	seen := f.seen
 	f.seen = next
 	n := &node{history: historyOf(next), from: next.Revision(), to: next.Revision()}
+	observe := next.SameHistory(seen) // after a restore, the delay would be the backup's age
 	if next.SameHistory(seen) {
 		// Without a difference the node is a gap: from is ahead of every subscriber, so each catches up separately.
-		if d, ok := next.Since(seen.Revision()); ok {
-			if frames, err := encodeDifference(newView(next, f.key.form), d, f.key.memberEdits); err == nil {
+		if d, ok := f.difference(next, seen.Revision()); ok {
+			observe = !d.Empty() // a scoped feed passes other changes only with its next mark
+			if frames, err := encodeDifference(f.view(next), d, f.key.memberEdits); err == nil {
 				n.from, n.to, n.frames = d.From, d.To, frames
 			}
 		}
 	}
 	f.append(n)
-	if next.SameHistory(seen) { // after a restore, the delay would be the backup's age
+	if observe {
 		f.hub.cfg.Observe.Published(time.Since(time.UnixMilli(next.ChangedAt())))
 	}
 }
@@ -146,7 +149,7 @@ func (f *feed) mark() {
 	if s != f.seen {
 		f.advance(s)
 	}
-	frame, err := f.encodeProgress(f.seen.Epoch(), to)
+	frame, err := f.encodeProgress(f.seen.Epoch(), to, f.sendsOwners(f.seen))
 	if err != nil {
 		return // unreachable for this message; subscribers would time out
 	}
@@ -181,7 +184,7 @@ func (f *feed) appendConfirm(revision uint64) {
 // append adds a node at the tail and evicts nodes that leave the window. Readers take no lock, so the order matters: ready is closed last,
 // so that a woken reader finds the next node. An evicted node is unlinked, or a stalled subscriber would keep all later nodes in memory.
 func (f *feed) append(n *node) {
-	n.ready = make(chan struct{})
+	n.ready, n.owners = make(chan struct{}), f.sendsOwners(f.seen)
 	for _, frame := range n.frames {
 		n.bytes += frame.Size()
 	}
@@ -216,7 +219,7 @@ func (f *feed) since(s *evaluator.Snapshot, from uint64, snapshotGiven bool) ([]
 		}
 		return m.frames, true, nil
 	}
-	d, ok := s.Since(from)
+	d, ok := f.difference(s, from)
 	large := size(d) > s.Len()+len(s.Segments())
 	if !ok || large && !snapshotGiven {
 		return nil, false, nil
@@ -224,7 +227,7 @@ func (f *feed) since(s *evaluator.Snapshot, from uint64, snapshotGiven bool) ([]
 	var frames []*Frame
 	if d.From < d.To {
 		var err error
-		if frames, err = encodeDifference(newView(s, f.key.form), d, f.key.memberEdits); err != nil {
+		if frames, err = encodeDifference(f.view(s), d, f.key.memberEdits); err != nil {
 			return nil, false, err
 		}
 	}
@@ -242,9 +245,10 @@ func (f *feed) sharedSnapshot(ctx context.Context, transitional bool) (*encodedS
 	if transitional { // no difference follows it, so it must be current
 		cached, epoch, maxAge = &f.transitionalBlob, epoch+transitionalSuffix, 0
 	}
-	if b := *cached; b != nil && b.snapshot.SameHistory(now) && (b.snapshot == now || time.Since(b.made) < maxAge) {
-		// An older snapshot is usable only if a difference from it is still available.
-		if _, ok := now.Since(b.snapshot.Revision()); ok {
+	if b := *cached; b != nil && b.snapshot.SameHistory(now) && b.snapshot.HasOwners() == now.HasOwners() &&
+		(b.snapshot == now || time.Since(b.made) < maxAge) {
+		// An older snapshot is usable only if a difference from it is still available. It must not have flags that have left the scope.
+		if d, ok := now.Since(b.snapshot.Revision()); ok && (f.key.filtered == nil || d.Empty()) {
 			return b, nil
 		}
 	}
@@ -254,7 +258,7 @@ func (f *feed) sharedSnapshot(ctx context.Context, transitional bool) (*encodedS
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	frames, err := encodeSnapshot(newView(now, f.key.form), epoch)
+	frames, err := encodeSnapshot(f.view(now), epoch)
 	if err != nil {
 		return nil, err
 	}

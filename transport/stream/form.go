@@ -25,6 +25,9 @@ type view struct {
 	*evaluator.Snapshot
 	form int                // the newest format that the subscribers support, or unspecifiedForm
 	seen map[string]closure // memoized by flag key, or by "/" and the segment key
+
+	scoped bool // the snapshot is filtered
+	owners bool // records carry the owners of flags
 }
 
 // closure summarizes a flag or segment together with its transitive dependencies.
@@ -104,25 +107,39 @@ func (v *view) addDependents(d evaluator.Difference) evaluator.Difference {
 	if v.readsAll() {
 		return d
 	}
-	// Filter by the latest change of the whole closure, not only of the item itself.
-	d.Flags = slices.DeleteFunc(slices.Clone(v.Flags()), func(f *evaluator.Compiled) bool { return v.flag(f).newest <= d.From })
-	d.Segments = slices.DeleteFunc(v.Segments(), func(g *evaluator.CompiledSegment) bool { return v.segment(g).newest <= d.From })
+	// Filter by the latest change of the whole closure, not only of the item itself. d may also list items with an older revision.
+	listed := map[string]bool{}
+	for _, f := range d.Flags {
+		listed[f.Key()] = true
+	}
+	for _, g := range d.Segments {
+		listed["/"+g.Key()] = true
+	}
+	d.Flags = slices.DeleteFunc(slices.Clone(v.Flags()), func(f *evaluator.Compiled) bool { return v.flag(f).newest <= d.From && !listed[f.Key()] })
+	d.Segments = slices.DeleteFunc(v.Segments(), func(g *evaluator.CompiledSegment) bool {
+		return v.segment(g).newest <= d.From && !listed["/"+g.Key()]
+	})
 	return d
 }
 
 // pack adds the records that changed after from to p. It returns removals for the records that first-release subscribers cannot decode.
 func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluator.CompiledSegment, from uint64) (gone []*hoistv1.Removal) {
-	add := func(kind hoistv1.RecordKind, key string, revision uint64, c closure, body []byte) {
-		if revision <= from {
+	add := func(kind hoistv1.RecordKind, key, owner string, revision uint64, c closure, body []byte) {
+		if !v.owners {
+			owner = ""
+		}
+		if v.scoped {
+			revision = v.Revision() // the item may have entered the scope long after its last change, and SDKs must report it as changed
+		} else if revision <= from {
 			revision = c.newest // so that an edge also forwards the change to its subscribers
 		}
 		switch {
 		case v.reads(c.form):
-			p.add(kind, key, revision, body)
+			p.add(kind, key, owner, revision, body)
 		case v.form == unspecifiedForm:
 			gone = append(gone, &hoistv1.Removal{Kind: kind, Key: key})
 		default:
-			p.add(kind, key, revision, nil)
+			p.add(kind, key, owner, revision, nil)
 			p.records[len(p.records)-1].Form = uint32(c.form)
 		}
 	}
@@ -136,11 +153,11 @@ func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluato
 		default:
 			body, _ = f.Untried()
 		}
-		add(hoistv1.RecordKind_RECORD_KIND_FLAG, f.Key(), revision, v.flag(f), body)
+		add(hoistv1.RecordKind_RECORD_KIND_FLAG, f.Key(), f.Owner(), revision, v.flag(f), body)
 	}
 	for _, g := range segments {
 		_, revision, _ := v.Segment(g.Key())
-		add(hoistv1.RecordKind_RECORD_KIND_SEGMENT, g.Key(), revision, v.segment(g), g.Record())
+		add(hoistv1.RecordKind_RECORD_KIND_SEGMENT, g.Key(), "", revision, v.segment(g), g.Record())
 	}
 	return gone
 }

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -71,6 +72,12 @@ type Request struct {
 	MemberEdits bool    // the subscriber supports segment member edits
 	LastChange  *Change // identifies the content at At.Revision; nil for subscribers of released versions
 	Poll        bool    // end the stream after a second, so that a buffering proxy delivers it; overrides Age
+
+	Filtered        *evaluator.Live // the part of the environment that a scoped token receives; nil: all of it
+	SameToken       bool            // the subscriber received its state with the same token
+	ScopedKeysExist bool            // the subscriber's state may have been received with a scoped token
+	Owners          bool            // the subscriber gets the owners of flags; only without Filtered
+	HasOwners       bool            // its state has them
 }
 
 // feedKey identifies a feed. Subscribers of one environment that support different formats need different frames, and so use different
@@ -78,7 +85,9 @@ type Request struct {
 type feedKey struct {
 	tenant, environment string
 	form                int
-	memberEdits         bool // only with the newest format, since other subscribers may lack the segment
+	memberEdits         bool            // only with the newest format, since other subscribers may lack the segment
+	filtered            *evaluator.Live // Request.Filtered
+	owners              bool
 }
 
 // Hub holds the feeds of all subscribed environments. It is safe for concurrent use.
@@ -110,20 +119,21 @@ func (h *Hub) Follow(ctx context.Context, r Request) (*Cursor, error) {
 	if !ok {
 		return nil, ErrUnknown
 	}
-	followed := feedKey{r.Tenant, r.Environment, formOf(r.Form), r.MemberEdits && formOf(r.Form) == evaluator.NewestForm}
-	verified := live.Snapshot() // taken first: if the history changes during resume, the cursor notices
+	followed := feedKey{r.Tenant, r.Environment, formOf(r.Form), r.MemberEdits && formOf(r.Form) == evaluator.NewestForm, r.Filtered, r.Owners}
+	served := cmp.Or(r.Filtered, live)
+	verified := served.Snapshot() // taken first: if the history changes during resume, the cursor notices
 	start, err := h.resume(ctx, followed, live, r)
 	if err != nil {
 		return nil, err
 	}
-	if live.Snapshot().Epoch() == "" {
+	if served.Snapshot().Epoch() == "" {
 		return nil, ErrBehind
 	}
-	f, err := h.join(followed, live)
+	f, err := h.join(followed, served)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cursor{feed: f, own: start.from.Revision, needsFirstMark: true}
+	c := &Cursor{feed: f, own: start.from.Revision, needsFirstMark: true, hasOwners: r.Owners && r.HasOwners}
 	if start.from.Epoch != "" {
 		c.history = historyOf(verified)
 	}
@@ -182,7 +192,7 @@ func (h *Hub) RequestConfirmation(tenant, environment string, revision uint64) {
 	}
 }
 
-// Feeds returns the number of active feeds. An environment that is served in two formats counts twice.
+// Feeds returns the number of active feeds. An environment that is served in two formats or two scopes counts twice.
 func (h *Hub) Feeds() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -32,6 +32,9 @@ func (h *Hub) resume(ctx context.Context, p feedKey, live *evaluator.Live, r Req
 	epoch := r.At.Epoch
 	if r.LastChange != nil {
 		epoch = r.LastChange.Epoch
+		if r.Filtered != nil {
+			r.LastChange = &Change{epoch, r.LastChange.Revision, leaderTime(r.LastChange.ChangedAt)}
+		}
 	}
 	if epoch != live.Snapshot().Epoch() {
 		return resumption{}, nil // revisions of another epoch mean nothing here
@@ -51,6 +54,8 @@ func (h *Hub) resume(ctx context.Context, p feedKey, live *evaluator.Live, r Req
 		return resumption{reset: true}, nil
 	case r.At.Epoch != epoch:
 		return resumption{}, nil // the subscriber requests a snapshot
+	case r.mayHoldOtherScope():
+		return resumption{}, nil
 	}
 	return resumption{from: r.At}, nil
 }
@@ -146,7 +151,7 @@ func (c *Cursor) resetReleased(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	mark, err := f.encodeProgress(b.snapshot.Epoch()+transitionalSuffix, b.snapshot.Revision())
+	mark, err := f.encodeProgress(b.snapshot.Epoch()+transitionalSuffix, b.snapshot.Revision(), f.sendsOwners(b.snapshot))
 	if err != nil {
 		return err
 	}

@@ -71,6 +71,7 @@ export class Replica implements Kept {
       epoch: from.epoch,
       revision: BigInt(revision),
       lastChange: { epoch, revision: BigInt(changed), changedAt: BigInt(changedAt) },
+      sameToken: this.synced,
     };
   }
 

@@ -132,8 +132,8 @@ func (c *call) admit(verb string) (err error) {
 	if err := c.who.Meter(); err != nil {
 		return err
 	}
-	c.view, c.others = source.View{Client: c.who.Client(), Trial: c.who.Person()}, c.Places.Others[c.who.Scope("")]
-	if c.place, err = c.Places.Get(c.who.Scope("")); err == nil && verb == fsm.VerbEvaluate && !c.view.Trial {
+	c.view, c.others = c.who.View(), c.Places.Others[c.who.Scope("")]
+	if c.place, err = c.Places.For(c.who.Scope(""), c.view.Filter); err == nil && verb == fsm.VerbEvaluate && !c.view.Trial {
 		c.place.Clients.Evaluated(clients.FlagdRPC, c.who.Record())
 	}
 	return err

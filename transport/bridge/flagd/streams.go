@@ -125,8 +125,11 @@ func follow[Out any](ctx context.Context, c *call, out *connect.ServerStream[Out
 	ctx, cancel := c.Streams.UntilClose(ctx)
 	defer cancel()
 	var seen *evaluator.Snapshot
-	for wasCurrent := false; ctx.Err() == nil; {
-		now, current := c.place.Live.Snapshot(), c.Places.Source.Age(c.place.Scope) <= cutOffAfter
+	for now, wasCurrent := c.place.Live.Snapshot(), false; ctx.Err() == nil; {
+		if now.Epoch() == "" {
+			return c.place.NotReady()
+		}
+		current := c.Places.Source.Age(c.place.Scope) <= cutOffAfter
 		if wasCurrent && !current {
 			return &model.Error{Kind: apierror.KindNotReady, Detail: "this server is partitioned from its cluster; connect to another one"}
 		}
@@ -141,7 +144,9 @@ func follow[Out any](ctx context.Context, c *call, out *connect.ServerStream[Out
 		}
 		seen, wasCurrent = now, current
 		idle, stop := context.WithTimeout(ctx, idleAfter)
-		_, _ = c.place.Live.Wait(idle, seen) // the next iteration distinguishes a change, a timeout and cancellation
+		if changed, err := c.place.Live.Wait(idle, seen); err == nil { // the next iteration distinguishes a timeout from cancellation
+			now = changed
+		}
 		stop()
 	}
 	var tokenEnded *model.Error

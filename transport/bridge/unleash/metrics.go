@@ -36,10 +36,19 @@ func (h *handler) metrics(w http.ResponseWriter, c call) error {
 	if err != nil {
 		return err
 	}
+	all, served := h.Places.Source.Live(c.place.Scope.Tenant, c.place.Scope.Environment)
+	if !served {
+		return h.Places.Source.Missing(c.place.Scope)
+	}
 	snapshot, application := document.Snapshot, c.application(body.AppName)
 	add := func(key, variant string, n uint64) {
 		if document.Omits(key) { // the SDK did not have the flag, and used the default in its code
 			variant = ""
+		}
+		if _, _, known := snapshot.Flag(key); !known && c.place.Filtered() {
+			if _, _, exists := all.Snapshot().Flag(key); exists {
+				return // a scoped token adds no usage to a flag outside its scope
+			}
 		}
 		c.place.Usage.Add(application, key, variant, n)
 	}

@@ -73,7 +73,7 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 	if err := who.Meter(); err != nil {
 		return err
 	}
-	place, err := h.Places.Get(who.Scope(""))
+	place, err := h.Places.For(who.Scope(""), who.View().Filter)
 	if err != nil {
 		return err
 	}

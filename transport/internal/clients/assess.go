@@ -84,6 +84,9 @@ func (a *assessor) inHistory(s *hoistv1.ClientStatus) bool {
 		return true
 	}
 	own := a.lastChangeAt(last.GetRevision())
+	if s.GetScopedToken() {
+		own.at = stream.ScopedTime(own.at)
+	}
 	return last.GetRevision() >= a.lastChange && (own.at == 0 || own == change{last.GetRevision(), last.GetChangedAt()})
 }
 

@@ -44,11 +44,16 @@ type Caller struct {
 func (c Caller) describe(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 	host, _, _ := net.SplitHostPort(c.Address) // empty for an in-memory connection
 	s.Protocol, s.Address, s.Via, s.Connections = c.Protocol, printable(host), "", 0
-	s.TokenName, s.ClientToken, s.EdgeToken = "", false, false
+	s.TokenName, s.ClientToken, s.EdgeToken, s.ScopedToken = "", false, false, c.isScoped()
 	if t := c.Token; t != nil {
 		s.TokenName, s.ClientToken, s.EdgeToken = printable(cmp.Or(t.Name, t.ID)), t.Kind == model.TokenClient, t.Kind == model.TokenEdge
 	}
 	return s
+}
+
+// isScoped reports whether the caller subscribes with a scoped token.
+func (c Caller) isScoped() bool {
+	return c.Token != nil && c.Token.Kind == model.TokenServer && len(c.Token.Scope) > 0
 }
 
 // statusOf returns the status of a client that has not reported one. Clients that never report share an entry if nothing tells them apart.
@@ -162,6 +167,7 @@ func (e *Environment) Report(c Caller, r *hoistv1.ReportUseRequest) error {
 	relayed := make([]*hoistv1.ClientStatus, len(r.GetDownstream()))
 	for i, s := range r.GetDownstream() {
 		relayed[i] = sanitize(s)
+		relayed[i].ScopedToken = s.GetScopedToken() || c.isScoped()
 		missing = missing || s.GetClient().GetSession() == ""
 	}
 	if missing {

@@ -216,6 +216,6 @@ func copyStatus(s *hoistv1.ClientStatus) *hoistv1.ClientStatus {
 		Client: s.GetClient(), Sequence: s.GetSequence(), Epoch: s.GetEpoch(), Revision: s.GetRevision(), LastChange: s.GetLastChange(), Form: s.GetForm(),
 		Unreadable: s.GetUnreadable(), UnreadableCount: s.GetUnreadableCount(), Closing: s.GetClosing(), Via: s.GetVia(), Protocol: s.GetProtocol(),
 		CannotConfirm: s.GetCannotConfirm(), ClientToken: s.GetClientToken(), EdgeToken: s.GetEdgeToken(), Address: s.GetAddress(),
-		TokenName: s.GetTokenName(), Connections: s.GetConnections(),
+		TokenName: s.GetTokenName(), Connections: s.GetConnections(), ScopedToken: s.GetScopedToken(),
 	}
 }

@@ -33,7 +33,7 @@ const subscribeRate = 1500
 
 func benchFanoutCommand(a *command.App) *cobra.Command {
 	var sizes []int
-	var flags, rounds int
+	var flags, rounds, scopes int
 	var confirm bool
 	var o confirmOptions
 	c := &cobra.Command{
@@ -45,8 +45,12 @@ change. CPU and memory come from the server's metrics. Each subscriber needs two
 
 With --confirm, the subscribers report as SDKs do. The command then measures the time from a kill until all have confirmed it, and the CPU time
 and live heap that periodic reports add on the server. --edges puts edge processes in between. Reports share connections, as they do with HTTP/2
-or behind a proxy; --report-connections 0 gives each subscriber a second connection, as with HTTP/1.1.`,
-		Example: "  hoist bench fanout\n  hoist bench fanout --subscribers 1,10000 --flags 100000\n  hoist bench fanout --confirm --subscribers 1000 --edges 10", Args: command.Takes(),
+or behind a proxy; --report-connections 0 gives each subscriber a second connection, as with HTTP/1.1.
+
+With --scopes, the command compares two servers with the same flags, and alternates between them. On one, the subscribers are divided among that
+many scoped keys and a scoped editor writes. It changes a flag of one scope, and a prerequisite that all scopes use. Ratios are scoped to unscoped.`,
+		Example: "  hoist bench fanout\n  hoist bench fanout --subscribers 1,10000 --flags 100000\n  hoist bench fanout --confirm --subscribers 1000 --edges 10\n" +
+			"  hoist bench fanout --scopes 200 --flags 10000 --subscribers 1000", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			last := 0
 			for _, size := range sizes {
@@ -61,11 +65,17 @@ or behind a proxy; --report-connections 0 gives each subscriber a second connect
 			if o.flags, o.rounds = flags, rounds; o.edges < 0 || o.reportConnections < 0 {
 				return failure.Usage(cmd, "--edges and --report-connections must not be negative")
 			}
+			if scopes < 0 || scopes >= flags || scopes > 0 && confirm {
+				return failure.Usage(cmd, "--scopes must be between 0 and one less than --flags, and cannot be combined with --confirm")
+			}
 			if confirm {
 				return benchConfirm(cmd.Context(), a, sizes, o)
 			}
 			if cmd.Flags().Changed("edges") || cmd.Flags().Changed("report-connections") {
 				return failure.Usage(cmd, "--edges and --report-connections require --confirm")
+			}
+			if scopes > 0 {
+				return benchScopes(cmd.Context(), a, sizes, flags, scopes, rounds)
 			}
 			return benchFanout(cmd.Context(), a, sizes, flags, rounds)
 		},
@@ -73,6 +83,7 @@ or behind a proxy; --report-connections 0 gives each subscriber a second connect
 	c.Flags().IntSliceVar(&sizes, "subscribers", []int{1, 1000, 5000}, "subscriber counts, separated by commas")
 	c.Flags().IntVar(&flags, "flags", 100, "flags in the environment")
 	c.Flags().IntVar(&rounds, "rounds", 30, "changes")
+	c.Flags().IntVar(&scopes, "scopes", 0, "compare this many scoped keys with unscoped keys instead")
 	c.Flags().BoolVar(&confirm, "confirm", false, "measure delivery confirmation and the cost of reports instead")
 	c.Flags().IntVar(&o.edges, "edges", 0, "with --confirm, edges between the server and the subscribers")
 	c.Flags().IntVar(&o.reportConnections, "report-connections", 32, "with --confirm, connections for reports to each server or edge; 0: one for each subscriber")
@@ -187,6 +198,7 @@ func readUsage(ctx context.Context, c *processes.Server) (resourceUsage, error) 
 // with the server under test.
 type subscriberPool struct {
 	addr    string
+	headers []string // extra header lines, which the subscribers take in turn; may be empty
 	all     []*subscriber
 	running sync.WaitGroup           // reader goroutines
 	current atomic.Pointer[delivery] // the change being measured; nil between changes
@@ -212,10 +224,6 @@ type subscriber struct {
 // grow adds subscribers until there are size, and waits until all have caught up. It paces the connections, because the server rate-limits
 // new streams.
 func (c *subscriberPool) grow(ctx context.Context, size int) error {
-	request, err := followPost("", 0)
-	if err != nil {
-		return err
-	}
 	pace := time.NewTicker(time.Second / subscribeRate)
 	defer pace.Stop()
 	from := len(c.all)
@@ -224,6 +232,14 @@ func (c *subscriberPool) grow(ctx context.Context, size int) error {
 		case <-pace.C:
 		case <-ctx.Done():
 			return ctx.Err()
+		}
+		header := ""
+		if len(c.headers) > 0 {
+			header = c.headers[i%len(c.headers)]
+		}
+		request, err := followPost(header, "", 0)
+		if err != nil {
+			return err
 		}
 		var dialer net.Dialer
 		connection, err := dialer.DialContext(ctx, "tcp", c.addr)
@@ -274,6 +290,9 @@ const (
 	lastEnvelope  = 2 // end-of-stream bit in the envelope flags
 )
 
+// maxEmptyDifference is the size in bytes up to which a delta has no records. A scoped subscriber gets one for changes outside its scope.
+const maxEmptyDifference = 100
+
 // signalReady reports to grow that the subscriber has caught up or failed. Only the first call has an effect.
 func (s *subscriber) signalReady(err error) { s.once.Do(func() { s.ready <- err }) }
 
@@ -292,12 +311,15 @@ func (s *subscriber) read(arrived func()) error {
 		if head[0]&lastEnvelope != 0 {
 			return errors.New("the server ended the stream; its subscriber limit may have been reached")
 		}
-		if _, err := io.CopyN(io.Discard, frames, int64(binary.BigEndian.Uint32(head[1:5]))-1); err != nil {
+		size := int64(binary.BigEndian.Uint32(head[1:5]))
+		if _, err := io.CopyN(io.Discard, frames, size-1); err != nil {
 			return err
 		}
 		switch head[5] {
 		case tagDifference:
-			arrived()
+			if size > maxEmptyDifference {
+				arrived()
+			}
 		case tagProgress:
 			s.signalReady(nil)
 		}
@@ -327,13 +349,13 @@ func openFrames(connection net.Conn) (*bufio.Reader, error) {
 }
 
 // followPost builds a raw HTTP request that subscribes to the default environment from a position.
-func followPost(epoch string, revision uint64) ([]byte, error) {
+func followPost(header, epoch string, revision uint64) ([]byte, error) {
 	body, err := proto.Marshal(&hoistv1.FollowRequest{Environment: remote.DefaultEnvironment, Epoch: epoch, Revision: revision})
 	if err != nil {
 		return nil, err
 	}
 	envelope := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(body))), body...)
-	return rawPost(hoistv1connect.SyncServiceFollowProcedure, "application/connect+proto", envelope), nil
+	return rawPostWith(header, hoistv1connect.SyncServiceFollowProcedure, "application/connect+proto", envelope), nil
 }
 
 // measure toggles the flag rounds times and waits for all subscribers each time.

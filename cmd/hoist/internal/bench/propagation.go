@@ -125,12 +125,24 @@ func measurePropagation(ctx context.Context, a *command.App, p *propagationOptio
 // each subscriber's latency, both measured from when the write was sent.
 func (c *subscriberPool) toggleFlag(ctx context.Context, server *processes.Server) (writeLatency time.Duration, arrived []time.Duration, err error) {
 	c.on = !c.on
+	return c.deliver(ctx, server.Node, c.key, c.on, func(int) bool { return true })
+}
+
+// deliver enables or disables a flag, and waits for the subscribers that receive it. The others get an arrival time of -1.
+func (c *subscriberPool) deliver(ctx context.Context, writer *remote.Node, key string, enabled bool, receives func(subscriber int) bool) (
+	writeLatency time.Duration, arrived []time.Duration, err error) {
 	now := &delivery{times: make([]time.Duration, len(c.all)), arrived: make(chan struct{})}
-	now.pending.Store(int64(len(c.all)))
+	for i := range now.times {
+		if receives(i) {
+			now.pending.Add(1)
+		} else {
+			now.times[i] = -1
+		}
+	}
 	now.sent = time.Now()
 	c.current.Store(now)
 	defer c.current.Store(nil)
-	_, err = server.Node.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: remote.DefaultEnvironment, Key: c.key, Enabled: c.on})
+	_, err = writer.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Environment: remote.DefaultEnvironment, Key: key, Enabled: enabled})
 	if err != nil {
 		return 0, nil, err
 	}

@@ -122,7 +122,7 @@ func (s *resumingSubscriber) follow(ctx context.Context) (progressed bool, pause
 
 // open sends the request and reads the response header.
 func (s *resumingSubscriber) open(ctx context.Context) (frames *bufio.Reader, stop func(), err error) {
-	request, err := followPost(s.epoch, s.revision)
+	request, err := followPost("", s.epoch, s.revision)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -24,6 +24,12 @@ func TestBenchFanout_ReachesEverySubscriber(t *testing.T) {
 	out := mustRun(t, "bench", "fanout", "--confirm", "--subscribers", "10", "--edges", "2", "--rounds", "1", "--flags", "5", "-o", "json")
 	require.NoError(t, json.Unmarshal([]byte(out), &confirmed))
 	require.Positive(t, confirmed.Results[0].P50)
+	var compared struct{ Results []scopesResult }
+	out = mustRun(t, "bench", "fanout", "--scopes", "3", "--subscribers", "7", "--rounds", "2", "--flags", "9", "-o", "json")
+	require.NoError(t, json.Unmarshal([]byte(out), &compared))
+	require.Len(t, compared.Results, 2)
+	require.Positive(t, compared.Results[0].ScopedLast)
+	mustFail(t, failure.ExitUsage, "--scopes must be", "bench", "fanout", "--scopes", "5", "--flags", "5")
 	mustFail(t, failure.ExitUsage, "ascending order", "bench", "fanout", "--subscribers", "5,1")
 }
 

@@ -117,6 +117,8 @@ class Follower:
             request["client"] = self._session.client
         if (last := served.snapshot).epoch:
             request["lastChange"] = {"epoch": last.epoch, "revision": str(last.revision), "changedAt": str(last.changed_at)}
+        if served.synced:
+            request["sameToken"] = True
         if poll:
             request["poll"] = True
         hurried = not poll or self._live.state.connected or self._failures < len(self._servers) - 1

@@ -341,7 +341,9 @@ type ClientStatus struct {
 	// The number of streams that the client has open at the edge.
 	Connections uint32 `protobuf:"varint,17,opt,name=connections,proto3" json:"connections,omitempty"`
 	// The client authenticated with an edge token.
-	EdgeToken     bool `protobuf:"varint,18,opt,name=edge_token,json=edgeToken,proto3" json:"edge_token,omitempty"`
+	EdgeToken bool `protobuf:"varint,18,opt,name=edge_token,json=edgeToken,proto3" json:"edge_token,omitempty"`
+	// The client, or an edge on the way to it, authenticated with a scoped token; see SnapshotPart.changed_at.
+	ScopedToken   bool `protobuf:"varint,19,opt,name=scoped_token,json=scopedToken,proto3" json:"scoped_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -498,6 +500,13 @@ func (x *ClientStatus) GetConnections() uint32 {
 func (x *ClientStatus) GetEdgeToken() bool {
 	if x != nil {
 		return x.EdgeToken
+	}
+	return false
+}
+
+func (x *ClientStatus) GetScopedToken() bool {
+	if x != nil {
+		return x.ScopedToken
 	}
 	return false
 }
@@ -951,7 +960,14 @@ type FollowRequest struct {
 	Client *ClientInfo `protobuf:"bytes,8,opt,name=client,proto3" json:"client,omitempty"`
 	// The server ends the stream with GoAway after about a second, so that a proxy that buffers responses delivers it. Earlier releases
 	// ignore this field.
-	Poll          bool `protobuf:"varint,9,opt,name=poll,proto3" json:"poll,omitempty"`
+	Poll bool `protobuf:"varint,9,opt,name=poll,proto3" json:"poll,omitempty"`
+	// The subscriber wants the owners of flags, to serve scoped tokens as an edge. It gets them only if its token may follow tokens.
+	Owners bool `protobuf:"varint,10,opt,name=owners,proto3" json:"owners,omitempty"`
+	// The subscriber's state has the owners. Otherwise it gets a snapshot as soon as the server can send them.
+	HasOwners bool `protobuf:"varint,11,opt,name=has_owners,json=hasOwners,proto3" json:"has_owners,omitempty"`
+	// The subscriber received its state with the token of this request, and did not only load it from a cache file. A scoped token gets
+	// only the flags in its scope and their dependencies. Without this field, its stream therefore always begins with a snapshot.
+	SameToken     bool `protobuf:"varint,12,opt,name=same_token,json=sameToken,proto3" json:"same_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1045,6 +1061,27 @@ func (x *FollowRequest) GetClient() *ClientInfo {
 func (x *FollowRequest) GetPoll() bool {
 	if x != nil {
 		return x.Poll
+	}
+	return false
+}
+
+func (x *FollowRequest) GetOwners() bool {
+	if x != nil {
+		return x.Owners
+	}
+	return false
+}
+
+func (x *FollowRequest) GetHasOwners() bool {
+	if x != nil {
+		return x.HasOwners
+	}
+	return false
+}
+
+func (x *FollowRequest) GetSameToken() bool {
+	if x != nil {
+		return x.SameToken
 	}
 	return false
 }
@@ -1273,7 +1310,9 @@ type Record struct {
 	More bool `protobuf:"varint,5,opt,name=more,proto3" json:"more,omitempty"`
 	// If nonzero, the body is omitted because it requires this newer format. The subscriber keeps its
 	// last known definition.
-	Form          uint32 `protobuf:"varint,6,opt,name=form,proto3" json:"form,omitempty"`
+	Form uint32 `protobuf:"varint,6,opt,name=form,proto3" json:"form,omitempty"`
+	// The owner of a flag, in a frame that has `owners` set. If only the owner changed, the record keeps its revision.
+	Owner         string `protobuf:"bytes,7,opt,name=owner,proto3" json:"owner,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1350,6 +1389,13 @@ func (x *Record) GetForm() uint32 {
 	return 0
 }
 
+func (x *Record) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
 // Removal names a record that no longer exists.
 type Removal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1409,7 +1455,8 @@ type SnapshotPart struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Epoch    string                 `protobuf:"bytes,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	// Leader time of that revision, unix milliseconds.
+	// Leader time of that revision, unix milliseconds. A scoped token gets 1 ms less, so that its state is never resumed with an
+	// unscoped token.
 	ChangedAt int64 `protobuf:"varint,3,opt,name=changed_at,json=changedAt,proto3" json:"changed_at,omitempty"`
 	// Zero-based index of the part.
 	Index   int32     `protobuf:"varint,4,opt,name=index,proto3" json:"index,omitempty"`
@@ -1420,8 +1467,10 @@ type SnapshotPart struct {
 	ScopeRevision   uint64 `protobuf:"varint,7,opt,name=scope_revision,json=scopeRevision,proto3" json:"scope_revision,omitempty"`
 	ClientRevision  uint64 `protobuf:"varint,8,opt,name=client_revision,json=clientRevision,proto3" json:"client_revision,omitempty"`
 	SegmentRevision uint64 `protobuf:"varint,9,opt,name=segment_revision,json=segmentRevision,proto3" json:"segment_revision,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// The records have their owners; see FollowRequest.owners.
+	Owners        bool `protobuf:"varint,10,opt,name=owners,proto3" json:"owners,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SnapshotPart) Reset() {
@@ -1517,13 +1566,21 @@ func (x *SnapshotPart) GetSegmentRevision() uint64 {
 	return 0
 }
 
-// Difference holds the latest version of every record that changed between two revisions.
+func (x *SnapshotPart) GetOwners() bool {
+	if x != nil {
+		return x.Owners
+	}
+	return false
+}
+
+// Difference holds the latest version of every record that changed between two revisions. It is empty if nothing changed that the
+// subscriber receives, and still advances its LastChange. Items that enter or leave a token's scope are upserts and removals.
 type Difference struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Epoch string                 `protobuf:"bytes,1,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	From  uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`
 	To    uint64                 `protobuf:"varint,3,opt,name=to,proto3" json:"to,omitempty"`
-	// Leader time of `to`, unix milliseconds.
+	// Leader time of `to`, as in SnapshotPart.
 	ChangedAt int64      `protobuf:"varint,4,opt,name=changed_at,json=changedAt,proto3" json:"changed_at,omitempty"`
 	Upserts   []*Record  `protobuf:"bytes,5,rep,name=upserts,proto3" json:"upserts,omitempty"`
 	Removals  []*Removal `protobuf:"bytes,6,rep,name=removals,proto3" json:"removals,omitempty"`
@@ -1537,7 +1594,9 @@ type Difference struct {
 	SegmentRevision uint64 `protobuf:"varint,10,opt,name=segment_revision,json=segmentRevision,proto3" json:"segment_revision,omitempty"`
 	// Replaces the records of segments in which only the include list changed. Sent in the last part,
 	// and only if the subscriber set member_edits.
-	MemberEdits   []*MemberEdit `protobuf:"bytes,11,rep,name=member_edits,json=memberEdits,proto3" json:"member_edits,omitempty"`
+	MemberEdits []*MemberEdit `protobuf:"bytes,11,rep,name=member_edits,json=memberEdits,proto3" json:"member_edits,omitempty"`
+	// As in SnapshotPart. If false, the subscriber's owners are no longer known to be current.
+	Owners        bool `protobuf:"varint,12,opt,name=owners,proto3" json:"owners,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1649,6 +1708,13 @@ func (x *Difference) GetMemberEdits() []*MemberEdit {
 	return nil
 }
 
+func (x *Difference) GetOwners() bool {
+	if x != nil {
+		return x.Owners
+	}
+	return false
+}
+
 // MemberEdit changes a segment's include list: all keys in `remove` and `append` are removed, then
 // those in `append` are added at the end. A subscriber skips the edit if its segment already has
 // this revision.
@@ -1742,8 +1808,10 @@ type Progress struct {
 	AcceptsReports bool `protobuf:"varint,4,opt,name=accepts_reports,json=acceptsReports,proto3" json:"accepts_reports,omitempty"`
 	// The server keeps recent contexts for the impact preview, and accepts ApplicationUsage.sampled_contexts.
 	AcceptsContexts bool `protobuf:"varint,5,opt,name=accepts_contexts,json=acceptsContexts,proto3" json:"accepts_contexts,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// As in Difference.
+	Owners        bool `protobuf:"varint,6,opt,name=owners,proto3" json:"owners,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Progress) Reset() {
@@ -1807,6 +1875,13 @@ func (x *Progress) GetAcceptsReports() bool {
 func (x *Progress) GetAcceptsContexts() bool {
 	if x != nil {
 		return x.AcceptsContexts
+	}
+	return false
+}
+
+func (x *Progress) GetOwners() bool {
+	if x != nil {
+		return x.Owners
 	}
 	return false
 }
@@ -1985,7 +2060,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\binstance\x18\x04 \x01(\tR\binstance\x12\x10\n" +
 	"\x03sdk\x18\x05 \x01(\tR\x03sdk\x12\x1f\n" +
 	"\vsdk_version\x18\x06 \x01(\tR\n" +
-	"sdkVersion\"\xc3\x04\n" +
+	"sdkVersion\"\xe6\x04\n" +
 	"\fClientStatus\x12,\n" +
 	"\x06client\x18\x01 \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x14\n" +
@@ -2010,7 +2085,8 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"token_name\x18\x0f \x01(\tR\ttokenName\x12 \n" +
 	"\vconnections\x18\x11 \x01(\rR\vconnections\x12\x1d\n" +
 	"\n" +
-	"edge_token\x18\x12 \x01(\bR\tedgeToken\"\xd5\x01\n" +
+	"edge_token\x18\x12 \x01(\bR\tedgeToken\x12!\n" +
+	"\fscoped_token\x18\x13 \x01(\bR\vscopedToken\"\xd5\x01\n" +
 	"\n" +
 	"UsageBatch\x12&\n" +
 	"\x02id\x18\x01 \x01(\v2\x16.hoist.v1.UsageBatchIdR\x02id\x12\x14\n" +
@@ -2041,7 +2117,7 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\x05count\x18\x02 \x01(\x04R\x05count\"<\n" +
 	"\x10ContextAttribute\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05types\x18\x02 \x03(\tR\x05types\"\xb4\x02\n" +
+	"\x05types\x18\x02 \x03(\tR\x05types\"\x8a\x03\n" +
 	"\rFollowRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -2053,7 +2129,13 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\vlast_change\x18\a \x01(\v2\x14.hoist.v1.LastChangeR\n" +
 	"lastChange\x12,\n" +
 	"\x06client\x18\b \x01(\v2\x14.hoist.v1.ClientInfoR\x06client\x12\x12\n" +
-	"\x04poll\x18\t \x01(\bR\x04poll\"]\n" +
+	"\x04poll\x18\t \x01(\bR\x04poll\x12\x16\n" +
+	"\x06owners\x18\n" +
+	" \x01(\bR\x06owners\x12\x1d\n" +
+	"\n" +
+	"has_owners\x18\v \x01(\bR\thasOwners\x12\x1d\n" +
+	"\n" +
+	"same_token\x18\f \x01(\bR\tsameToken\"]\n" +
 	"\n" +
 	"LastChange\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
@@ -2069,17 +2151,18 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\ago_away\x18\x04 \x01(\v2\x10.hoist.v1.GoAwayH\x00R\x06goAway\x12'\n" +
 	"\x05reset\x18\x05 \x01(\v2\x0f.hoist.v1.ResetH\x00R\x05reset\x124\n" +
 	"\aconfirm\x18\x06 \x01(\v2\x18.hoist.v1.ConfirmRequestH\x00R\aconfirmB\a\n" +
-	"\x05frame\"\x9c\x01\n" +
+	"\x05frame\"\xb2\x01\n" +
 	"\x06Record\x12(\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x14.hoist.v1.RecordKindR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12\x12\n" +
 	"\x04body\x18\x04 \x01(\fR\x04body\x12\x12\n" +
 	"\x04more\x18\x05 \x01(\bR\x04more\x12\x12\n" +
-	"\x04form\x18\x06 \x01(\rR\x04form\"E\n" +
+	"\x04form\x18\x06 \x01(\rR\x04form\x12\x14\n" +
+	"\x05owner\x18\a \x01(\tR\x05owner\"E\n" +
 	"\aRemoval\x12(\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x14.hoist.v1.RecordKindR\x04kind\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"\xb0\x02\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\xc8\x02\n" +
 	"\fSnapshotPart\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x1d\n" +
@@ -2090,7 +2173,9 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\arecords\x18\x06 \x03(\v2\x10.hoist.v1.RecordR\arecords\x12%\n" +
 	"\x0escope_revision\x18\a \x01(\x04R\rscopeRevision\x12'\n" +
 	"\x0fclient_revision\x18\b \x01(\x04R\x0eclientRevision\x12)\n" +
-	"\x10segment_revision\x18\t \x01(\x04R\x0fsegmentRevision\"\x88\x03\n" +
+	"\x10segment_revision\x18\t \x01(\x04R\x0fsegmentRevision\x12\x16\n" +
+	"\x06owners\x18\n" +
+	" \x01(\bR\x06owners\"\xa0\x03\n" +
 	"\n" +
 	"Difference\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x12\n" +
@@ -2105,20 +2190,22 @@ const file_hoist_v1_sync_proto_rawDesc = "" +
 	"\x0fclient_revision\x18\t \x01(\x04R\x0eclientRevision\x12)\n" +
 	"\x10segment_revision\x18\n" +
 	" \x01(\x04R\x0fsegmentRevision\x127\n" +
-	"\fmember_edits\x18\v \x03(\v2\x14.hoist.v1.MemberEditR\vmemberEdits\"\x8e\x01\n" +
+	"\fmember_edits\x18\v \x03(\v2\x14.hoist.v1.MemberEditR\vmemberEdits\x12\x16\n" +
+	"\x06owners\x18\f \x01(\bR\x06owners\"\x8e\x01\n" +
 	"\n" +
 	"MemberEdit\x12\x18\n" +
 	"\asegment\x18\x01 \x01(\tR\asegment\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x16\n" +
 	"\x06remove\x18\x03 \x03(\tR\x06remove\x12\x16\n" +
 	"\x06append\x18\x04 \x03(\tR\x06append\x12\x1a\n" +
-	"\bincluded\x18\x05 \x01(\rR\bincluded\"\xa7\x01\n" +
+	"\bincluded\x18\x05 \x01(\rR\bincluded\"\xbf\x01\n" +
 	"\bProgress\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\tR\x05epoch\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12\x15\n" +
 	"\x06age_ms\x18\x03 \x01(\x03R\x05ageMs\x12'\n" +
 	"\x0faccepts_reports\x18\x04 \x01(\bR\x0eacceptsReports\x12)\n" +
-	"\x10accepts_contexts\x18\x05 \x01(\bR\x0facceptsContexts\",\n" +
+	"\x10accepts_contexts\x18\x05 \x01(\bR\x0facceptsContexts\x12\x16\n" +
+	"\x06owners\x18\x06 \x01(\bR\x06owners\",\n" +
 	"\x0eConfirmRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\",\n" +
 	"\x05Reset\x12#\n" +

@@ -1317,8 +1317,11 @@ type FollowTokensResponse struct {
 	// In a complete message, the position of the latest token change. A subscriber ignores a message
 	// that is older than its tokens in the same epoch. An upstream that has confirmed its tokens with
 	// the leader first sends them with revision 0, which replaces any later revision.
-	Epoch         string `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Revision      uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
+	Epoch    string `protobuf:"bytes,4,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Revision uint64 `protobuf:"varint,5,opt,name=revision,proto3" json:"revision,omitempty"`
+	// The scoped server and client tokens, encoded like `tokens`. They are listed apart so that an edge of an earlier release, which
+	// would ignore their scope, does not know them. Revoked server tokens are included, because cache files may have been written with them.
+	ScopedTokens  [][]byte `protobuf:"bytes,6,rep,name=scoped_tokens,json=scopedTokens,proto3" json:"scoped_tokens,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1386,6 +1389,13 @@ func (x *FollowTokensResponse) GetRevision() uint64 {
 		return x.Revision
 	}
 	return 0
+}
+
+func (x *FollowTokensResponse) GetScopedTokens() [][]byte {
+	if x != nil {
+		return x.ScopedTokens
+	}
+	return nil
 }
 
 var File_hoist_v1_token_proto protoreflect.FileDescriptor
@@ -1498,13 +1508,14 @@ const file_hoist_v1_token_proto_rawDesc = "" +
 	"\x05flags\x18\x03 \x03(\tR\x05flags\x12+\n" +
 	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"9\n" +
 	"\x13FollowTokensRequest\x12\"\n" +
-	"\fenvironments\x18\x01 \x03(\tR\fenvironments\"\x90\x01\n" +
+	"\fenvironments\x18\x01 \x03(\tR\fenvironments\"\xb5\x01\n" +
 	"\x14FollowTokensResponse\x12\x16\n" +
 	"\x06tokens\x18\x01 \x03(\fR\x06tokens\x12\x1a\n" +
 	"\bcomplete\x18\x02 \x01(\bR\bcomplete\x12\x12\n" +
 	"\x04open\x18\x03 \x01(\bR\x04open\x12\x14\n" +
 	"\x05epoch\x18\x04 \x01(\tR\x05epoch\x12\x1a\n" +
-	"\brevision\x18\x05 \x01(\x04R\brevision2\xa1\x04\n" +
+	"\brevision\x18\x05 \x01(\x04R\brevision\x12#\n" +
+	"\rscoped_tokens\x18\x06 \x03(\fR\fscopedTokens2\xa1\x04\n" +
 	"\fTokenService\x12C\n" +
 	"\tBootstrap\x12\x1f.hoist.v1.BootstrapTokenRequest\x1a\x15.hoist.v1.TokenSecret\x12=\n" +
 	"\x06Create\x12\x1c.hoist.v1.CreateTokenRequest\x1a\x15.hoist.v1.TokenSecret\x12<\n" +

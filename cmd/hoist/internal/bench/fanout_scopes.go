@@ -1,0 +1,174 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// scopesResult compares one kind of change with and without scopes. Times are medians in milliseconds.
+type scopesResult struct {
+	Subscribers int     `json:"subscribers"`
+	Flags       int     `json:"flags"`
+	Scopes      int     `json:"scopes"`
+	Change      string  `json:"change"` // "one scope" or "all scopes"
+	Write       float64 `json:"writeMs"`
+	ScopedWrite float64 `json:"scopedWriteMs"`
+	Last        float64 `json:"lastMs"` // until the last subscriber that receives the change has read it
+	ScopedLast  float64 `json:"scopedLastMs"`
+}
+
+// comparedServer is one side of the comparison. Its subscribers and its writer have scoped tokens if scopes is not 0.
+type comparedServer struct {
+	pool   *subscriberPool
+	writer *remote.Node
+	scopes int
+	off    map[string]bool // by flag key
+}
+
+// benchScopes compares two servers with the same flags. Their changes alternate, so that both see the same load on the machine.
+func benchScopes(ctx context.Context, a *command.App, sizes []int, flags, scopes, rounds int) (err error) {
+	content, shared, own := teamFlags(flags, scopes)
+	var sides [2]*comparedServer
+	for i, count := range []int{0, scopes} {
+		server, stop, startErr := startWithTokens(ctx)
+		if startErr != nil {
+			return startErr
+		}
+		defer func() { err = errors.Join(err, stop()) }()
+		if sides[i], err = prepareSide(ctx, a, server, content, count); err != nil {
+			return err
+		}
+		defer sides[i].pool.closeAll()
+	}
+	var all []scopesResult
+	for _, size := range sizes {
+		a.Notef("%d subscriber(s) …", size)
+		if err := errors.Join(sides[0].pool.grow(ctx, size), sides[1].pool.grow(ctx, size)); err != nil {
+			return err
+		}
+		for _, key := range []string{own, shared} {
+			one, err := compareSides(ctx, sides, key, key == shared, rounds)
+			if err != nil {
+				return err
+			}
+			one.Subscribers, one.Flags, one.Scopes = size, flags, scopes
+			all = append(all, one)
+		}
+	}
+	return showScopes(a, all)
+}
+
+// teamFlags divides generated flags among teams. shared is a prerequisite in every scope, and own is only in the first team's scope.
+func teamFlags(flags, teams int) (content fsm.Content, shared, own string) {
+	content = generateFlags(flags)
+	shared, own = content.Flags[0].Key, content.Flags[teams].Key
+	for i, f := range content.Flags {
+		if f.Owner = teamName(i % teams); i > 0 && i < teams {
+			f.Prerequisites = []evaluator.Prerequisite{{Flag: shared, Variants: []string{"on"}}}
+		}
+	}
+	return content, shared, own
+}
+
+func teamName(i int) string { return fmt.Sprintf("team-%d", i) }
+
+// startWithTokens starts a single server that requires tokens.
+func startWithTokens(ctx context.Context) (server *processes.Server, stop func() error, err error) {
+	dir, err := os.MkdirTemp("", "hoist-bench-")
+	if err != nil {
+		return nil, nil, fmt.Errorf("creating the server's directory: %w", err)
+	}
+	servers, err := processes.New(dir, 1)
+	stop = func() error { return errors.Join(processes.StopAll(servers), os.RemoveAll(dir)) }
+	if err == nil {
+		servers[0].NeedsTokens = true
+		err = servers[0].Start()
+	}
+	if err == nil {
+		_, err = processes.MakeTokens(ctx, servers)
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, stop())
+	}
+	return servers[0], stop, nil
+}
+
+// prepareSide loads the flags, and creates an editor token and a server token for each scope.
+func prepareSide(ctx context.Context, a *command.App, server *processes.Server, content fsm.Content, scopes int) (*comparedServer, error) {
+	if err := loadContent(ctx, a, server.Node, content); err != nil {
+		return nil, err
+	}
+	create := func(kind, role string, team int) (string, error) {
+		r := &hoistv1.CreateTokenRequest{Kind: kind, Role: role, Environments: []string{remote.DefaultEnvironment}}
+		if scopes > 0 {
+			r.Scope = []string{"owner:" + teamName(team)}
+		}
+		made, err := server.Node.Tokens.Create(ctx, r)
+		return made.GetSecret(), err
+	}
+	side := &comparedServer{pool: &subscriberPool{addr: server.HTTP}, scopes: scopes, off: map[string]bool{}}
+	for team := range max(scopes, 1) {
+		token, err := create("srv", "", team)
+		if err != nil {
+			return nil, err
+		}
+		side.pool.headers = append(side.pool.headers, bearerLine(token))
+	}
+	target := server.Node.Target
+	var err error
+	if target.Token, err = create("adm", "editor", 0); err != nil {
+		return nil, err
+	}
+	side.writer, err = remote.Dial(target)
+	return side, err
+}
+
+// compareSides toggles a flag on both servers in turn.
+func compareSides(ctx context.Context, sides [2]*comparedServer, key string, inAllScopes bool, rounds int) (scopesResult, error) {
+	var writes, lasts [2][]time.Duration
+	out := scopesResult{Change: "one scope"}
+	if inAllScopes {
+		out.Change = "all scopes"
+	}
+	for turn := range 2 * rounds {
+		i := (turn + turn/2) % 2 // each side goes first in every other round
+		side := sides[i]
+		receives := func(subscriber int) bool { return side.scopes == 0 || inAllScopes || subscriber%side.scopes == 0 }
+		side.off[key] = !side.off[key]
+		write, arrived, err := side.pool.deliver(ctx, side.writer, key, !side.off[key], receives)
+		if err != nil {
+			return scopesResult{}, err
+		}
+		writes[i], lasts[i] = append(writes[i], write), append(lasts[i], slices.Max(arrived))
+	}
+	out.Write, out.ScopedWrite = timing.QuantilesOf(writes[0]).P50, timing.QuantilesOf(writes[1]).P50
+	out.Last, out.ScopedLast = timing.QuantilesOf(lasts[0]).P50, timing.QuantilesOf(lasts[1]).P50
+	return out, nil
+}
+
+func showScopes(a *command.App, all []scopesResult) error {
+	if a.Output != "table" {
+		return a.ShowJSON(map[string]any{"results": all})
+	}
+	compared := func(unscoped, scoped float64) []string {
+		return []string{fmt.Sprintf("%.2f", unscoped), fmt.Sprintf("%.2f", scoped), fmt.Sprintf("%.2f", scoped/unscoped)}
+	}
+	v := output.View{Header: []string{"SUBSCRIBERS", "CHANGE", "WRITE P50 MS", "SCOPED WRITE", "WRITE RATIO", "LAST P50 MS", "SCOPED LAST", "LAST RATIO"}}
+	for _, m := range all {
+		v.Rows = append(v.Rows, slices.Concat([]string{fmt.Sprint(m.Subscribers), m.Change}, compared(m.Write, m.ScopedWrite), compared(m.Last, m.ScopedLast)))
+	}
+	return a.Show(v)
+}

@@ -1,0 +1,103 @@
+package source
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// Filter limits a scoped SDK key to the flags in its scope and their dependencies. A nil *Filter is unrestricted.
+type Filter struct {
+	selector model.Selector
+	id       string // equal for equal scopes
+}
+
+// NewFilter returns the filter of a token, or nil if the token reads all flags. The scope of an operator's token limits only its writes.
+func NewFilter(g *model.Grant) *Filter {
+	if len(g.Scope) == 0 || g.Kind == model.TokenAdmin || g.Kind == model.TokenBreakGlass {
+		return nil
+	}
+	return &Filter{selector: g.Scope, id: g.Scope.Canonical()}
+}
+
+// selectsFederated reports whether a flag of a federated source is in scope. Its owner is unknown, so only key patterns can select it.
+func (f *Filter) selectsFederated(key string) bool { return f == nil || f.selector.Matches(key, "") }
+
+func (f *Filter) readsOwners() bool {
+	return slices.ContainsFunc(f.selector, func(term string) bool { return !strings.HasPrefix(term, "key:") })
+}
+
+// For is like Get for a caller with a filter. The Place's Live holds only what the caller may read, so a handler that reads nothing else
+// cannot reveal another flag. Callers with equal scopes share one Place, and thus its cached responses and its stream frames.
+func (s *Places) For(scope model.Scope, f *Filter) (*Place, error) {
+	p, err := s.Get(scope)
+	if f == nil || err != nil {
+		return p, err
+	}
+	p = p.filtered.of(p, f)
+	if p.Live.Snapshot().Epoch() == "" {
+		return nil, p.NotReady()
+	}
+	return p, nil
+}
+
+// Filtered reports whether p holds only the flags of a scope.
+func (p *Place) Filtered() bool { return p.isFiltered }
+
+// NotReady returns the error for a snapshot of p without an epoch. Only a filtered Place loses its epoch, on an edge that fails over to an
+// upstream that sends no owners.
+func (p *Place) NotReady() error {
+	return NotReadyError("this edge does not know the owners of flags yet, which the token's scope needs; it must reach an upstream of this release or a later one")
+}
+
+// keepFilteredFor is the minimum time for which the Place of a scope is kept without a request. It exceeds the default age of a stream.
+const keepFilteredFor = time.Hour
+
+// filteredPlaces holds the Places of an environment's scopes. Only an authenticated token adds one.
+type filteredPlaces struct {
+	byID sync.Map // *filteredPlace by Filter.id
+
+	mu    sync.Mutex // guards swept
+	swept time.Time
+}
+
+type filteredPlace struct {
+	Place
+	used atomic.Bool // since the last sweep
+}
+
+// of returns the Place that has the flags of all for a filter.
+func (c *filteredPlaces) of(all *Place, f *Filter) *Place {
+	found, ok := c.byID.Load(f.id)
+	if !ok {
+		c.sweep()
+		found, _ = c.byID.LoadOrStore(f.id, &filteredPlace{Place: Place{
+			Use: all.Use, People: all.People, Clients: all.Clients, Usage: all.Usage, Scope: all.Scope, Counts: all.Counts, Cohort: all.Cohort,
+			Live: all.Live.Filter(f.selector.Matches, f.readsOwners()), isFiltered: true,
+		}})
+	}
+	p := found.(*filteredPlace)
+	if !p.used.Load() {
+		p.used.Store(true)
+	}
+	return &p.Place
+}
+
+// sweep drops the Places that no request has used since the previous sweep. A stream that still holds one keeps working.
+func (c *filteredPlaces) sweep() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.swept) < keepFilteredFor {
+		return
+	}
+	c.swept = time.Now()
+	for id, p := range c.byID.Range {
+		if !p.(*filteredPlace).used.Swap(false) {
+			c.byID.Delete(id)
+		}
+	}
+}

@@ -85,7 +85,7 @@ func checkFields[T any, D interface {
 
 func checkForm(t *testing.T, name string, form int) {
 	assert.LessOrEqual(t, form, evaluator.NewestForm, "%s: raise NewestForm in evaluator/form_this.go", name)
-	if name == "Flag.Schema" { // never sent to subscribers; fsm.PutFlag requires its state version
+	if name == "Flag.Schema" || name == "Segment.Owner" { // never sent to subscribers; the put commands require their state version
 		return
 	}
 	for released, names := range releasedFields {

@@ -256,7 +256,7 @@ func TestRevert_RestoresRandomHistories(t *testing.T) {
 // requireReverted reverts to target, and reports whether nothing was skipped.
 func requireReverted(t *testing.T, f *fixture, target servedState) bool {
 	before := f.env()
-	plan, err := f.mustLoad(Point{Revision: target.revision}).Revert(t.Context())
+	plan, err := f.mustLoad(Point{Revision: target.revision}).Revert(t.Context(), model.Actor{})
 	require.NoError(t, err)
 	f.do(plan.Batch)
 	skipped := func(key string) bool {

@@ -61,7 +61,7 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 			f = newFixture(t, cmp.Or(c.version, fsm.StateVersion))
 			at := f.do(f.flag("f", "a", ""))
 			f.do(c.later()...)
-			plan, err := f.mustLoad(at).Revert(t.Context())
+			plan, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
 			require.NoError(t, err)
 			f.do(plan.Batch)
 			for key, want := range c.serves {
@@ -80,7 +80,7 @@ func TestRevert_ReportsEndedOverrides(t *testing.T) {
 	at := f.do(f.flag("killed", "a", ""), kill("killed"), f.flag("released", "a", ""), startRollout("released", 10_000))
 	id := model.RolloutID("p", at.Revision)
 	f.do(unkill("killed"), fsm.MoveRollout{Scope: dev, ID: id, Move: model.MovePromoteFull, Reason: "test"})
-	plan, err := f.mustLoad(at).Revert(t.Context())
+	plan, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
 	require.NoError(t, err)
 	f.do(plan.Batch)
 	require.Equal(t, "a", f.env().Snapshot().Evaluate("released", user(t, "u")).Variant)
@@ -95,7 +95,7 @@ func TestRevert_FailsOnPolicyViolation(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
 	at := f.do(f.flag("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
 	f.do(f.flag("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`), fsm.SetPolicy{Scope: dev, Policy: model.Policy{TemporaryOwner: new(true)}})
-	_, err := f.mustLoad(at).Revert(t.Context())
+	_, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
 	require.ErrorContains(t, err, "owner")
 }
 
@@ -128,7 +128,7 @@ func TestRevert_WarnsAboutLostDependencyOnKilledFlag(t *testing.T) {
 			}
 			at := f.do(f.flag("f", "a", c.then))
 			f.do(put, f.flag("f", "a", c.now), kill("base"))
-			plan, err := f.mustLoad(at).Revert(t.Context())
+			plan, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
 			require.NoError(t, err)
 			if c.want == "" {
 				require.Len(t, plan.Notes, 1, "only that base stays killed")

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -326,8 +327,7 @@ func (f flagValues) validate(compile SchemaCompiler) *model.Error {
 	for _, v := range f.values {
 		for _, p := range validate(v.value) {
 			p.Message = strings.TrimSuffix(v.source+" at "+p.Field, " at ") + ": " + p.Message
-			if p.Field = v.field + p.Field; v.field == "" {
-				p.Field = ""
+			if p.Field = cmp.Or(v.field, "/value") + p.Field; v.field == "" {
 				e.Hint = "correct the value; if the rollout or schedule already exists, end it before you change the schema"
 			}
 			e.Problems = append(e.Problems, p)

@@ -26,6 +26,7 @@ func memberRows() []replayCase {
 func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
 	n := apitest.NewNode(t)
 	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
 	n.Write(t, fsm.CreateTenant{Tenant: "shop"})
 	grant := func(name string, g model.Grant) []string {
 		g.Kind = model.TokenAdmin

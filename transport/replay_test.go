@@ -201,6 +201,7 @@ func normalizeResponse(t *testing.T, e operation, got apitest.Response) (whole, 
 	delete(whole, "changes") // a manifest's diff is only in the first response
 	delete(whole, "warnings")
 	delete(whole, "selectedRevision") // likewise for a revert
+	delete(whole, "report")           // and for an offboarding
 	return whole, bare
 }
 

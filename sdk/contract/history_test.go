@@ -37,6 +37,7 @@ func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {
 		s.kill("payments")
 		file := s.writeCache()
 		c := s.connect(nil)
+		c.next("READY") // the listener has seen the initial flags
 		c.requireVariant("payments", "off")
 		epoch := c.status().Epoch
 
@@ -75,7 +76,6 @@ func TestHistory_DiskIsRolledBack(t *testing.T) {
 		require.Len(s, c.logged("history"), 1)
 		s.proxy.refuse()
 		s.connect(object{"cacheFile": file}).requireVariant("search", "on")
-		s.server.kill() // before its directory is removed
 	})
 }
 

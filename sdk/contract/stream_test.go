@@ -45,6 +45,7 @@ func TestStream_LargeSegmentAndItsEdits(t *testing.T) {
 		}
 		file := s.tempFile()
 		c := s.connect(object{"cacheFile": file})
+		c.next("READY") // the listener has seen the initial flags
 		s.apply(s.encode(object{"segments": []object{{"key": "testers", "include": keys}}}))
 		c.next("CHANGED")
 		for _, edit := range []string{"add testers zoe", "remove testers " + keys[0]} {

@@ -22,6 +22,11 @@ var sdks = []sdk{
 	{name: "go", command: []string{"bin/contract-go"}},
 	{name: "node", command: []string{"node", "sdk/node/dist/test/contract-service.js"}},
 	{name: "python", command: []string{"bin/contract-python/bin/python", "sdk/python/tests/contract_service.py"}, env: []string{"PYTHONPATH=sdk/python/src"}},
+	{name: "java", command: []string{
+		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+		"-Djava.util.logging.SimpleFormatter.format=%5$s%n", // the JDK's default format has two lines
+		"-cp", "sdk/java/target/hoistflags-0.1.0.jar:sdk/java/target/test-classes", "com.github.hoistflags.contract.ContractService",
+	}},
 }
 
 const (

@@ -24,7 +24,14 @@ final class Events {
 
   private static final double REPEAT_AFTER_MS = 3_600_000;
 
+  /**
+   * Set once the JVM shuts down. java.util.logging then discards messages, so the default log is
+   * standard error.
+   */
+  volatile boolean exiting;
+
   private final System.Logger logger;
+  private final boolean defaultLogger;
 
   /**
    * One thread, so listeners see events in order and never run inside an evaluation. It ends when
@@ -49,8 +56,10 @@ final class Events {
 
   private volatile double warningsSince = Clock.now();
 
+  /** The logger is null for the default. */
   Events(System.Logger logger) {
-    this.logger = logger;
+    defaultLogger = logger == null;
+    this.logger = defaultLogger ? System.getLogger("com.github.hoistflags") : logger;
   }
 
   /** Returns the first message in a chain of causes. Many exceptions of java.net.http have none. */
@@ -145,6 +154,10 @@ final class Events {
    */
   void log(String message) {
     String line = "hoist: " + Text.clip(message, 1000).replaceAll("[\\p{Cc}\\p{Zl}\\p{Zp}]+", " ");
+    if (exiting && defaultLogger) {
+      System.err.println(line);
+      return;
+    }
     try {
       logger.log(System.Logger.Level.WARNING, line);
     } catch (RuntimeException e) {

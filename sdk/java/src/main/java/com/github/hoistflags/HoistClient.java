@@ -10,6 +10,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.Predicate;
 
 /**
  * Subscribes to one environment and evaluates its flags in memory. It is thread-safe; keep one for
@@ -236,7 +237,7 @@ public final class HoistClient implements AutoCloseable {
         ClientFlags.encode(
             copy,
             flag -> {
-              Result result = decide(copy, flag, checked, NO_EXPOSURES);
+              Result result = decide(copy, flag, checked, value -> true, NO_EXPOSURES);
               count(flag, result, checked);
               return result;
             }));
@@ -359,11 +360,11 @@ public final class HoistClient implements AutoCloseable {
     if (flag == null) {
       return missing(copy, key, context);
     }
-    Result result = context.invalid ? INVALID_KEY : decide(copy, flag, context, backend);
+    Result result = context.invalid ? INVALID_KEY : decide(copy, flag, context, type, backend);
     if (result.errorCode != null) {
       return fail(flag, key, result, context);
     }
-    if (result.value != null && !type.accepts(result.value)) {
+    if (result.value != null && !type.test(result.value)) {
       return fail(flag, key, type.mismatch(result.value), context);
     }
     if (result.exposure != null) {
@@ -375,9 +376,10 @@ public final class HoistClient implements AutoCloseable {
     return result;
   }
 
-  private static Result decide(Copy copy, Flag flag, Context context, Exposures exposures) {
+  private static Result decide(
+      Copy copy, Flag flag, Context context, Predicate<Object> usable, Exposures exposures) {
     try {
-      return copy.environment().evaluate(flag, context.root, exposures);
+      return copy.environment().evaluate(flag, context.root, usable, exposures);
     } catch (RuntimeException
         | StackOverflowError e) { // For example, a JVM in FIPS mode has no MD5.
       return Result.failure(ErrorCode.GENERAL, e.toString());

@@ -37,6 +37,8 @@ public final class Options {
   final boolean sampleContexts;
   final boolean reportUse;
   final SSLContext sslContext;
+
+  /** Null for the default. */
   final System.Logger logger;
 
   Options(Builder builder) {
@@ -61,7 +63,7 @@ public final class Options {
     sampleContexts = builder.sampleContexts;
     reportUse = builder.reportUse;
     sslContext = builder.sslContext;
-    logger = builder.logger != null ? builder.logger : System.getLogger("com.github.hoistflags");
+    logger = builder.logger;
   }
 
   /** Returns a builder. It needs {@link Builder#addr} or {@link Builder#offlineFile}. */

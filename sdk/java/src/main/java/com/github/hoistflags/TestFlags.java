@@ -50,7 +50,7 @@ public final class TestFlags {
    * Makes a flag serve a boolean, string, number or map to all users. Its variant is named "set".
    */
   public TestFlags set(String key, Object value) {
-    if (Stream.of(ValueType.values()).noneMatch(type -> type.accepts(value))) {
+    if (Stream.of(ValueType.values()).noneMatch(type -> type.test(value))) {
       throw new IllegalArgumentException(
           "invalid value of " + Text.quote(key) + ": expected a boolean, string, number or map");
     }

@@ -74,6 +74,7 @@ final class Upstream implements Backend {
     try {
       Runtime.getRuntime().addShutdownHook(exitHook);
     } catch (IllegalStateException exiting) {
+      events.exiting = true;
       events.log(
           "the JVM is shutting down, so this client sends its last reports only if it is closed");
     }
@@ -148,9 +149,12 @@ final class Upstream implements Backend {
   }
 
   /** The client keeps running, because other shutdown hooks may still be serving requests. */
-  private synchronized void finishAtExit() {
-    if (!closed) {
-      finish();
+  private void finishAtExit() {
+    events.exiting = true;
+    synchronized (this) {
+      if (!closed) {
+        finish();
+      }
     }
   }
 
@@ -162,7 +166,7 @@ final class Upstream implements Backend {
     boolean interrupted = Thread.interrupted();
     try {
       if (restored) { // Otherwise a process that starts from the file and exits at once would never
-                      // renew it.
+        // renew it.
         Clock.await(CompletableFuture.anyOf(follower.synced, follower.allFailed), RENEW_WAIT_MS);
       }
       if (status != null) {

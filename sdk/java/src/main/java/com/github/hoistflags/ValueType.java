@@ -2,13 +2,14 @@ package com.github.hoistflags;
 
 import com.github.hoistflags.internal.Result;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
  * The type that a getter requests. Values are never converted, except between representations of
  * the same number.
  */
-enum ValueType {
+enum ValueType implements Predicate<Object> {
   BOOLEAN("a boolean"),
   STRING("a string"),
   INT("a 32-bit integer"),
@@ -26,7 +27,8 @@ enum ValueType {
    * Reports whether a value has this type. The JIT folds these comparisons for a constant receiver,
    * but not a switch.
    */
-  boolean accepts(Object value) {
+  @Override
+  public boolean test(Object value) {
     if (this == BOOLEAN) {
       return value instanceof Boolean;
     } else if (this == STRING) {
@@ -40,7 +42,7 @@ enum ValueType {
   Result mismatch(Object value) {
     ValueType actual =
         Stream.of(BOOLEAN, STRING, DOUBLE)
-            .filter(type -> type.accepts(value))
+            .filter(type -> type.test(value))
             .findFirst()
             .orElse(OBJECT);
     return Result.failure(

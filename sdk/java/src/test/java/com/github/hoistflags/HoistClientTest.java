@@ -83,6 +83,15 @@ class HoistClientTest {
   }
 
   @Test
+  void getters_exposeNoPrerequisiteAfterATypeMismatch() {
+    HoistClient client = client(Options.builder());
+    client.getString("limit", "", user);
+    assertTrue(tracker.reportUnsent());
+    client.getInt("limit", 0, user);
+    assertFalse(tracker.reportUnsent());
+  }
+
+  @Test
   void counter_losesNothingWhileReportsAreTaken() {
     HoistClient client = client(Options.builder());
     CompletableFuture<?>[] threads = new CompletableFuture<?>[4];

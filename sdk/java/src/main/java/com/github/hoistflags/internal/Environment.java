@@ -10,6 +10,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiPredicate;
+import java.util.function.Predicate;
 
 /**
  * The immutable flags and segments of one environment. A name is a flag's key, or "segment/" and a
@@ -62,14 +63,17 @@ public final class Environment {
     return unreadable;
   }
 
-  /** Evaluates a flag of this environment, and records the exposures of its prerequisites. */
-  public Result evaluate(Flag flag, Value context, Exposures exposures) {
+  /**
+   * Evaluates a flag of this environment, and records the exposures of its prerequisites unless it
+   * fails or the caller cannot use its value.
+   */
+  public Result evaluate(Flag flag, Value context, Predicate<Object> usable, Exposures exposures) {
     if (flag.constant != null) {
       return flag.constant;
     }
     return flag.selfContained
         ? flag.decide(context, null)
-        : Scope.evaluate(this, flag, context, exposures);
+        : Scope.evaluate(this, flag, context, usable, exposures);
   }
 
   /** Returns the sorted keys of the flags that may evaluate differently than in {@code before}. */

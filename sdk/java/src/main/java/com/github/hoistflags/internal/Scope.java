@@ -2,6 +2,7 @@ package com.github.hoistflags.internal;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 
 /**
  * The state of one evaluation across the flags and segments that it names. Each thread reuses one
@@ -24,8 +25,13 @@ final class Scope {
 
   private Scope() {}
 
-  /** Evaluates a flag, and records the exposures of its prerequisites unless it fails. */
-  static Result evaluate(Environment environment, Flag flag, Value context, Exposures exposures) {
+  /** Implements {@link Environment#evaluate}. */
+  static Result evaluate(
+      Environment environment,
+      Flag flag,
+      Value context,
+      Predicate<Object> usable,
+      Exposures exposures) {
     Scope scope = CURRENT.get();
     scope.environment = environment;
     scope.flagDepth = 0;
@@ -33,7 +39,9 @@ final class Scope {
     scope.visits = 0;
     try {
       Result result = flag.decide(context, scope);
-      for (int i = 0; i < scope.exposed.size() && result.errorCode == null; i++) {
+      boolean served =
+          result.errorCode == null && (result.value == null || usable.test(result.value));
+      for (int i = 0; served && i < scope.exposed.size(); i++) {
         exposures.record(scope.exposed.get(i).flag, scope.exposed.get(i), context);
       }
       return result;

@@ -24,7 +24,9 @@ class CasesTest {
 
   private record Case(Environment environment, Flag flag, Value context, Fields json) {
     Result evaluate() {
-      return flag == null ? Result.NOT_FOUND : environment.evaluate(flag, context, IGNORED);
+      return flag == null
+          ? Result.NOT_FOUND
+          : environment.evaluate(flag, context, value -> true, IGNORED);
     }
 
     @Override

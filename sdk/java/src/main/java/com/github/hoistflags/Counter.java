@@ -1,5 +1,6 @@
 package com.github.hoistflags;
 
+import com.github.hoistflags.Tallies.Tally;
 import com.github.hoistflags.internal.Flag;
 import com.github.hoistflags.internal.Json;
 import com.github.hoistflags.internal.Result;
@@ -11,8 +12,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.atomic.LongAdder;
 import java.util.stream.Collectors;
 
 /**
@@ -38,11 +37,11 @@ final class Counter {
   private final boolean sampleContexts;
 
   /** By flag and variant. Entries are never removed, because results refer to them. */
-  private final Map<String, Map<String, LongAdder>> counts = new ConcurrentHashMap<>();
+  private final Map<String, Map<String, Tally>> counts = new ConcurrentHashMap<>();
 
-  private final AtomicInteger variants = new AtomicInteger();
+  private final Tallies tallies = new Tallies();
   private final Map<String, Long> unknown = new ConcurrentHashMap<>();
-  private final LongAdder dropped = new LongAdder();
+  private final Tally dropped = tallies.create();
   private volatile Interval interval;
 
   record Count(String flag, String variant, long count) {}
@@ -83,18 +82,18 @@ final class Counter {
 
   /** Counts a result that belongs to this flag alone, which any result without an error does. */
   void countOwn(Flag flag, Result result, Context context) {
-    LongAdder uses = result.uses;
+    Tally uses = (Tally) result.uses;
     if (uses == null) {
       uses = lookUp(flag.key, result.variant == null ? "" : result.variant);
       result.uses = uses;
     }
-    uses.increment();
+    tallies.increment(uses);
     inspect(context);
   }
 
   /** Counts an evaluation of a flag that served no variant. */
   void countFailure(Flag flag, Context context) {
-    lookUp(flag.key, "").increment();
+    tallies.increment(lookUp(flag.key, ""));
     inspect(context);
   }
 
@@ -103,7 +102,7 @@ final class Counter {
     if (name != null && (unknown.size() < MAX_UNKNOWN_KEYS || unknown.containsKey(name))) {
       unknown.merge(name, 1L, Long::sum);
     } else {
-      dropped.increment();
+      tallies.increment(dropped);
     }
     inspect(context);
   }
@@ -117,13 +116,14 @@ final class Counter {
     counts.forEach(
         (flag, byVariant) ->
             byVariant.forEach(
-                (variant, uses) -> all.add(new Count(flag, variant, uses.sumThenReset()))));
+                (variant, uses) -> all.add(new Count(flag, variant, tallies.take(uses)))));
     all.removeIf(each -> each.count == 0);
     Map<String, Long> keys = new HashMap<>();
     for (String key : unknown.keySet().stream().limit(MAX_UNKNOWN_KEYS).toList()) {
       keys.put(key, unknown.remove(key));
     }
-    long lost = dropped.sumThenReset();
+    long lost = tallies.take(dropped);
+    tallies.releaseShards();
     if (all.isEmpty() && keys.isEmpty() && lost == 0) {
       return List.of();
     }
@@ -151,15 +151,14 @@ final class Counter {
     return parts;
   }
 
-  private LongAdder lookUp(String flag, String variant) {
-    LongAdder uses = counts.getOrDefault(flag, Map.of()).get(variant);
-    if (uses != null || variants.get() >= MAX_VARIANTS) {
+  private Tally lookUp(String flag, String variant) {
+    Tally uses = counts.getOrDefault(flag, Map.of()).get(variant);
+    if (uses != null || tallies.size() >= MAX_VARIANTS) {
       return uses != null ? uses : dropped;
     }
-    variants.incrementAndGet();
     return counts
         .computeIfAbsent(flag, absent -> new ConcurrentHashMap<>())
-        .computeIfAbsent(variant, absent -> new LongAdder());
+        .computeIfAbsent(variant, absent -> tallies.create());
   }
 
   private void inspect(Context context) {

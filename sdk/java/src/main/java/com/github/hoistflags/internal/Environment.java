@@ -26,6 +26,7 @@ public final class Environment {
   public static final Environment EMPTY = new Builder(null).build();
 
   private final HashMap<String, Flag> flags;
+  private final StringTable<Flag> index;
   private final HashMap<String, Segment> segments;
 
   /**
@@ -36,13 +37,14 @@ public final class Environment {
 
   private Environment(Builder builder) {
     flags = builder.flags;
+    index = new StringTable<>(flags, Flag[]::new);
     segments = builder.segments;
     unreadable = Collections.unmodifiableMap(builder.unreadable);
   }
 
   /** Returns a flag, or null. The key may be null. */
   public Flag flag(String key) {
-    return flags.get(key);
+    return key == null ? null : index.get(key);
   }
 
   /** Returns a segment, or null. */

@@ -70,6 +70,9 @@ public final class Flag {
   /** The prerequisites, the rules and the default. */
   private final Step[] steps;
 
+  /** For each step, the table of the rules that start there, or null. */
+  private final RuleTable[] tables;
+
   /** Serves a result or a split if the condition holds or is null. */
   private record Step(Condition when, Result result, Splitter split) {}
 
@@ -91,6 +94,11 @@ public final class Flag {
     }
     Clauses clauses = new Clauses();
     steps = fixed == null ? compileSteps(flag, clauses) : new Step[0];
+    tables = new RuleTable[steps.length];
+    if (fixed == null) {
+      RuleTable[] ofRules = RuleTable.compile(flag.objects("rules"));
+      System.arraycopy(ofRules, 0, tables, steps.length - 1 - ofRules.length, ofRules.length);
+    }
     constant = steps.length == 1 ? steps[0].result : fixed;
     enabled = fixed == null && !flag.object("default").text("label").equals(KILL);
     references = Set.copyOf(clauses.references);
@@ -114,8 +122,19 @@ public final class Flag {
   /** Evaluates a flag without a constant result. The last step always gives a result. */
   Result decide(Value context, Scope scope) {
     for (int i = 0; ; i++) {
+      RuleTable table = tables[i];
+      Value value = table == null ? null : table.selector.find(context);
+      boolean matched = value != null && value.kind == Value.Kind.STRING;
+      if (matched) {
+        int offset = table.firstMatch(value.text);
+        if (offset == table.length) {
+          i += offset - 1;
+          continue;
+        }
+        i += offset;
+      }
       Step step = steps[i];
-      if (step.when == null || step.when.test(context, scope)) {
+      if (matched || step.when == null || step.when.test(context, scope)) {
         Result result = step.split == null ? step.result : step.split.choose(context);
         if (result != null) {
           return result;

@@ -5,9 +5,7 @@ import com.google.re2j.Pattern;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Function;
 import java.util.function.IntPredicate;
 import java.util.function.Predicate;
@@ -97,11 +95,11 @@ final class Matchers {
   }
 
   private Matcher oneOf() {
-    Set<String> strings = new HashSet<>();
+    List<Value> strings = new ArrayList<>();
     List<Value> others = new ArrayList<>();
     for (Value value : values(value -> value)) {
       if (value.kind == Kind.STRING || coerce) {
-        strings.add(fold(value.asString(), ignoreCase).text);
+        strings.add(fold(value.asString(), ignoreCase));
       } else {
         others.add(value);
       }
@@ -113,7 +111,7 @@ final class Matchers {
             .sorted()
             .toArray();
     return new OneOf(
-        strings,
+        new StringSet(strings),
         numbers,
         others.contains(Value.TRUE),
         others.contains(Value.FALSE),
@@ -122,7 +120,7 @@ final class Matchers {
   }
 
   private record OneOf(
-      Set<String> strings,
+      StringSet strings,
       double[] numbers,
       boolean hasTrue,
       boolean hasFalse,
@@ -132,7 +130,7 @@ final class Matchers {
     @Override
     public Match test(Value value) {
       if (value.kind == Kind.STRING || coerce) {
-        return Match.hitIf(strings.contains(fold(value.asString(), ignoreCase).text));
+        return Match.hitIf(strings.contains(fold(value.asString(), ignoreCase)));
       }
       if (value.kind == Kind.NUMBER) {
         return Match.hitIf(Arrays.binarySearch(numbers, value.number) >= 0);

@@ -2,7 +2,6 @@ package com.github.hoistflags.internal;
 
 import com.github.hoistflags.ErrorCode;
 import com.github.hoistflags.Reason;
-import java.util.concurrent.atomic.LongAdder;
 
 /**
  * An evaluation result. Results are created when a flag is compiled, so an evaluation only selects
@@ -35,7 +34,7 @@ public final class Result {
    * The client's usage counter for this result, cached here to save a lookup. The evaluator does
    * not use it. Only errors are shared between flags.
    */
-  public LongAdder uses;
+  public Object uses;
 
   Result(Reason reason, Object value, Flag flag, String variant, String ruleId, String label) {
     this.reason = reason;

@@ -18,14 +18,14 @@ public final class Selector {
         steps[i] = steps[i].replace("~1", "/").replace("~0", "~");
       }
     }
-    // An interned name is usually identical to the literal with which contexts are built.
+    // An interned name is identical to the literals with which contexts are usually built.
     first = steps[0].intern();
     rest = steps.length == 1 ? null : Arrays.copyOfRange(steps, 1, steps.length);
   }
 
   /** Returns the attribute, or null if it is absent. */
   Value find(Value context) {
-    Value value = context.get(first);
+    Value value = first == TARGETING_KEY ? context.targetingKey : context.get(first);
     for (int i = 0; rest != null && value != null && i < rest.length; i++) {
       value = value.get(rest[i]);
     }

@@ -59,6 +59,17 @@ public final class Value {
   /** The elements of a list, which may be null, or the values of an object. */
   final Value[] items;
 
+  /**
+   * An ASCII string of up to 15 characters in 16 bytes, of which the last is its length plus 1.
+   * Both are 0 for any other value.
+   */
+  final long head;
+
+  final long tail;
+
+  /** The field targetingKey of an object, which most evaluations read; or null. */
+  final Value targetingKey;
+
   private final String[] names;
   private final boolean ascii;
 
@@ -75,6 +86,10 @@ public final class Value {
     this.number = number;
     this.items = null;
     this.names = null;
+    this.targetingKey = null;
+    boolean packed = ascii && text.length() < 16;
+    this.head = packed ? pack(text, 0) : 0;
+    this.tail = packed ? pack(text, 8) | (text.length() + 1L) << 56 : 0;
   }
 
   private Value(String[] names, Value[] items) {
@@ -84,6 +99,17 @@ public final class Value {
     this.number = 0;
     this.items = items;
     this.names = names;
+    this.head = 0;
+    this.tail = 0;
+    this.targetingKey = get(Selector.TARGETING_KEY);
+  }
+
+  private static long pack(String ascii, int from) {
+    long word = 0;
+    for (int i = Math.min(ascii.length(), from + 8) - 1; i >= from; i--) {
+      word = word << 8 | ascii.charAt(i);
+    }
+    return word;
   }
 
   /** Returns an object. It takes ownership of the arrays, which must not contain null. */
@@ -202,7 +228,7 @@ public final class Value {
     if (names != null) {
       int hash = name.hashCode();
       for (int i = 0; i < names.length; i++) {
-        if (names[i].hashCode() == hash && names[i].equals(name)) {
+        if (names[i] == name || (names[i].hashCode() == hash && names[i].equals(name))) {
           return items[i];
         }
       }

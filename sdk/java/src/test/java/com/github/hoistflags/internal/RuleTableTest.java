@@ -1,0 +1,77 @@
+package com.github.hoistflags.internal;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import org.junit.jupiter.api.Test;
+
+class RuleTableTest {
+  /** These are on both sides of the limits of StringSet's inline form. */
+  private static final List<String> WORDS =
+      List.of(
+          "",
+          "\0",
+          "a",
+          "a\0",
+          "é",
+          "12345678",
+          "123456789",
+          "123456789012345",
+          "123456789012346",
+          "1234567890123456");
+
+  @Test
+  void evaluate_servesTheFirstMatchingRuleThatDoesNotFallThrough() {
+    Random random = new Random(1);
+    Map<String, Object> fallThrough =
+        Map.of("split", Map.of("weights", List.of(Map.of("weight", 100_000))));
+    for (int round = 0; round < 500; round++) {
+      Map<String, Object> context = new HashMap<>(Map.of("targetingKey", "user"));
+      Map<String, String> chosen = Map.of("a", pick(random), "b", pick(random));
+      chosen.forEach(
+          (name, word) -> context.put(name, random.nextInt(4) == 0 ? List.of(word) : word));
+      List<Object> rules = new ArrayList<>();
+      String expected = null;
+      for (int i = 0; i < 6; i++) {
+        String attribute = random.nextInt(4) == 0 ? "b" : "a";
+        List<String> values = List.of(pick(random), pick(random));
+        boolean serves = random.nextInt(4) > 0;
+        rules.add(
+            Map.of(
+                "id",
+                "rule-" + i,
+                "then",
+                serves ? Map.of("variant", "on") : fallThrough,
+                "if",
+                List.of(Map.of("attribute", attribute, "operator", "in", "values", values))));
+        expected =
+            expected == null && serves && values.contains(chosen.get(attribute))
+                ? "rule-" + i
+                : expected;
+      }
+      Flag flag =
+          new Flag(
+              Json.write(
+                  Map.of(
+                      "key",
+                      "f",
+                      "enabled",
+                      true,
+                      "variants",
+                      List.of(Map.of("key", "on")),
+                      "rules",
+                      rules,
+                      "default",
+                      Map.of("variant", "on"))));
+      assertEquals(expected, flag.decide(Value.of(context), null).ruleId, flag.record + context);
+    }
+  }
+
+  private static String pick(Random random) {
+    return WORDS.get(random.nextInt(WORDS.size()));
+  }
+}

@@ -1,0 +1,52 @@
+package com.github.hoistflags.bench;
+
+import com.google.gson.Gson;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/** The flags and users of the benchmark, which are those of bench/node. */
+final class Workload {
+  static final List<String> FLAGS = List.of("static", "five-rules", "split", "list-of-10000");
+
+  /** Every user is in the last country. */
+  static final List<String> COUNTRIES = List.of("DE", "FR", "ES", "IT", "NL");
+
+  static final List<String> LISTED = IntStream.range(0, 10_000).mapToObj(i -> "user-" + i).toList();
+  static final List<String> USERS =
+      IntStream.range(0, 1000).mapToObj(i -> "user-" + 10 * i).toList();
+
+  private Workload() {}
+
+  /**
+   * Returns 1,000 flags: one of each shape, in the order of FLAGS, and static ones. Each has its
+   * key in {@code keyField}.
+   */
+  static List<Map<String, Object>> flags(
+      String keyField, Map<String, ?> common, List<Map<String, ?>> shapes) {
+    List<Map<String, Object>> flags = new ArrayList<>();
+    for (int i = 0; i < 1000; i++) {
+      Map<String, Object> flag = new HashMap<>(common);
+      flag.putAll(shapes.get(i < FLAGS.size() ? i : 0));
+      flag.put(keyField, i < FLAGS.size() ? FLAGS.get(i) : "flag-" + i);
+      flags.add(flag);
+    }
+    return flags;
+  }
+
+  static Map<Object, Object> byKey(List<Map<String, Object>> flags) {
+    return flags.stream().collect(Collectors.toMap(flag -> flag.get("key"), flag -> flag));
+  }
+
+  static List<Object> perCountry(Function<String, Object> rule) {
+    return COUNTRIES.stream().map(rule).toList();
+  }
+
+  static String json(Object tree) {
+    return new Gson().toJson(tree);
+  }
+}

@@ -199,7 +199,7 @@ sdk-releases: build $(PYTHON_TOOLS) $(NODE_SDK)/dist/test/released.js ## Run the
 	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -run '^TestSDKs_' ./released
 
 # An SDK needs a name here, a target contract-service-NAME, and a row in sdk/contract/sdks_test.go.
-CONTRACT_SDKS = go node python
+CONTRACT_SDKS = go node python $(if $(shell command -v mvn),java)
 comma := ,
 contract_sdks = $(subst $(comma), ,$(or $(SDK),$(CONTRACT_SDKS)))
 .PHONY: contract contract-service-go contract-service-node contract-service-python
@@ -215,11 +215,39 @@ contract-service-node: $(NODE_SDK)/node_modules/.package-lock.json
 contract-service-python: $(PYTHON_TOOLS)
 	ln -sfn $(notdir $(PYTHON_TOOLS)) bin/contract-python
 
+# C1 and the serial collector start Maven in about half the time.
+MVN = MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" mvn -q -B
+JAVA_JAR = sdk/java/target/hoistflags-0.1.0.jar
+$(JAVA_JAR): sdk/java/pom.xml $(shell find sdk/java/src -type f)
+	cd sdk/java && $(MVN) -DskipTests package
+
+.PHONY: package-java sdk-java same-answers-java contract-service-java bench-java
+package-java: ## Build the Java SDK and install it in the local Maven repository (needs Java 17 and Maven)
+	cd sdk/java && $(MVN) -DskipTests install
+
+sdk-java: build ## Check the format of the Java SDK, test and install it, and try the jar outside the checkout
+	cd sdk/java && $(MVN) fmt:check install
+	HOIST_BINARY=$(abspath $(BIN)) sdk/java/try.sh $(abspath $(JAVA_JAR))
+
+same-answers-java: $(JAVA_JAR)
+	cd sdk/java && $(MVN) surefire:test -Dtest='CasesTest#evaluate_matchesGo'
+
+contract-service-java: $(JAVA_JAR)
+
+GROWTHBOOK_GIT ?= https://github.com/growthbook/growthbook-sdk-java
+GROWTHBOOK_JAVA = bin/growthbook-java-0.10.10
+$(GROWTHBOOK_JAVA):
+	git -c advice.detachedHead=false clone -q -b v$(@:bin/growthbook-java-%=%) $(GROWTHBOOK_GIT) $@
+	cd bench/java/growthbook && $(MVN) install || { rm -rf $(CURDIR)/$@; exit 1; }
+
+bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH beside those of LaunchDarkly, Unleash and GrowthBook, in under three minutes
+	cd bench/java && $(MVN) package && HOIST_BINARY=$(abspath $(BIN)) java -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main $(JMH)
+
 CASES ?= 100000
 .PHONY: same-answers same-answers-node
 same-answers: ## Compare the results of the SDKs with those of Go, on random flags and contexts: SEED=7 CASES=1000000
 	rm -rf bin/cases && $(GO) run ./sdk/randomcases -seed $(or $(SEED),1) -cases $(CASES) -out bin/cases
-	@HOIST_CASES=$(CURDIR)/bin/cases $(MAKE) --no-print-directory -k -j 2 same-answers-node same-answers-python
+	@HOIST_CASES=$(CURDIR)/bin/cases $(MAKE) --no-print-directory -k -j 2 same-answers-node same-answers-python $(if $(shell command -v mvn),same-answers-java)
 
 same-answers-node: $(NODE_SDK)/node_modules/.package-lock.json
 	cd $(NODE_SDK) && npm run -s build && node --test-reporter=spec dist/test/cases.test.js

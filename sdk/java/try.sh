@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# Tries the packaged SDK outside the checkout: the first snippet of its guide, TLS, and the Spring Boot example.
+# Usage: HOIST_BINARY=/path/to/hoist try.sh /path/to/JAR, after mvn install.
+set -euo pipefail
+jar=$1
+root=$(cd "$(dirname "$0")/../.." && pwd)
+work=$(mktemp -d)
+trap 'jobs -p | xargs -r kill 2>/dev/null || true; wait; rm -rf "$work"' EXIT
+cd "$work"
+quick=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)
+
+fail() {
+	echo "$1" >&2
+	tail -n 40 ./*.log >&2
+	exit 1
+}
+
+# await PATTERN COMMAND... repeats the command until its output matches, and prints the first match.
+await() {
+	local pattern=$1 deadline=$((SECONDS + 180)) output
+	shift
+	until output=$("$@" 2>&1) && grep -o -m 1 -E "$pattern" <<<"$output"; do
+		((SECONDS < deadline)) || fail "$* did not print $pattern, but: $output"
+		sleep 0.2
+	done
+}
+
+hoist() { HOME=$work HOIST_TOKEN=$admin "$HOIST_BINARY" "$@"; }
+
+cp -r "$root/examples/spring-service" service
+rm -rf service/target
+MAVEN_OPTS="${quick[*]} ${MAVEN_OPTS:-}" mvn -q -B -f service compile jar:jar spring-boot:repackage >maven.log 2>&1 &
+building=$!
+
+HOME=$work "$HOIST_BINARY" dev "$root/examples/shop" --http 127.0.0.1:0 --token-file tokens.yaml >server.out 2>&1 &
+HOIST_ADDR=$(await '127\.0\.0\.1:[0-9]+' cat server.out)
+HOIST_TOKEN=$(sed -n 's/^server: //p' tokens.yaml)
+admin=$(sed -n 's/^admin: //p' tokens.yaml)
+export HOIST_ADDR HOIST_TOKEN
+
+foreign=$(jar tf "$jar" | grep '\.class$' | grep -v '^com/github/hoistflags/' || true)
+[ -z "$foreign" ] || fail "the jar has classes that could conflict with an application's: $foreign"
+
+# The snippet needs nothing but the jar.
+awk '/^```java$/ { inside = 1; next } inside && /^```$/ { exit } inside' "$root/docs/guides/sdk-java.md" >Shop.java
+output=$(java "${quick[@]}" -cp "$jar" Shop.java 2>snippet.log) || fail "the snippet failed"
+[ "$output" = "new checkout: true" ] || fail "the snippet printed: $output"
+
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=edge -addext subjectAltName=IP:127.0.0.1 \
+	-keyout key.pem -out ca.pem 2>openssl.log
+edge_token=$(hoist token create --kind edge 2>token.log)
+HOME=$work HOIST_TOKEN=$edge_token "$HOIST_BINARY" edge --upstream "$HOIST_ADDR" --http 127.0.0.1:0 --data-dir edge --log-level error \
+	--tls-cert-file ca.pem --tls-key-file key.pem >edge.out 2>edge.log &
+edge=https://$(await '127\.0\.0\.1:[0-9]+' cat edge.out)
+java "${quick[@]}" -cp "$jar:$root/sdk/java/target/test-classes" com.github.hoistflags.TlsCheck "$edge" ca.pem >tls.log 2>&1 ||
+	fail "TLS through an edge failed"
+
+wait "$building" || fail "the Spring Boot example was not built"
+java "${quick[@]}" -jar service/target/spring-service-1.jar --server.port=0 >service.log 2>&1 &
+service=$!
+url=http://127.0.0.1:$(await 'Tomcat started on port [0-9]+' cat service.log | grep -o '[0-9]*$')
+await 'new checkout is true' curl -sS "$url" >/dev/null
+hoist flag kill new-checkout --wait-for clients >kill.log 2>&1 || fail "the service did not confirm the kill"
+[[ $(curl -sS "$url") = *"new checkout is false"* ]] || fail "the service confirmed the kill, but does not serve it"
+kill "$service"
+wait "$service" || true
+await spring-service hoist flag usage new-checkout >/dev/null
+echo "the snippet, TLS and the Spring Boot example work with $(basename "$jar")"

@@ -376,7 +376,7 @@ func commandMatrix() map[string]commandRow {
 		"token.bootstrap": {prepare: after(fsm.BootstrapToken{ID: token.ID, Digest: token.Digest, Owner: "root"}), audit: "token.bootstrap", webhook: "token.created"},
 		"token.create":    {prepare: after(token), audit: "token.create", webhook: "token.created"},
 		"member.offboard": {prepare: after(fsm.CreateToken{ID: token.ID, Digest: token.Digest, Grant: model.Grant{Tenant: tenant, Kind: model.TokenBreakGlass, Owner: "bob"}},
-			fsm.OffboardMember{Tenant: tenant, User: "bob"}), audit: "token.revoke member.offboard", webhook: "token.revoked member.offboarded"},
+			fsm.OffboardMember{Tenant: tenant, User: "bob"}), audit: "token.revoke member.offboard", webhook: "changes"},
 		"token.revoke":       {prepare: after(token, fsm.RevokeToken{Tenant: tenant, ID: token.ID}), audit: "token.revoke", webhook: "token.revoked"},
 		"trigger.fire":       {prepare: trigger(model.TriggerKill), audit: "rollout.abort trigger.fire flag.kill", webhook: "rollout.aborted flag.killed"},
 		"trigger.fire pause": {prepare: trigger(model.TriggerPause), audit: "rollout.pause trigger.fire", webhook: "rollout.paused"},

@@ -28,10 +28,13 @@ type scopesResult struct {
 	ScopedWrite float64 `json:"scopedWriteMs"`
 	Last        float64 `json:"lastMs"` // until the last subscriber that receives the change has read it
 	ScopedLast  float64 `json:"scopedLastMs"`
+	CPU         float64 `json:"cpuMs"` // mean CPU time of the server for one change
+	ScopedCPU   float64 `json:"scopedCpuMs"`
 }
 
 // comparedServer is one side of the comparison. Its subscribers and its writer have scoped tokens if scopes is not 0.
 type comparedServer struct {
+	server *processes.Server
 	pool   *subscriberPool
 	writer *remote.Node
 	scopes int
@@ -119,7 +122,7 @@ func prepareSide(ctx context.Context, a *command.App, server *processes.Server, 
 		made, err := server.Node.Tokens.Create(ctx, r)
 		return made.GetSecret(), err
 	}
-	side := &comparedServer{pool: &subscriberPool{addr: server.HTTP}, scopes: scopes, off: map[string]bool{}}
+	side := &comparedServer{server: server, pool: &subscriberPool{addr: server.HTTP}, scopes: scopes, off: map[string]bool{}}
 	for team := range max(scopes, 1) {
 		token, err := create("srv", "", team)
 		if err != nil {
@@ -143,6 +146,10 @@ func compareSides(ctx context.Context, sides [2]*comparedServer, key string, inA
 	if inAllScopes {
 		out.Change = "all scopes"
 	}
+	before, err := cpuSeconds(ctx, sides)
+	if err != nil {
+		return scopesResult{}, err
+	}
 	for turn := range 2 * rounds {
 		i := (turn + turn/2) % 2 // each side goes first in every other round
 		side := sides[i]
@@ -156,7 +163,21 @@ func compareSides(ctx context.Context, sides [2]*comparedServer, key string, inA
 	}
 	out.Write, out.ScopedWrite = timing.QuantilesOf(writes[0]).P50, timing.QuantilesOf(writes[1]).P50
 	out.Last, out.ScopedLast = timing.QuantilesOf(lasts[0]).P50, timing.QuantilesOf(lasts[1]).P50
-	return out, nil
+	after, err := cpuSeconds(ctx, sides)
+	out.CPU, out.ScopedCPU = (after[0]-before[0])*1000/float64(rounds), (after[1]-before[1])*1000/float64(rounds)
+	return out, err
+}
+
+// cpuSeconds returns the CPU time that each server has used.
+func cpuSeconds(ctx context.Context, sides [2]*comparedServer) (seconds [2]float64, err error) {
+	for i, side := range sides {
+		used, err := readUsage(ctx, side.server)
+		if err != nil {
+			return seconds, err
+		}
+		seconds[i] = used.cpu
+	}
+	return seconds, nil
 }
 
 func showScopes(a *command.App, all []scopesResult) error {
@@ -166,9 +187,11 @@ func showScopes(a *command.App, all []scopesResult) error {
 	compared := func(unscoped, scoped float64) []string {
 		return []string{fmt.Sprintf("%.2f", unscoped), fmt.Sprintf("%.2f", scoped), fmt.Sprintf("%.2f", scoped/unscoped)}
 	}
-	v := output.View{Header: []string{"SUBSCRIBERS", "CHANGE", "WRITE P50 MS", "SCOPED WRITE", "WRITE RATIO", "LAST P50 MS", "SCOPED LAST", "LAST RATIO"}}
+	v := output.View{Header: []string{"SUBSCRIBERS", "CHANGE", "WRITE P50 MS", "SCOPED WRITE", "WRITE RATIO", "LAST P50 MS", "SCOPED LAST", "LAST RATIO",
+		"CPU MS", "SCOPED CPU"}}
 	for _, m := range all {
-		v.Rows = append(v.Rows, slices.Concat([]string{fmt.Sprint(m.Subscribers), m.Change}, compared(m.Write, m.ScopedWrite), compared(m.Last, m.ScopedLast)))
+		v.Rows = append(v.Rows, slices.Concat([]string{fmt.Sprint(m.Subscribers), m.Change}, compared(m.Write, m.ScopedWrite), compared(m.Last, m.ScopedLast),
+			[]string{fmt.Sprintf("%.1f", m.CPU), fmt.Sprintf("%.1f", m.ScopedCPU)}))
 	}
 	return a.Show(v)
 }

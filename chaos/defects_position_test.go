@@ -18,7 +18,7 @@ func positionDefects() []defect {
 			edits: []edit{{"parts.Branch++", "if !PLANTED {\nparts.Branch++\n}"}},
 			test:  "TestRollback_ReachesEverySubscriber"},
 		{name: "position-etag-of-revision", breaks: "ETags and event ids depend on the revision alone", in: "transport",
-			edits: []edit{{"return hex.EncodeToString(h.Sum(nil)[:8])\n}", "if PLANTED {\nh.Reset()\n}\nreturn hex.EncodeToString(h.Sum(nil)[:8])\n}"}},
+			edits: []edit{{"return hex.EncodeToString(h.Sum(nil)[:8]), newest", "if PLANTED {\nh.Reset()\n}\nreturn hex.EncodeToString(h.Sum(nil)[:8]), newest"}},
 			test:  "TestRollback_ChangesETagAndEventID"},
 		{name: "position-tokens-kept", breaks: "an edge keeps the tokens of an abandoned history", in: "transport",
 			edits: []edit{{"if m.Epoch = epoch; confirmed {", "if m.Epoch = epoch; confirmed && !PLANTED {"}},

@@ -259,6 +259,7 @@ func pollsWhileBuffered(s *scenario) {
 	c.requireVariant("payments", "off")
 	s.proxy.waitForStream(len(s.proxy.streams()) + 2)
 	require.True(s, c.status().Connected)
+	c.waitCurrent() // it cancels a poll whose response has arrived completely
 
 	streams := len(s.proxy.streams())
 	s.proxy.heal()

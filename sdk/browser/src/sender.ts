@@ -11,7 +11,7 @@ const BATCH_LENGTH = 16_000;
 
 /** Results that show a fault in the application. Servers send no detail for them to client tokens. */
 const REMEDIES: Record<string, string> = {
-  no_unit: "add the attribute that the experiment splits by to the context and to the option units",
+  no_unit: "an experiment on this event splits by an attribute that is missing from the context or the option units",
   wrong_variant: "evaluate the bootstrap flags for the same context as the page's",
   bad_value: "the value is too large, or negative",
   bad_attribute: "check the values of exposureAttributes",

@@ -98,7 +98,16 @@ export class Server {
     const headers = { ...this.#headers, "content-type": type, "connect-protocol-version": "1" };
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       const { request } = url.startsWith("https:") ? https : http;
-      request(url, { method: "POST", headers, agent: this.#agent, signal }, resolve).on("error", reject).end(body);
+      signal.throwIfAborted();
+      const sent = request(url, { method: "POST", headers, agent: this.#agent }, resolve).on("error", reject);
+      // The option `signal` would destroy the socket with an error. If the response is complete by then, Node has no listener for that
+      // error, and the process crashes.
+      const abort = () => {
+        reject(signal.reason as Error);
+        sent.destroy();
+      };
+      signal.addEventListener("abort", abort);
+      sent.on("close", () => signal.removeEventListener("abort", abort)).end(body);
     });
     const responseType = response.headers["content-type"] ?? "no content type";
     if (response.statusCode === 200 && responseType.startsWith(type)) return response;

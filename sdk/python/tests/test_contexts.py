@@ -4,7 +4,7 @@ from dataclasses import dataclass
 from decimal import Decimal
 
 import pytest
-from pydantic import BaseModel
+from pydantic import BaseModel, computed_field
 
 from hoistflags.hoisttest import Flags
 
@@ -32,6 +32,10 @@ class Visitor:
 class User(BaseModel):
     targeting_key: str
     company: Company
+
+    @computed_field
+    def initial(self) -> str:
+        return self.targeting_key[0]
 
 
 @pytest.mark.parametrize(
@@ -63,6 +67,10 @@ def test_object_is_a_context(kind: type[Visitor] | type[User]) -> None:
     assert flags.boolean_details("f", False, user).value
     flags.track("purchase", user)
     assert flags.tracked[0].context["targetingKey"] == "ann"
+
+
+def test_computed_field_is_an_attribute() -> None:
+    assert flags_with(attribute="initial", operator="in", values=["a"]).boolean("f", False, User(targeting_key="ann", company=Company("")))
 
 
 @pytest.mark.parametrize("value", [b"secret", [b"secret"]])

@@ -106,9 +106,7 @@ class Split:
     def lacking(self) -> Result:
         """Return the error for a context without a key."""
         code: ErrorCode = "TARGETING_KEY_MISSING" if self.by.name == TARGETING_KEY and not self.by.steps else "INVALID_CONTEXT"
-        return Result(
-            "ERROR", error_code=code, error=f"a split decides this flag; add {self.by.reference!r} to the context, as a str or int"
-        )
+        return Result("ERROR", error_code=code, error=f"a split needs {self.by.reference!r}, which is missing or not a str, int or bool")
 
 
 def _pieces(split: Fields) -> list[tuple[int, str]]:

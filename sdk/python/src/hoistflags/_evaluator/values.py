@@ -55,7 +55,9 @@ def as_mapping(value: object) -> Context | None:
     if is_dataclass(value):
         return {field.name: getattr(value, field.name, None) for field in fields(value)}
     model: Any = value
-    return dict(model) if hasattr(value, "__pydantic_fields_set__") or hasattr(value, "__fields_set__") else None
+    if not hasattr(value, "__pydantic_fields_set__") and not hasattr(value, "__fields_set__"):
+        return None
+    return dict(model) | {name: getattr(value, name) for name in getattr(type(value), "model_computed_fields", ())}
 
 
 def as_list(value: object) -> "list[object] | tuple[object, ...] | set[object] | frozenset[object] | None":

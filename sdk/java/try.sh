@@ -60,7 +60,7 @@ java "${quick[@]}" -jar service/target/spring-service-1.jar --server.port=0 >ser
 service=$!
 url=http://127.0.0.1:$(await 'Tomcat started on port [0-9]+' cat service.log | grep -o '[0-9]*$')
 await 'new checkout is true' curl -sS "$url" >/dev/null
-hoist flag kill new-checkout --wait-for clients >kill.log 2>&1 || fail "the service did not confirm the kill"
+hoist flag kill new-checkout --wait-for clients --timeout 3m >kill.log 2>&1 || fail "the service did not confirm the kill"
 [[ $(curl -sS "$url") = *"new checkout is false"* ]] || fail "the service confirmed the kill, but does not serve it"
 kill "$service"
 wait "$service" || true

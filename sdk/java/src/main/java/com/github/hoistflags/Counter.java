@@ -82,13 +82,21 @@ final class Counter {
 
   /** Counts a result that belongs to this flag alone, which any result without an error does. */
   void countOwn(Flag flag, Result result, Context context) {
+    int index = result.usesIndex;
+    if (index == 0 || !tallies.incrementShard(index)) {
+      tallies.increment(tallyOf(flag, result));
+    }
+    inspect(context);
+  }
+
+  private Tally tallyOf(Flag flag, Result result) {
     Tally uses = (Tally) result.uses;
     if (uses == null) {
       uses = lookUp(flag.key, result.variant == null ? "" : result.variant);
       result.uses = uses;
+      result.usesIndex = uses.index;
     }
-    tallies.increment(uses);
-    inspect(context);
+    return uses;
   }
 
   /** Counts an evaluation of a flag that served no variant. */

@@ -353,7 +353,7 @@ public final class HoistClient implements AutoCloseable {
 
   private Result evaluate(Copy copy, String key, ValueType type, Context given) {
     Context context = check(given);
-    Flag flag = copy.environment().flag(key);
+    Flag flag = copy.flag(key);
     if (whenStale != null && !copy.isEmpty() && replica.stale()) {
       return fail(flag, key, whenStale, context);
     }

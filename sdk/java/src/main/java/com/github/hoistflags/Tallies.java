@@ -23,7 +23,7 @@ final class Tallies {
 
   /** One counter. */
   static final class Tally {
-    private final int index;
+    final int index;
     private final LongAdder shared = new LongAdder();
 
     /** The sum that was last taken. */
@@ -54,18 +54,32 @@ final class Tallies {
   }
 
   void increment(Tally tally) {
+    if (!incrementShard(tally.index)) {
+      tally.shared.increment();
+      prepare(shards[shardOf(Thread.currentThread())], Thread.currentThread(), tally.index);
+    }
+  }
+
+  /**
+   * Increments the tally with this index if the calling thread has a shard for it, and reports
+   * whether it did.
+   */
+  boolean incrementShard(int index) {
     Thread thread = Thread.currentThread();
-    Shard shard = shards[(int) thread.getId() & SHARDS - 1];
+    Shard shard = shards[shardOf(thread)];
     boolean owned =
         shard.owner == thread; // Read first, so that the counts are those of this owner.
     long[] counts = shard.counts;
-    int index = tally.index;
+
     if (owned && index < counts.length) {
       COUNT.setOpaque(counts, index, counts[index] + 1);
-    } else {
-      tally.shared.increment();
-      prepare(shard, thread, index);
+      return true;
     }
+    return false;
+  }
+
+  private static int shardOf(Thread thread) {
+    return (int) thread.getId() & SHARDS - 1;
   }
 
   /** Returns the increments since the last call. Calls must not overlap. */

@@ -25,8 +25,10 @@ public final class Environment {
 
   public static final Environment EMPTY = new Builder(null).build();
 
+  /** The slots of {@link FlagIndex}. Callers must not modify them. */
+  public final Flag[] index;
+
   private final HashMap<String, Flag> flags;
-  private final StringTable<Flag> index;
   private final HashMap<String, Segment> segments;
 
   /**
@@ -37,14 +39,14 @@ public final class Environment {
 
   private Environment(Builder builder) {
     flags = builder.flags;
-    index = new StringTable<>(flags, Flag[]::new);
+    index = FlagIndex.build(flags.values());
     segments = builder.segments;
     unreadable = Collections.unmodifiableMap(builder.unreadable);
   }
 
   /** Returns a flag, or null. The key may be null. */
   public Flag flag(String key) {
-    return key == null ? null : index.get(key);
+    return FlagIndex.get(index, key);
   }
 
   /** Returns a segment, or null. */

@@ -126,12 +126,14 @@ public final class Flag {
       Value value = table == null ? null : table.selector.find(context);
       boolean matched = value != null && value.kind == Value.Kind.STRING;
       if (matched) {
-        int offset = table.firstMatch(value.text);
-        if (offset == table.length) {
-          i += offset - 1;
+        int offset = table.lists.firstContaining(value);
+        if (offset == StringLists.NONE) {
+          i += table.length - 1;
           continue;
         }
-        i += offset;
+        if (offset > 0) { // As a predicted branch, this does not wait for the lookup.
+          i += offset;
+        }
       }
       Step step = steps[i];
       if (matched || step.when == null || step.when.test(context, scope)) {

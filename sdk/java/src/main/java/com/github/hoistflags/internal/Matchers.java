@@ -111,7 +111,7 @@ final class Matchers {
             .sorted()
             .toArray();
     return new OneOf(
-        new StringSet(strings),
+        new StringLists(List.of(strings)),
         numbers,
         others.contains(Value.TRUE),
         others.contains(Value.FALSE),
@@ -120,7 +120,7 @@ final class Matchers {
   }
 
   private record OneOf(
-      StringSet strings,
+      StringLists strings,
       double[] numbers,
       boolean hasTrue,
       boolean hasFalse,
@@ -130,7 +130,8 @@ final class Matchers {
     @Override
     public Match test(Value value) {
       if (value.kind == Kind.STRING || coerce) {
-        return Match.hitIf(strings.contains(fold(value.asString(), ignoreCase)));
+        return Match.hitIf(
+            strings.firstContaining(fold(value.asString(), ignoreCase)) != StringLists.NONE);
       }
       if (value.kind == Kind.NUMBER) {
         return Match.hitIf(Arrays.binarySearch(numbers, value.number) >= 0);

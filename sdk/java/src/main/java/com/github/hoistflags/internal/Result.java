@@ -36,6 +36,9 @@ public final class Result {
    */
   public Object uses;
 
+  /** The number of that counter, which saves a dependent load; 0 until it is cached. */
+  public int usesIndex;
+
   Result(Reason reason, Object value, Flag flag, String variant, String ruleId, String label) {
     this.reason = reason;
     this.value = value;

@@ -1,8 +1,6 @@
 package com.github.hoistflags.internal;
 
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 
 /**
@@ -17,18 +15,21 @@ final class RuleTable {
   /** The number of rules. */
   final int length;
 
-  private final StringTable<Integer> offsets;
+  /** The values of each rule. */
+  final StringLists lists;
 
   private RuleTable(String attribute, List<Fields> rules) {
-    Map<String, Integer> first = new HashMap<>();
-    for (int i = 0; i < rules.size(); i++) {
-      for (String value : rules.get(i).objects("if").get(0).texts("values")) {
-        first.putIfAbsent(Value.string(value).text, i);
-      }
-    }
     selector = new Selector(attribute);
     length = rules.size();
-    offsets = new StringTable<>(first, Integer[]::new);
+    lists =
+        new StringLists(
+            rules.stream()
+                .map(
+                    rule ->
+                        rule.objects("if").get(0).texts("values").stream()
+                            .map(Value::string)
+                            .toList())
+                .toList());
   }
 
   /** Returns for each rule the table that starts there, or null. */
@@ -40,17 +41,10 @@ final class RuleTable {
       while (attribute != null && end < rules.size() && attribute.equals(attributes.get(end))) {
         end++;
       }
-      tables[start] = end - start > 1 ? new RuleTable(attribute, rules.subList(start, end)) : null;
+      tables[start] =
+          attribute != null ? new RuleTable(attribute, rules.subList(start, end)) : null;
     }
     return tables;
-  }
-
-  /**
-   * Returns the offset of the first rule that lists the string, or {@link #length} if none does.
-   */
-  int firstMatch(String text) {
-    Integer offset = offsets.get(text);
-    return offset == null ? length : offset;
   }
 
   private static String plainAttribute(Fields rule) {

@@ -10,7 +10,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Test;
 
 class RuleTableTest {
-  /** These are on both sides of the limits of StringSet's inline form. */
+  /** These are on both sides of the limits of StringLists' inline form. */
   private static final List<String> WORDS =
       List.of(
           "",

@@ -80,9 +80,9 @@ func writeDefects() []defect {
 func readDefects() []defect {
 	return []defect{
 		{name: "change-missed", breaks: "a resumed stream misses one change",
-			in: "transport", edits: []edit{{`d, ok := s.Since(from)`, `d, ok := s.Since(from)
+			in: "transport", edits: []edit{{`d, ok := f.difference(s, from)`, `d, ok := f.difference(s, from)
 				if PLANTED {
-					d, ok = s.Since(from + 1)
+					d, ok = f.difference(s, from+1)
 					d.From = from
 				}`}},
 			scenario: "resume after one change", invariants: []int{chaos.StreamedState}},

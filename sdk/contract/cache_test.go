@@ -13,7 +13,7 @@ import (
 // requireRejected checks that a client serves nothing from a cache file.
 func (s *scenario) requireRejected(file, why string) *client {
 	s.Helper()
-	s.proxy.refuse()
+	s.proxy.closePort()
 	c := s.start(object{"cacheFile": file})
 	c.next("ERROR")
 	require.Equal(s, "PROVIDER_NOT_READY", c.boolean("checkout").ErrorCode, why)
@@ -39,7 +39,7 @@ func TestCache_DamagedFileIsReplaced(t *testing.T) {
 		s.proxy.heal()
 		c.next("READY")
 		require.Len(s, c.logged("cache file"), 1)
-		s.proxy.refuse()
+		s.proxy.closePort()
 		s.connect(object{"cacheFile": file}).requireVariant("checkout", "on")
 	})
 }
@@ -51,7 +51,7 @@ func TestCache_FileOfAnotherEnvironmentIsRejected(t *testing.T) {
 		require.Len(s, other.requireRejected(file, "another token").logged("cache file"), 1)
 
 		s.connect(object{"cacheFile": file, "environment": s.environment}).exit()
-		s.proxy.refuse()
+		s.proxy.closePort()
 		c := s.start(object{"cacheFile": file, "environment": other.environment})
 		c.next("ERROR")
 		require.Equal(s, "PROVIDER_NOT_READY", c.boolean("checkout").ErrorCode)
@@ -75,7 +75,7 @@ func TestCache_FileOfAnotherSDK(t *testing.T) {
 			writer.sdk = sdk
 			s.proxy.heal()
 			file := writer.writeCache()
-			s.proxy.refuse()
+			s.proxy.closePort()
 			c := s.start(object{"cacheFile": file})
 			c.next("ERROR")
 			result := c.boolean("checkout")
@@ -102,7 +102,7 @@ func TestCache_IsPrivateAndKeepsItsAge(t *testing.T) {
 			require.Zero(s, info.Mode().Perm()&0o077, "segments contain user IDs")
 		}
 
-		s.proxy.refuse()
+		s.proxy.closePort()
 		c := s.connect(object{"cacheFile": file})
 		c.next("STALE")
 		result := c.boolean("checkout")
@@ -146,7 +146,7 @@ func TestCache_LaggingProcessKeepsNewerFile(t *testing.T) {
 		lagging.requireVariant("payments", "on")
 		lagging.exit()
 
-		s.proxy.refuse()
+		s.proxy.closePort()
 		s.connect(object{"cacheFile": file}).requireVariant("payments", "off")
 	})
 }

@@ -98,7 +98,7 @@ func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
 func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
 	run(t, func(s *scenario) {
 		s.startExperiment("")
-		s.proxy.refuse()
+		s.proxy.closePort()
 		c := s.start(nil)
 		require.Contains(s, []string{"", "null"}, string(c.do("clientFlags", object{"context": user("ann")}).Result), "not ready")
 		s.proxy.heal()

@@ -51,7 +51,7 @@ func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {
 		late := s.connect(object{"cacheFile": file, "cacheWaitMs": patience.Milliseconds()})
 		late.requireVariant("payments", "on")
 		late.exit()
-		s.proxy.refuse()
+		s.proxy.closePort()
 		s.connect(object{"cacheFile": file}).requireVariant("payments", "on")
 	})
 }
@@ -74,7 +74,7 @@ func TestHistory_DiskIsRolledBack(t *testing.T) {
 		c.requireVariant("payments", "off")
 		c.requireVariant("search", "on")
 		require.Len(s, c.logged("history"), 1)
-		s.proxy.refuse()
+		s.proxy.closePort()
 		s.connect(object{"cacheFile": file}).requireVariant("search", "on")
 	})
 }
@@ -117,5 +117,21 @@ func TestHistory_OutdatedServerDoesNotRevertKill(t *testing.T) {
 			s.proxy.heal() // resets the backoff
 			c.waitCurrent()
 		}
+	})
+}
+
+// A server lists a client from the start of its stream, so the client must announce its exit even if it never served that stream.
+func TestHistory_ExitIsAnnouncedAfterRejectedStream(t *testing.T) {
+	run(t, func(s *scenario) {
+		file := s.writeCache()
+		frames := outdated(s.proxy.firstSnapshot(), "earlier", hourMs)
+		frames[1].GetProgress().AcceptsReports = true
+		s.proxy.inject(faults{only: "Follow", respond: replay(frames...)})
+		before := len(seen[*hoistv1.ReportUseRequest](s.proxy))
+		c := s.start(object{"cacheFile": file})
+		c.next("ERROR")
+		c.exit()
+		reports := seen[*hoistv1.ReportUseRequest](s.proxy)[before:]
+		require.True(s, slices.ContainsFunc(reports, func(r *hoistv1.ReportUseRequest) bool { return r.GetStatus().GetClosing() }))
 	})
 }

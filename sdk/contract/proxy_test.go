@@ -68,7 +68,7 @@ type proxy struct {
 	address string
 	target  string
 	faults  atomic.Pointer[faults]
-	web     *http.Server // nil while connections are refused
+	web     *http.Server // nil while the port is closed
 
 	mu          sync.Mutex
 	connections []*connection
@@ -80,13 +80,13 @@ func newProxy(t *testing.T, target string) *proxy {
 	require.NoError(t, err)
 	p := &proxy{t: t, address: addresses[0], target: target}
 	p.heal()
-	t.Cleanup(p.refuse)
+	t.Cleanup(p.closePort)
 	return p
 }
 
 func (p *proxy) url() string { return "http://" + p.address }
 
-// inject replaces the faults, and accepts connections again if they were refused.
+// inject replaces the faults, and opens the port again if it was closed.
 func (p *proxy) inject(f faults) {
 	p.faults.Store(&f)
 	if p.web == nil {
@@ -102,8 +102,8 @@ func (p *proxy) inject(f faults) {
 
 func (p *proxy) heal() { p.inject(faults{}) }
 
-// refuse closes the port and all connections.
-func (p *proxy) refuse() {
+// closePort closes the port and all connections.
+func (p *proxy) closePort() {
 	if p.web != nil {
 		p.web.Close()
 		p.web = nil

@@ -13,7 +13,7 @@ import (
 
 func TestStart_WithoutServerOrCache(t *testing.T) {
 	run(t, func(s *scenario) {
-		s.proxy.refuse()
+		s.proxy.closePort()
 		c := s.start(object{"startTimeoutMs": 100})
 		c.next("ERROR")
 		require.Contains(s, c.ready().Error, s.proxy.address, "the error names the cause")
@@ -85,7 +85,7 @@ func TestStart_PrefersServerToCache(t *testing.T) {
 		})
 		c.crash()
 		require.Empty(s, c.logged("cache file"))
-		s.proxy.refuse()
+		s.proxy.closePort()
 		s.connect(object{"cacheFile": file}).requireVariant("payments", "off")
 	})
 }
@@ -103,7 +103,7 @@ func TestStart_FallsBackToCache(t *testing.T) {
 			require.Len(s, c.logged("from the cache file"), 1)
 		}
 
-		s.proxy.refuse() // this ends the wait at once
+		s.proxy.closePort() // this ends the wait at once
 		c := s.connect(object{"cacheFile": file, "cacheWaitMs": forever, "startTimeoutMs": forever})
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)

@@ -60,7 +60,7 @@ func TestStream_LargeSegmentAndItsEdits(t *testing.T) {
 		}
 		check(c)
 		check(s.connect(nil))
-		s.proxy.refuse()
+		s.proxy.closePort()
 		check(s.connect(object{"cacheFile": file}))
 	})
 }
@@ -110,10 +110,10 @@ func TestStream_GapForcesSnapshot(t *testing.T) {
 func TestStream_FailsOverToNextAddress(t *testing.T) {
 	run(t, func(s *scenario) {
 		other := newProxy(s.T, s.server.url())
-		other.refuse()
+		other.closePort()
 		c := s.connect(object{"addr": s.proxy.url() + ", " + other.url()})
 		other.heal()
-		s.proxy.refuse()
+		s.proxy.closePort()
 		s.kill("payments")
 		c.waitForVariant("payments", "off")
 	})

@@ -136,6 +136,7 @@ export class Follower {
         if (frame.case === "progress") firstMarkAt ??= performance.now();
         if (frame.case === "goAway" && poll) this.#finishPoll(firstMarkAt);
         if (frame.case === "goAway") return Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs)));
+        this.status?.negotiate(frame);
         const served = this.replica.take(frame, poll ? began : performance.now()); // a poll may have waited in a buffer
         this.status?.observe(frame, served);
         if (served) {

@@ -40,12 +40,16 @@ export class StatusReporter {
     this.#wanted = 0;
   }
 
+  /** Is called before the replica handles a frame, which may throw. The client announces its exit even if it never served the stream. */
+  negotiate(frame: FollowResponse["frame"]): void {
+    if (frame.case === "progress") this.accepts = frame.value;
+  }
+
   /** Is called after the replica has handled a frame. `served` is whether its result is being served. */
   observe(frame: FollowResponse["frame"], served: boolean): void {
     const { revision } = this.replica.copy;
     let due = served && this.#reported < this.#wanted && revision !== this.#reported;
     if (frame.case === "progress") {
-      this.accepts = frame.value;
       if (served && !this.#marked) {
         this.#marked = due = true;
         this.#abort(); // it may be waiting for the previous server

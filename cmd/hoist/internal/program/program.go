@@ -56,7 +56,7 @@ func notFoundHint(command *cobra.Command, message string) string {
 	list := "hoist flag list"
 	if parent := command.Parent(); parent != nil && !strings.Contains(message, "there is no flag") {
 		for _, name := range []string{"members", "list"} { // a cluster lists its servers as members
-			if found, _, err := parent.Find([]string{name}); err == nil && found != parent {
+			if found, _, err := parent.Find([]string{name}); err == nil && found != parent && !found.HasSubCommands() {
 				list = found.CommandPath()
 			}
 		}

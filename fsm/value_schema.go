@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -35,8 +34,8 @@ type flagValues struct {
 
 // servedValue is a value that a flag serves, or will serve without a further write by an operator.
 type servedValue struct {
-	field  string // JSON pointer in the definition; empty for the value of an override
-	source string // such as `variant "on"` or `rollout r-7`
+	field  string // JSON pointer in the definition; empty for a value that a rollout or schedule already had
+	source string // such as `variant "on"` or `rollout r-7`; empty for the value of a config
 	value  evaluator.Value
 }
 
@@ -59,10 +58,11 @@ func unvalidatedValues(err error) ([]flagValues, bool) {
 // mayHaveSchema reports whether a flag's record may have a schema. A false result is conclusive.
 func mayHaveSchema(record []byte) bool { return bytes.Contains(record, []byte(`"schema":{`)) }
 
-// servedValues returns the values of a definition, and those of its rollouts and of the schedules that have not ended.
-func servedValues(f *evaluator.Flag, overrides []model.Override) (values []servedValue) {
+// servedValues returns the values of a definition, and those of its rollouts and of the schedules that have not ended. previous holds
+// the overrides before the write.
+func servedValues(f *evaluator.Flag, overrides, previous []model.Override) (values []servedValue) {
 	if f.Value != nil {
-		values = append(values, servedValue{"/value", "value", *f.Value})
+		values = append(values, servedValue{"/value", "", *f.Value})
 	}
 	for i, v := range f.Variants {
 		if v.Value != nil {
@@ -70,15 +70,31 @@ func servedValues(f *evaluator.Flag, overrides []model.Override) (values []serve
 		}
 	}
 	for _, x := range overrides {
-		source := strings.Replace(x.Owner, "/", " ", 1)
-		switch {
-		case x.Schedule != nil && x.Schedule.Value != nil && x.ScheduleStatus() != "ended":
-			values = append(values, servedValue{"", source, *x.Schedule.Value})
-		case x.Effect != nil && x.Effect.Candidate != nil:
-			values = append(values, servedValue{"", source, *x.Effect.Candidate})
+		value := overrideValue(x)
+		if value == nil {
+			continue
 		}
+		kind, id, _ := strings.Cut(x.Owner, "/")
+		v := servedValue{"/value", kind + " " + id, *value}
+		if at := slices.IndexFunc(previous, ownedBy(x.Owner)); at < 0 {
+			v.source = "requested " + kind // a rejected write never creates the ID
+		} else if old := overrideValue(previous[at]); old != nil && old.Equal(*value) {
+			v.field = ""
+		}
+		values = append(values, v)
 	}
 	return values
+}
+
+// overrideValue returns the value that a rollout or a schedule serves now or later, or nil.
+func overrideValue(x model.Override) *evaluator.Value {
+	switch {
+	case x.Schedule != nil && x.Schedule.Value != nil && x.ScheduleStatus() != "ended":
+		return x.Schedule.Value
+	case x.Effect != nil:
+		return x.Effect.Candidate
+	}
+	return nil
 }
 
 // newValues returns what the touch requires to be validated: every value if the schema is new or changed, and otherwise the values that
@@ -89,7 +105,7 @@ func (t *touch) newValues(e *Environment) (flagValues, bool) {
 	}
 	now := t.declared()
 	out := flagValues{target: model.Scope{Tenant: e.tenant, Environment: e.key}.Target(t.kind, t.key).String(),
-		schema: *now.Schema, values: servedValues(now, t.overrides)}
+		schema: *now.Schema, values: servedValues(now, t.overrides, t.oldOverrides)}
 	if t.before == nil {
 		return out, true
 	}
@@ -100,7 +116,7 @@ func (t *touch) newValues(e *Environment) (flagValues, bool) {
 	if old.Schema == nil || !old.Schema.Equal(out.schema) {
 		return out, true
 	}
-	known := servedValues(old, t.oldOverrides)
+	known := servedValues(old, t.oldOverrides, nil)
 	out.values = slices.DeleteFunc(out.values, func(v servedValue) bool {
 		return slices.ContainsFunc(known, func(k servedValue) bool { return k.value.Equal(v.value) })
 	})
@@ -196,7 +212,7 @@ func (s *State) SubmitValidated(p *Proposal, compile SchemaCompiler, submit func
 				if invalid.Problems[0].Code == codeSchemaTimeout { // no verdict; the caller may try again
 					return invalid
 				}
-				text := invalid.Target + ": " + invalid.Problems[0].Message
+				text := invalid.Target + ": " + invalid.Problems[0].Field + ": " + invalid.Problems[0].Message
 				own.verdict.violation = strings.ToValidUTF8(text[:min(len(text), maxReason)], "")
 			}
 		}
@@ -326,9 +342,11 @@ func (f flagValues) validate(compile SchemaCompiler) *model.Error {
 	e.Detail = "a value does not match the schema; correct the value or the schema"
 	for _, v := range f.values {
 		for _, p := range validate(v.value) {
-			p.Message = strings.TrimSuffix(v.source+" at "+p.Field, " at ") + ": " + p.Message
-			if p.Field = cmp.Or(v.field, "/value") + p.Field; v.field == "" {
-				e.Hint = "correct the value; if the rollout or schedule already exists, end it before you change the schema"
+			if v.source != "" {
+				p.Message = strings.TrimSuffix(v.source+" at "+p.Field, " at ") + ": " + p.Message
+			}
+			if p.Field = v.field + p.Field; v.field == "" { // the write changed the schema, not this value
+				p.Field, e.Hint = "/schema", "end the rollout or schedule before you change the schema"
 			}
 			e.Problems = append(e.Problems, p)
 		}

@@ -68,16 +68,18 @@ func sampleValueSchemas(n *node) {
 }
 
 func TestValueSchema_CoversEveryWrite(t *testing.T) {
-	tooLarge := "maximum: got 60, want 50"
+	tooLarge := "must be at most 50, got 60"
 	for name, run := range map[string]func(t *testing.T, n *node){
-		"edit": func(t *testing.T, n *node) { n.violates(limited(t, 60, 50), "/value: value: "+tooLarge) },
+		"edit": func(t *testing.T, n *node) { n.violates(limited(t, 60, 50), "/value: "+tooLarge) },
 		"batch": func(t *testing.T, n *node) {
 			n.violates(devBatch(put(t, boolean("a", "")), limited(t, 60, 50)), tooLarge)
 		},
 		"rollout": func(t *testing.T, n *node) {
-			n.violates(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")}, tooLarge)
+			n.violates(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")}, "/value: requested rollout: "+tooLarge)
 		},
-		"schedule": func(t *testing.T, n *node) { n.violates(scheduleValue(t, "60"), tooLarge) },
+		"schedule": func(t *testing.T, n *node) {
+			n.violates(scheduleValue(t, "60"), "/value: requested schedule: "+tooLarge)
+		},
 		"variant": func(t *testing.T, n *node) {
 			n.violates(put(t, `{"key":"f","type":"object","schema":{"properties":{"a/b":{"items":{"type":"string"}}}},"default":{"variant":"ok"},
 				"variants":[{"key":"ok","value":{}},{"key":"none"},{"key":"bad","value":{"a/b":["x",1]}}]}`),
@@ -97,17 +99,17 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 			n.valid(parts[:len(parts)-1]...)
 			n.violates(parts[len(parts)-1], tooLarge)
 		},
-		"tightening over the value": func(t *testing.T, n *node) { n.violates(limited(t, 30, 20), "got 30, want 20") },
+		"tightening over the value": func(t *testing.T, n *node) { n.violates(limited(t, 30, 20), "at most 20, got 30") },
 		"tightening over a rollout": func(t *testing.T, n *node) {
 			id := model.RolloutID(configPlan(t, "45").Name, n.valid(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
-			n.violates(limited(t, 30, 40), "rollout "+id+": maximum: got 45")
+			n.violates(limited(t, 30, 40), "/schema: rollout "+id+": must be at most 40, got 45")
 			n.move(id, model.MoveAbort)
 			n.valid(limited(t, 30, 40))
 			n.violates(fsm.MoveRollout{Scope: dev, ID: id, Move: model.MoveRetry, Reason: "again"}, "got 45")
 		},
 		"tightening over a schedule": func(t *testing.T, n *node) {
 			id := model.ScheduleID(n.valid(scheduleValue(t, "45")), 1)
-			n.violates(limited(t, 30, 40), "schedule "+id+": maximum: got 45")
+			n.violates(limited(t, 30, 40), "/schema: schedule "+id+": must be at most 40, got 45")
 			n.until(600, "c", id)
 			requireConfigValue(t, n.env().Snapshot(), "45")
 			n.valid(limited(t, 30, 40))
@@ -172,7 +174,7 @@ func TestValueSchema_DueChangeAppliesOrFailsWithCause(t *testing.T) {
 		require.NoError(t, n.submit(&fsm.Proposal{RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
 			ControllerTerm: n.term, Command: n.encode(fsm.MoveChange{Scope: dev, ID: id, Move: fsm.ChangeMoveDue})}))
 		require.Equal(t, status, n.change(dev, id).Status)
-		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.change(dev, id).Cause, "got 45, want 40"))
+		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.change(dev, id).Cause, "at most 40, got 45"))
 	}
 }
 
@@ -195,7 +197,7 @@ func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
 			err := outdated.SubmitValidated(p, valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
 			require.Equal(t, c.invalid, hash == n.store.State().DomainHash())
 			if c.invalid {
-				require.ErrorContains(t, err, "got 45, want 40")
+				require.ErrorContains(t, err, "at most 40, got 45")
 			} else {
 				require.NoError(t, err)
 			}

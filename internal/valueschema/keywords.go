@@ -22,6 +22,37 @@ var keywords = strings.Fields(`type enum const format properties patternProperti
 	$recursiveRef $recursiveAnchor $vocabulary $comment title description default examples example deprecated readOnly writeOnly
 	contentEncoding contentMediaType contentSchema`)
 
+// synonyms maps the names that other validators use, in lower case and without separators, to keywords.
+var synonyms = map[string]string{
+	"min": "minimum", "minvalue": "minimum", "gte": "minimum", "ge": "minimum", "gt": "exclusiveMinimum", "exclusivemin": "exclusiveMinimum",
+	"max": "maximum", "maxvalue": "maximum", "lte": "maximum", "le": "maximum", "lt": "exclusiveMaximum", "exclusivemax": "exclusiveMaximum",
+	"minlen": "minLength", "minsize": "minLength", "mincount": "minItems", "minprops": "minProperties", "minkeys": "minProperties",
+	"maxlen": "maxLength", "maxsize": "maxLength", "maxcount": "maxItems", "maxprops": "maxProperties", "maxkeys": "maxProperties",
+	"regex": "pattern", "regexp": "pattern", "match": "pattern", "matches": "pattern", "unique": "uniqueItems", "divisibleby": "multipleOf",
+	"choices": "enum", "allowed": "enum", "allowedvalues": "enum", "props": "properties", "fields": "properties", "mandatory": "required",
+	"additionalprops": "additionalProperties", "ref": "$ref",
+}
+
+// intendedKeyword returns the keyword that an unknown name in schema probably stands for, or "".
+func intendedKeyword(name string, schema evaluator.Value) string {
+	plain := strings.ToLower(strings.NewReplacer("_", "", "-", "").Replace(name))
+	if i := slices.IndexFunc(keywords, func(k string) bool { return strings.EqualFold(k, plain) }); i >= 0 {
+		return keywords[i]
+	}
+	keyword := synonyms[plain]
+	if keyword == "" {
+		return spelling.Nearest(name, keywords)
+	}
+	if bound := keyword[:3]; bound == "min" || bound == "max" { // a bound has no effect on other types, so name the one for this type
+		typ, _ := schema.Member("type")
+		suffixes := map[string]string{`"number"`: "imum", `"integer"`: "imum", `"string"`: "Length", `"array"`: "Items", `"object"`: "Properties"}
+		if suffix, ok := suffixes[string(typ.AppendJSON(nil))]; ok {
+			return bound + suffix
+		}
+	}
+	return keyword
+}
+
 // checkKeywords rejects what the library accepts but hoist does not: references to the library's built-in metaschemas, dynamic references,
 // whose cost cannot be estimated, reference cycles, and misspelled keywords, which would silently validate nothing.
 func checkKeywords(source evaluator.Value, root *jsonschema.Schema) (problems evaluator.Problems) {
@@ -42,7 +73,7 @@ func checkKeywords(source evaluator.Value, root *jsonschema.Schema) (problems ev
 			if slices.Contains(keywords, m.Name) || strings.HasPrefix(m.Name, "x-") || len(m.Name) > 30 {
 				continue
 			}
-			if nearest := spelling.Nearest(m.Name, keywords); nearest != "" {
+			if nearest := intendedKeyword(m.Name, lookup(source, field)); nearest != "" {
 				problems = append(problems, problem(field+pointer([]string{m.Name}), "schema.keyword",
 					"unknown keyword %q; did you mean %q? Start the name of your own annotation with x-", m.Name, nearest)...)
 			}

@@ -132,7 +132,7 @@ func problemsOf(err error, code string) evaluator.Problems {
 			e = &jsonschema.ValidationError{InstanceLocation: e.InstanceLocation, ErrorKind: e.ErrorKind}
 		}
 		if len(e.Causes) == 0 && len(problems) < 20*maxProblems {
-			problems = append(problems, problem(pointer(e.InstanceLocation), code, "%s%s", prefix, e.ErrorKind.LocalizedString(printer))...)
+			problems = append(problems, problem(pointer(e.InstanceLocation), code, "%s%s", prefix, describe(e.ErrorKind, printer))...)
 		}
 		for _, cause := range e.Causes {
 			collect(cause, prefix)

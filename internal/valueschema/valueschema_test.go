@@ -65,7 +65,7 @@ func TestCompiler_Results(t *testing.T) {
 		"format":              {`{"format":"email"}`, `"ann"`, "schema.violation : 'ann' is not valid email"},
 		"alternatives":        {`{"anyOf":[{"type":"string"},{"minimum":2}]}`, "1", "schema.violation : no alternative matches: "},
 		"draft 7":             {`{"$schema":"http://json-schema.org/draft-07/schema#","items":[{"type":"string"}]}`, "[1]", "schema.violation /0"},
-		"own id":              {`{"$id":"https://example.com/s","$ref":"https://example.com/s#/$defs/a b","$defs":{"a b":{"maximum":1}}}`, "2", "schema.violation : maximum"},
+		"own id":              {`{"$id":"https://example.com/s","$ref":"https://example.com/s#/$defs/a b","$defs":{"a b":{"maximum":1}}}`, "2", "schema.violation : must be at most 1"},
 		"annotations":         {`{"x-unit":"s","discriminator":{},"properties":{"requird":{"default":{"typ":1}}}}`, "{}", ""},
 		"large honest value":  {`{"items":{"properties":{"id":{"type":"integer"},"tier":{"enum":["a","b"]},"host":{"pattern":"^[a-z0-9]{1,63}$"}}}}`, list(1500, `{"id":%d,"tier":"a","host":"host%d"}`), ""},
 		"many errors":         {`{"items":{"type":"string"}}`, list(5000, "%d"), "schema.violation /0"},
@@ -92,6 +92,36 @@ func TestCompiler_Results(t *testing.T) {
 			assert.True(t, strings.HasPrefix(got, c[2]) && (got == "") == (c[2] == ""), "got %q", got)
 			assert.Less(t, len(got), 400)
 		})
+	}
+}
+
+func TestCompiler_NamesIntendedKeyword(t *testing.T) {
+	for schema, want := range map[string]string{
+		`{"max":5}`: "maximum", `{"min":5}`: "minimum", `{"minLen":5}`: "minLength", `{"max_len":5}`: "maxLength", `{"regex":"a"}`: "pattern",
+		`{"MAX_ITEMS":5}`: "maxItems", `{"type":"string","max":5}`: "maxLength", `{"type":"array","minLen":5}`: "minItems",
+	} {
+		assert.Contains(t, check(t, `{"properties":{"r":`+schema+`}}`, "{}"), fmt.Sprintf("did you mean %q?", want), schema)
+	}
+	assert.Empty(t, check(t, `{"x-max":1,"properties":{"max":{"default":{"min":1}}}}`, "{}"))
+}
+
+func TestCompiler_DescribesBounds(t *testing.T) {
+	for _, c := range [][3]string{
+		{`{"maximum":1000000}`, "1000001", "be at most 1000000, got 1000001"},
+		{`{"minimum":0.5}`, "0.1", "be at least 0.5, got 0.1"},
+		{`{"exclusiveMinimum":1}`, "1", "be greater than 1, got 1"},
+		{`{"exclusiveMaximum":1}`, "2", "be less than 1, got 2"},
+		{`{"multipleOf":2}`, "3", "be a multiple of 2, got 3"},
+		{`{"minLength":1}`, `""`, "have at least 1 character, got 0"},
+		{`{"maxLength":2}`, `"abc"`, "have at most 2 characters, got 3"},
+		{`{"minItems":2}`, "[1]", "have at least 2 items, got 1"},
+		{`{"maxItems":1}`, "[1,2]", "have at most 1 item, got 2"},
+		{`{"minProperties":1}`, "{}", "have at least 1 property, got 0"},
+		{`{"maxProperties":0}`, `{"a":1}`, "have at most 0 properties, got 1"},
+		{`{"contains":{"const":1},"minContains":2}`, "[1,2]", `have at least 2 items that match "contains", got 1`},
+		{`{"contains":{"const":1},"maxContains":1}`, "[1,1]", `have at most 1 item that matches "contains", got 2`},
+	} {
+		assert.Equal(t, "schema.violation : must "+c[2], check(t, c[0], c[1]))
 	}
 }
 

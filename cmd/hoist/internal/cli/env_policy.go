@@ -95,6 +95,7 @@ Pause, abort and kill never require approval.`,
 	f.StringVar(&p.Rollouts, "rollouts", "", "what starting a rollout or an experiment requires: direct (the default), approval (a change request), or templates (approval unless a template is used)")
 	f.StringVar(&p.Guard, "guard", "", "guard writes by default for this duration, such as 15m; off ends that")
 	f.StringVar(&p.GuardTemplate, "guard-template", "", "template of guards that name none; empty: the default template")
+	f.Lookup("guard-template").Annotations = map[string][]string{input.EmptyResets: {"true"}}
 	f.BoolVar(&defaults, "defaults", false, "reset all fields that are not given to their defaults")
 	c, w = a.Changing(c, fsm.SetPolicy{})
 	return c

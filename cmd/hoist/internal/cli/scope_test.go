@@ -87,3 +87,12 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	mustRun(t, "change", "apply", id)
 	require.Contains(t, mustRun(t, "segment", "get", "vip", "-o", "json"), `"di"`)
 }
+
+func TestEnvPolicy_EmptyOptionResetsField(t *testing.T) {
+	dev(t)
+	mustRun(t, "env", "policy", "--approvers", "pay", "--approver-scope", "pay=owner:payments", "--guard-template", "strict")
+	require.Regexp(t, `(?s)owner:payments.*strict|strict.*owner:payments`, mustRun(t, "env", "policy"))
+	mustRun(t, "env", "policy", "--approver-scope", "", "--guard-template", "")
+	require.NotRegexp(t, `owner:payments|strict`, mustRun(t, "env", "policy"))
+	mustFail(t, failure.ExitUsage, "--guard-template is empty", "flag", "create", "a", "--guard", "1m", "--guard-template", "")
+}

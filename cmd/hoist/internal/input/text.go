@@ -16,7 +16,7 @@ import (
 // MayBeEmpty lists the options for which an empty value is meaningful. Most are free text, so they are not trimmed either.
 var MayBeEmpty = []string{
 	"name", "description", "owner", "email", "comment", "reason", "notes", "title", "value", "query", "by",
-	"approvers", "allow-from", "join", "dial-via", "notification-allowlist", // empty means none
+	"approvers", "approver-scope", "allow-from", "join", "dial-via", "notification-allowlist", // empty means none
 	"node-name", "cluster-name", "log-store", "public-prefix", "http-advertise", "peer-advertise", "gossip-advertise", // empty means the default
 }
 
@@ -55,3 +55,6 @@ func CheckLine(what, value string) error {
 	}
 	return failure.New("check its source: an option, a variable or a file", "%s contains %s", what, found)
 }
+
+// EmptyResets is the annotation of an option whose empty value resets a setting, although other commands reject an empty option of that name.
+const EmptyResets = "empty-resets"

@@ -26,7 +26,7 @@ func addOptionChecks(c *cobra.Command) {
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		cmd.Flags().Visit(func(f *pflag.Flag) {
-			if err == nil && !slices.Contains(input.MayBeEmpty, f.Name) && !trimOption(f) {
+			if err == nil && !slices.Contains(input.MayBeEmpty, f.Name) && !trimOption(f) && f.Annotations[input.EmptyResets] == nil {
 				err = failure.Usage(cmd, "--%s is empty; specify a value, or omit the option", f.Name)
 			}
 		})

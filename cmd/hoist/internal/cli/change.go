@@ -68,11 +68,11 @@ func applyAsChangeRequest(a *command.App, c *cobra.Command, selectRequest func(w
 	var prune, force bool
 	var w *command.Writing
 	c.RunE = func(cmd *cobra.Command, args []string) error {
-		n, l, err := connectAndLoad(cmd.Context(), a, &src)
+		selectRequest(w, args)
+		n, l, err := connectAndLoad(cmd.Context(), a, &src, w)
 		if err != nil {
 			return err
 		}
-		selectRequest(w, args)
 		prune := shouldPrune(a, prune, l.Findings)
 		done, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
 			return n.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: n.Environment, Manifest: flagfiles.Manifest(l.Content), Prune: prune, Force: force, Write: o})

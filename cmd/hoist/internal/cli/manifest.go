@@ -18,8 +18,8 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// Apply returns the "hoist apply" command. The server diffs the files against its current state, so the client reads nothing first and no
-// concurrent edit is lost silently.
+// Apply returns the "hoist apply" command. The server diffs the files against its current state, so no concurrent edit is lost
+// silently.
 func Apply(a *command.App) *cobra.Command {
 	var w *command.Writing
 	var src flagfiles.Source
@@ -46,7 +46,7 @@ Changes by a rollout, an experiment or a schedule since the last apply are kept,
 		} else if *since != "" {
 			return failure.Usage(cmd, "--since needs --history")
 		}
-		n, l, err := connectAndLoad(cmd.Context(), a, &src)
+		n, l, err := connectAndLoad(cmd.Context(), a, &src, w)
 		if err != nil {
 			return err
 		}
@@ -94,8 +94,8 @@ func shouldPrune(a *command.App, requested bool, found manifest.Findings) bool {
 }
 
 // connectAndLoad connects and reads the files. A single file of a CloudBees tree may refer to flags and groups in other files; these are
-// looked up in the environment instead.
-func connectAndLoad(ctx context.Context, a *command.App, src *flagfiles.Source) (*remote.Node, *flagfiles.Loaded, error) {
+// looked up in the environment instead. w is nil if nothing will be written.
+func connectAndLoad(ctx context.Context, a *command.App, src *flagfiles.Source, w *command.Writing) (*remote.Node, *flagfiles.Loaded, error) {
 	n, err := a.Connect()
 	if err != nil {
 		return nil, nil, err
@@ -103,6 +103,9 @@ func connectAndLoad(ctx context.Context, a *command.App, src *flagfiles.Source) 
 	src.Environment = n.Environment
 	src.Known = func() (fsm.Content, error) { return flagfiles.Declared(ctx, a, n) }
 	l, err := flagfiles.Load(a, src)
+	if err == nil {
+		err = src.InheritFrom(ctx, n, l.Content, w)
+	}
 	if err == nil && l.Content.StatesTemplates {
 		err = requireTemplates(ctx, n)
 	}
@@ -124,7 +127,7 @@ The comparison includes every acknowledged write; without a quorum it fails with
 			"  hoist diff -f examples/shop -e production --impact -o markdown", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			a.Target.Linearizable = true // scripts rely on the exit code, so it must not be stale
-			n, l, err := connectAndLoad(cmd.Context(), a, &src)
+			n, l, err := connectAndLoad(cmd.Context(), a, &src, nil)
 			if err != nil {
 				return err
 			}

@@ -133,7 +133,10 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 			return err
 		}
 	}
-	h.write.Comment = commitReason(c)
+	h.write.Comment, h.write.Conditional = commitReason(c), false // the previous commit's condition is outdated
+	if err := h.files.InheritFrom(ctx, h.node, l.Content, h.write); err != nil {
+		return err
+	}
 	request := &hoistv1.ApplyRequest{Environment: h.node.Environment, Manifest: flagfiles.Manifest(l.Content),
 		Prune: shouldPrune(h.app, h.prune, l.Findings), Force: h.force}
 	done, err := command.Send(ctx, h.app, h.write, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {

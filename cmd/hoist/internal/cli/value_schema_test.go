@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -35,23 +37,49 @@ func TestValueSchema_FromFilesToManifest(t *testing.T) {
 	valid := hoisttest.File(t, "flags.yaml", schemaFlags)
 	tight := hoisttest.File(t, "tight.yaml", strings.ReplaceAll(schemaFlags, "maximum: 5", "maximum: 4"))
 	offline := mustFail(t, failure.ExitFailed, "2 error(s)", "validate", "-f", tight).Stdout
-	require.Regexp(t, `tight.yaml:9:.*variant "patient" at /retries: maximum: got 5, want 4\n.*tight.yaml:17:`, offline)
+	require.Regexp(t, `tight.yaml:9:.*variant "patient" at /retries: must be at most 4, got 5\n.*tight.yaml:17:`, offline)
 
 	mustRun(t, "apply", "-f", valid)
 	mustRun(t, "diff", "-f", hoisttest.File(t, "exported.yaml", mustRun(t, "export")))
 	mustRun(t, "diff", "-f", valid)
 	diff := hoisttest.Run(t, "diff", "-f", tight)
 	require.Contains(t, diff.Stdout, "schema/properties/retries/maximum 5 → 4")
-	require.Contains(t, diff.Stdout+diff.Stderr, "got 5, want 4")
+	require.Contains(t, diff.Stdout+diff.Stderr, "at most 4, got 5")
 	mustFail(t, failure.ExitFailed, `variant "patient" at /retries`, "apply", "-f", tight)
-	mustFail(t, failure.ExitFailed, "got 6, want 5", "flag", "set", "pool", "--value", "6", "--dry-run")
+	mustFail(t, failure.ExitFailed, "at most 5, got 6", "flag", "set", "pool", "--value", "6", "--dry-run")
 	mustFail(t, failure.ExitFailed, "loads no files", "flag", "set", "pool", "--schema", `{"$ref": "other.json"}`)
 
 	change := hoisttest.JSONField(t, mustRun(t, "flag", "set", "pool", "--schema", `{"minimum": 4}`, "--change", "Tighten", "-o", "json"), "receipt", "changeId")
 	mustRun(t, "flag", "schedule", "create", "pool", "--value", "3", "--at", "2099-01-01T00:00:00Z")
-	require.Contains(t, mustRun(t, "change", "get", change), "got 3, want 4")
+	require.Contains(t, mustRun(t, "change", "get", change), "at least 4, got 3")
 
 	require.JSONEq(t, `{"flags":{"pool":{"flagType":"integer","defaultValue":5}}}`, mustRun(t, "flag", "manifest", "--scope", "owner:db"))
 	require.JSONEq(t, mustRun(t, "flag", "manifest", "-f", valid), mustRun(t, "flag", "manifest"))
 	mustRun(t, "flag", "set", "pool", "--schema", "none", "--value", "6.5")
+}
+
+func TestApply_CloudBeesKeepsSchemasAndOwners(t *testing.T) {
+	dev(t)
+	native := func(value, owner, schema string) string {
+		return hoisttest.File(t, "flags.yaml", "segments: [{key: vip"+owner+", rules: [{if: [{attribute: plan, operator: in, values: [pro]}]}]}]\n"+
+			"flags: [{key: color, type: string, enabled: true, default: "+value+", variants: [{key: "+value+", value: "+value+"}]"+owner+schema+"}]")
+	}
+	tree := func(value string) string {
+		dir := t.TempDir()
+		require.NoError(t, os.CopyFS(dir, fstest.MapFS{
+			"experiments/color.yml": {Data: []byte("type: experiment\nname: color\nflag: color\navailableValues: [" + value + "]\nvalue: " + value + "\n")},
+			"target_groups/vip.yml": {Data: []byte("type: target-group\nname: vip\nconditions: [{property: plan, operator: in-array, operand: [pro]}]\n")},
+		}))
+		return dir
+	}
+	mustRun(t, "apply", "-f", native("red", ", owner: web", ", schema: {maxLength: 4}"))
+	blue := tree("blue")
+	mustRun(t, "apply", "-f", blue, "--format", "cloudbees")
+	mustRun(t, "diff", "-f", blue, "--format", "cloudbees")
+	require.Equal(t, 2, strings.Count(mustRun(t, "export"), "owner: web"))
+	for _, write := range [][]string{{"apply"}, {"apply", "--change", "Recolor"}} {
+		mustFail(t, failure.ExitFailed, "at most 4 characters, got 6", append(write, "-f", tree("yellow"), "--format", "cloudbees")...)
+	}
+	mustRun(t, "apply", "-f", native("yellow", "", ""))
+	require.NotContains(t, mustRun(t, "export"), "owner: web", "hoist's own format can remove both")
 }

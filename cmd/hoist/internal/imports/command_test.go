@@ -262,3 +262,15 @@ func TestCompare_TypeMismatchIsNoDisagreement(t *testing.T) {
 		{"flag": "express-shipping", "value": true, "default": true}`))...)
 	require.Regexp(t, `^line 3: .*\nline 4: .*\n4 result\(s\) compared, 2 disagree`, got.Stdout)
 }
+
+func TestImport_KeepsSchema(t *testing.T) {
+	Dev(t)
+	source := func(value string) string {
+		return File(t, "flags.json", `{"flags":{"pool":{"state":"ENABLED","defaultVariant":"a","variants":{"a":`+value+`}}}}`)
+	}
+	MustRun(t, fromFlagd(source("5"))...)
+	MustRun(t, "flag", "set", "pool", "--schema", `{"maximum":10}`)
+	require.Contains(t, MustRun(t, fromFlagd(source("5"))...), "0 change(s)")
+	MustRun(t, fromFlagd(source("6"))...)
+	MustFail(t, failure.ExitFailed, "must be at most 10, got 11", fromFlagd(source("11"))...)
+}

@@ -42,24 +42,18 @@ func (j *job) write(ctx context.Context, result *importer.Result) error {
 	if err := j.reconcile(present, result); err != nil {
 		return err
 	}
-	j.assignOwners(present, result.Content)
+	flagfiles.Inherit(present, result.Content)
+	j.assignOwners(result.Content)
 	return j.apply(ctx, n, result.Content, r)
 }
 
-// assignOwners keeps the owners of existing items, because scopes depend on them, and gives the other items the owner from --owner.
-func (j *job) assignOwners(present, imported fsm.Content) {
-	flags, segments := map[string]string{}, map[string]string{}
-	for _, f := range present.Flags {
-		flags[f.Key] = f.Owner
-	}
-	for _, s := range present.Segments {
-		segments[s.Key] = s.Owner
-	}
+// assignOwners gives the owner from --owner to the items that have none.
+func (j *job) assignOwners(imported fsm.Content) {
 	for _, f := range imported.Flags {
-		f.Owner = cmp.Or(flags[f.Key], j.owner)
+		f.Owner = cmp.Or(f.Owner, j.owner)
 	}
 	for _, s := range imported.Segments {
-		s.Owner = cmp.Or(segments[s.Key], j.owner)
+		s.Owner = cmp.Or(s.Owner, j.owner)
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 	w := newWorkspace(t)
 	flag := "environment = \"dev\"\nkey = \"a\"\ntype = \"boolean\"\n"
+	pool := "environment = terraform_data.late.output\nkey = \"a\"\nkind = \"config\"\ntype = \"number\"\nvalue = jsonencode(101)\n"
+	policy := "key = \"a\"\napprovers = [\"pay\"]\n"
 	cases := []struct{ resource, body, want string }{
 		{"flag", flag + `default = "off"`, `write default = jsonencode\(...\) @ default =`},
 		{"flag", flag + `default = jsonencode({ split = { on = "10%", off = "80%" } })`, `add up to 90%.* @ default =`},
@@ -22,8 +24,14 @@ func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 		{"token", `kind = "trigger"`, `a trigger is a hoist_trigger @ kind =`},
 		{"token", "kind = \"edge\"\nexpires_in = \"0s\"", `positive duration.* @ expires_in =`},
 		{"environment", "key = \"a\"\nrequired_approvals = 1.5", `Invalid required_approvals.* @ required_approvals =`},
+		{"flag", pool + `schema = jsonencode({ maximum = 100 })`, `/value: must be at most 100, got 101 @ value =`},
+		{"flag", pool + `schema = jsonencode({ maximun = 100 })`, `did you mean "maximum".* @ schema =`},
+		{"flag", strings.Replace(flag, "boolean", "number", 1) + "variants = jsonencode({ big = 2 })\ndefault = jsonencode(\"big\")\nschema = jsonencode({ maximum = 1 })",
+			`variant "big": must be at most 1.* @ variants =`},
+		{"environment", policy + `approver_scopes = jsonencode({ pay = { terms = ["ownr:payments"] } })`, `ownr:payments.* @ approver_scopes =`},
+		{"environment", policy + `approver_scopes = jsonencode({ ads = { terms = ["owner:ads"] } })`, `not an approver group.* @ approver_scopes =`},
 	}
-	config := ""
+	config := "resource \"terraform_data\" \"late\" {\ninput = \"dev\"\n}\n"
 	for i, c := range cases {
 		config += "resource \"hoist_" + c.resource + "\" \"" + string(rune('a'+i)) + "\" {\n" + c.body + "\n}\n"
 	}
@@ -32,6 +40,23 @@ func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 	for i, c := range cases {
 		require.Regexp(t, c.want, errors["hoist_"+c.resource+"."+string(rune('a'+i))])
 	}
+}
+
+func TestApply_ReportsTightenedSchemaAtSchema(t *testing.T) {
+	w := newWorkspace(t)
+	w.configure(`
+resource "hoist_flag" "pool" {
+  environment = "dev"
+  key         = "pool"
+  kind        = "config"
+  type        = "number"
+  schema      = jsonencode({ maximum = 100 })
+  value       = jsonencode(10)
+}`)
+	w.apply()
+	w.hoist("flag", "schedule", "create", "pool", "--value", "80", "--at", "2099-01-01T00:00:00Z")
+	w.edit("maximum = 100", "maximum = 50")
+	require.Regexp(t, `at most 50, got 80.* @ schema =`, w.failToApply().errors["hoist_flag.pool"])
 }
 
 func TestApply_ShowsServerProblemsAndWarningsAtAttributes(t *testing.T) {
@@ -50,14 +75,6 @@ resource "hoist_flag" "suspicious" {
   type        = "boolean"
   rules       = jsonencode([{ id = "r", if = [{ attribute = "country", operator = "in", values = ["DE "] }], then = "on" }])
   default     = jsonencode("off")
-}
-resource "hoist_flag" "mistyped" {
-  environment = "dev"
-  key         = "mistyped"
-  kind        = "config"
-  type        = "object"
-  schema      = jsonencode({ properties = { retries = { type = "integer" } } })
-  value       = jsonencode({ retries = "three" })
 }
 resource "hoist_segment" "x" {
   environment = "dev"
@@ -81,7 +98,6 @@ resource "hoist_notification_target" "x" {
 }`)
 	o := w.failToApply()
 	require.Regexp(t, `missing.* @ rules =`, o.errors["hoist_flag.dangling"])
-	require.Regexp(t, `/value/retries.* @ value =`, o.errors["hoist_flag.mistyped"])
 	require.Regexp(t, `nowhere.* @ allow_from =`, o.errors["hoist_environment.x"])
 	require.Regexp(t, ` @ act_as =`, o.errors["hoist_token.x"])
 	require.Regexp(t, ` @ severity =`, o.errors["hoist_notification_target.x"])

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -27,6 +28,7 @@ var environmentType = &objectType{
 	identity:    []string{"tenant", "key"},
 	nullIsUnset: true,
 	canonical:   canonicalEnvironment,
+	check:       checkEnvironment,
 	read:        readEnvironment,
 	put:         putEnvironment,
 	remove:      removeEnvironment,
@@ -55,6 +57,28 @@ func canonicalEnvironment(d, _ document) (document, error) {
 		out["name"] = mustEncode(cmp.Or(d.text("name"), d.text("key")))
 	}
 	return out.with("key", d["key"]), nil
+}
+
+// checkEnvironment applies the server's checks of a policy that do not depend on other objects.
+func checkEnvironment(d document) error {
+	m, err := decodeAs[hoistv1.EnvironmentPolicy](policyFields, d)
+	if err != nil {
+		return err
+	}
+	scopes := map[string]model.Selector{}
+	for group, scope := range m.GetApproverScopes() {
+		scopes[group] = scope.GetTerms()
+	}
+	policy := model.Policy{RequiredApprovals: new(int(m.GetRequiredApprovals())), Approvers: new(m.GetApprovers()), ApproverScopes: &scopes,
+		AllowFrom: new(m.GetAllowFrom()), Rollouts: new(cmp.Or(m.GetRollouts(), model.RolloutsDirect))}
+	problems := policy.Check()
+	for _, group := range slices.Sorted(maps.Keys(scopes)) {
+		if !slices.Contains(m.GetApprovers(), group) {
+			problems = append(problems, evaluator.Problem{Field: "/policy/approverScopes",
+				Message: fmt.Sprintf("group %q has a scope but is not an approver group; add it to approvers, or remove its scope", group)})
+		}
+	}
+	return problemsError(problems)
 }
 
 // policyDocument returns all fields of a policy, including those with zero values.

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/shortform"
+	"github.com/hoistflags/hoist/internal/valueschema"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -47,10 +49,36 @@ func checkFlag(d document) error {
 		return err
 	}
 	problems := flag.Check()
+	if len(problems) == 0 && flag.Schema != nil {
+		problems = checkValues(flag)
+	}
 	for i := range problems {
 		problems[i].Field = sources.Resolve(problems[i].Field)
 	}
 	return problemsError(problems)
+}
+
+// checkValues validates a flag's schema, and its values against the schema. The validator limits its own work, so it needs no deadline.
+func checkValues(flag *evaluator.Flag) (problems evaluator.Problems) {
+	add := func(field, source string, found evaluator.Problems) {
+		for _, p := range found {
+			p.Field, p.Message = field+p.Field, source+p.Message
+			problems = append(problems, p)
+		}
+	}
+	validate, invalid := valueschema.Compiler(context.Background())(*flag.Schema)
+	if add("/schema", "", invalid); len(invalid) > 0 {
+		return problems
+	}
+	if flag.Value != nil {
+		add("/value", "", validate(*flag.Value))
+	}
+	for i, v := range flag.Variants {
+		if v.Value != nil {
+			add(fmt.Sprintf("/variants/%d/value", i), fmt.Sprintf("variant %q: ", v.Key), validate(*v.Value))
+		}
+	}
+	return problems
 }
 
 func problemsError(problems evaluator.Problems) error {

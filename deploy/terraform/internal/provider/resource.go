@@ -54,7 +54,7 @@ func (r *objectResource) configured(diags *diag.Diagnostics) bool {
 }
 
 func (r *objectResource) ValidateConfig(_ context.Context, req resource.ValidateConfigRequest, resp *resource.ValidateConfigResponse) {
-	_, config, err := r.fields.parse(req.Config.Raw)
+	values, config, err := r.fields.parse(req.Config.Raw)
 	if r.failed(&resp.Diagnostics, err, nil) {
 		return
 	}
@@ -64,13 +64,24 @@ func (r *objectResource) ValidateConfig(_ context.Context, req resource.Validate
 			resp.Diagnostics.AddAttributeError(path.Root(name), "Invalid "+name, "It must not be empty.")
 		}
 	}
-	if resp.Diagnostics.HasError() || !req.Config.Raw.IsFullyKnown() {
+	if resp.Diagnostics.HasError() || !r.definitionKnown(values) {
 		return
 	}
 	if _, err = r.normalize(config, nil); err == nil && r.check != nil {
 		err = r.check(config)
 	}
 	r.failed(&resp.Diagnostics, err, config)
+}
+
+// definitionKnown reports whether all attributes are known, except those that only locate the object. The tenant and the environment often
+// refer to other resources, whose attributes are unknown during validation.
+func (r *objectResource) definitionKnown(values attributes) bool {
+	for _, f := range r.fields {
+		if locates := f.is(local) && slices.Contains(r.identity, f.name); !locates && !values[f.name].IsFullyKnown() {
+			return false
+		}
+	}
+	return values != nil
 }
 
 func (r *objectResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {

@@ -39,7 +39,7 @@ export class Counter {
     let variants = this.#flags.get(flag);
     let cell = variants?.get(variant);
     if (!cell) {
-      if (this.#variants === MAX_VARIANTS) return void this.#dropped++;
+      if (this.#variants === MAX_VARIANTS) return this.unknown("(not a string)", context);
       this.#variants++;
       if (!variants) this.#flags.set(flag, (variants = new Map<string, { count: number }>()));
       variants.set(variant, (cell = { count: 0 }));

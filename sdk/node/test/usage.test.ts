@@ -145,7 +145,8 @@ test("counter: memory is bounded whatever the application passes", () => {
     [2000, 1000, 100, 200, 100],
   );
   assert.deepEqual([first!.droppedEvaluations, first!.attributesTruncated], [2902n, true]);
-  assert.equal(first!.unknownKeys[0]!.key, "x" + "é".repeat(127));
+  assert.equal(first!.unknownKeys[0]!.key, "(not a string)");
+  assert.equal(first!.unknownKeys[1]!.key, "x" + "é".repeat(127));
   assert.ok(toBinary(ApplicationUsageSchema, first!).length < 850 << 10);
 });
 

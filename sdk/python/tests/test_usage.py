@@ -169,7 +169,7 @@ def test_counter_is_bounded() -> None:
     sizes = [len(first[field]) for field in ("counts", "unknownKeys", "attributes", "sampledContexts")]
     assert (sizes, len(second["counts"])) == ([1000, 100, 200, 100], 500)
     assert (first["droppedEvaluations"], first["attributesTruncated"]) == (1402, True)
-    assert first["unknownKeys"][0]["key"] == "x" + "é" * 127
+    assert [unknown["key"] for unknown in first["unknownKeys"][:2]] == ["(not a string)", "x" + "é" * 127]
     assert len(json.dumps(first, ensure_ascii=False).encode()) < 850 << 10
 
 

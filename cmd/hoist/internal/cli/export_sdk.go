@@ -32,7 +32,9 @@ func encodeSDKFile(ctx context.Context, a *command.App, n *remote.Node) ([]byte,
 	file := sdkfile.File{Format: sdkfile.Format, Environment: n.Environment}
 	err := command.Streamed(ctx, a, n, false, func() (*connect.ServerStreamForClient[hoistv1.FollowResponse], error) {
 		records, head = recordSet{bodies: map[recordID][]byte{}}, 0
-		return n.Sync.Follow(ctx, &hoistv1.FollowRequest{Environment: n.Environment, Form: evaluator.NewestForm, ReportsUse: true})
+		// The export counts as a read of all flags, because its users report nothing.
+		return n.Sync.Follow(ctx, &hoistv1.FollowRequest{Environment: n.Environment, Form: evaluator.NewestForm,
+			Client: &hoistv1.ClientInfo{Application: "hoist export"}})
 	}, func(frame *hoistv1.FollowResponse) (more bool, err error) {
 		mark := frame.GetProgress()
 		if mark == nil {

@@ -90,7 +90,7 @@ func (l *Loaded) FindingsOf(err error) manifest.Findings {
 		found = append(found, manifest.Finding{File: file, Line: line, Object: string(kind) + " " + key, Path: p.Field,
 			Severity: manifest.SeverityError, Rule: p.Code, Message: p.Message})
 	}
-	if further, ok := e.Err.(interface{ Unwrap() []error }); ok { //nolint:errorlint // the errors of other objects are joined directly
+	if further, ok := e.Err.(interface{ Unwrap() []error }); ok { // the errors of other objects are joined directly
 		for _, err := range further.Unwrap() {
 			found = append(found, l.FindingsOf(err)...)
 		}

@@ -39,7 +39,7 @@ class Counter:
     def count(self, key: object, variant: str | None, context: Context | None) -> None:
         """Count an evaluation. variant is empty if none was served, and None if the key names no flag. It never raises."""
         interval = self._current
-        name: _Key = None if not isinstance(key, str) else key if variant is None else (key, variant)
+        name: _Key = "(not a string)" if not isinstance(key, str) else key if variant is None else (key, variant)
         number = next(interval.cells.get(name) or interval.add_cell(name))
         if context is not None:
             if number <= _INSPECT_FIRST or number % _INSPECT_EVERY == 0:

@@ -1726,7 +1726,7 @@ type MemberEdit struct {
 	Remove   []string `protobuf:"bytes,3,rep,name=remove,proto3" json:"remove,omitempty"`
 	Append   []string `protobuf:"bytes,4,rep,name=append,proto3" json:"append,omitempty"`
 	// The number of distinct keys in the list after the edit. On a mismatch, the subscriber reopens
-	// the stream without a position.
+	// the stream with an empty epoch.
 	Included      uint32 `protobuf:"varint,5,opt,name=included,proto3" json:"included,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -106,8 +106,8 @@ final class Counter {
   }
 
   void countUnknown(String key, Context context) {
-    String name = key == null ? null : Text.clip(key, MAX_KEY_BYTES);
-    if (name != null && (unknown.size() < MAX_UNKNOWN_KEYS || unknown.containsKey(name))) {
+    String name = key == null ? "(not a string)" : Text.clip(key, MAX_KEY_BYTES);
+    if (unknown.size() < MAX_UNKNOWN_KEYS || unknown.containsKey(name)) {
       unknown.merge(name, 1L, Long::sum);
     } else {
       tallies.increment(dropped);

@@ -110,3 +110,27 @@ test("review: a scheduled change request shows why it can no longer be applied",
   await page.getByRole("alert").getByText(change.blockers[0].message).waitFor();
   assert.equal(await button(page, "Apply").count(), 0);
 });
+
+test("team approval: a rejected save can be proposed in an unprotected environment", async (t) => {
+  await hoist.call("SegmentService/Put", { ...dev, segment: { key: "vip", owner: "payments", include: ["ann"] } });
+  await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "fee", owner: "payments" } });
+  const rules = [{ id: "vip", if: [{ operator: "segment", values: ["vip"] }], then: { variant: "on" } }];
+  await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "rank", owner: "search", rules, prerequisites: [{ flag: "fee", variants: ["on"] }] } });
+  await hoist.call("EnvironmentService/SetPolicy", { ...dev, policy: { protected: false, teamApproval: true }, fields: ["protected", "teamApproval"] });
+  const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "pat", scope: ["owner:payments"] });
+  const page = await open(t, "at=segments&segment=vip", secret);
+  const saveThenPropose = async () => {
+    await button(page, "Save").click();
+    await page.getByText("requires the approval of that team. Choose Propose to open a change request.").waitFor();
+    await button(page, "Propose").click();
+    await page.getByRole("heading", { name: "Not saved yet" }).waitFor({ state: "detached" });
+  };
+  await typeInto(page.getByLabel("Included"), "bob");
+  await saveThenPropose();
+  await show(page, "flag=fee");
+  await button(page, "Add a rule").click();
+  await typeInto(page.getByLabel("Add to Values of targetingKey"), "acme");
+  await saveThenPropose();
+  const { changes } = await hoist.call("ChangeService/List", dev);
+  assert.equal(changes.filter((c) => c.author.id === "pat" && c.status === "PENDING").length, 2);
+});

@@ -1,9 +1,9 @@
-// Rollout and experiment commands under the policy `rollouts: approval`.
+// Writes for which the server decides whether they need approval: rollouts, experiments, and edits of items that other teams use.
 import { ApiError } from "./api";
 import type { ReceiptJson, WriteOptionsJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 import { navigate, screen } from "./address";
-import { toast } from "./parts/dialog";
+import { errorText, toast } from "./parts/dialog";
 import { environments } from "./store";
 
 /** rolloutsNeedApproval treats a value of a later release like "approval". A server of an older release reports none. */
@@ -19,7 +19,7 @@ export async function sendOrPropose<Response extends { receipt?: ReceiptJson }>(
   try {
     return await send({});
   } catch (e) {
-    if (!(e instanceof ApiError && e.code === "ENV_PROTECTED" && needsApproval(env))) {
+    if (!(requiresChangeRequest(e) && needsApproval(env))) {
       throw e;
     }
   }
@@ -28,3 +28,9 @@ export async function sendOrPropose<Response extends { receipt?: ReceiptJson }>(
   navigate(screen({ review: receipt?.changeId }));
   return undefined;
 }
+
+/** requiresChangeRequest reports whether a write was rejected because it needs approval. Team approval can cause that in any environment. */
+export const requiresChangeRequest = (e: unknown): boolean => e instanceof ApiError && e.code === "ENV_PROTECTED";
+
+/** proposalHint returns the reason for such a rejection, and replaces the server's advice for the CLI and REST. */
+export const proposalHint = (e: unknown): string => `${errorText(e).replace(/[:;] send the same write.*/s, ".")} Choose Propose to open a change request.`;

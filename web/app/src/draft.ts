@@ -15,6 +15,8 @@ export interface Draft {
   problems: ProblemJson[];
   /** Why the last save failed. The next edit clears it. */
   error?: string;
+  /** The server requires a change request for this edit. The next edit clears it. */
+  propose?: boolean;
   /** The audit comment. It carries over to the next version of the draft. */
   comment?: string;
 }

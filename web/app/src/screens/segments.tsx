@@ -4,6 +4,7 @@ import { api, ApiError } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson, SegmentSummaryJson } from "../api/hoist/v1/segment_pb";
 import { navigate, query, screen } from "../address";
+import { proposalHint, requiresChangeRequest } from "../approval";
 import { segmentDifference } from "../changes";
 import { keepSegment, segmentDraftOf } from "../draft";
 import { mergeSegment } from "../merge";
@@ -49,6 +50,9 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const [missing, setMissing] = useState("");
   const [failure, setFailure] = useState<{ error: string; problems: ProblemJson[] }>();
   const [busy, setBusy] = useState(false);
+  /** The server requires a change request for this edit. The next edit clears it. */
+  const [rejected, setRejected] = useState(false);
+  const propose = Boolean(environment.value?.policy?.protected) || rejected;
   /** Who saved the segment since the draft began, once a save has failed for that reason. */
   const [authors, setAuthors] = useState("");
   const load = async () => {
@@ -78,6 +82,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const problems = failure?.problems ?? [];
   const setDraft = (segment: SegmentJson, from = base) => {
     keepSegment(env, key, { segment, base: from });
+    setRejected(false);
     setFailure(undefined);
   };
   const rules = draft.rules ?? [];
@@ -97,14 +102,17 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setBusy(true);
     setFailure(undefined);
     try {
-      const { receipt } = await api.write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, ...changeRequestOptions(env, `Segment ${key}`).write } });
+      const { receipt } = await api.write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, ...(propose ? { changeTitle: `Segment ${key}`.slice(0, 120) } : {}) } });
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
       keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
       setState(next);
       toast.value = receiptToast(receipt, `Saved: ${key}`);
     } catch (err) {
-      if (!(err instanceof ApiError && err.code === "CONFLICT" && (await loadNewer().catch(() => false)))) {
+      if (!propose && requiresChangeRequest(err)) {
+        setRejected(true);
+        setFailure({ error: proposalHint(err), problems: [] });
+      } else if (!(err instanceof ApiError && err.code === "CONFLICT" && (await loadNewer().catch(() => false)))) {
         setFailure({ error: errorText(err), problems: err instanceof ApiError ? err.problems : [] });
       }
     }
@@ -215,7 +223,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                   Discard
                 </button>
                 <ActionButton verb="segment.put" env={env} class="btn primary" type="submit" busy={busy} disabled={overtaken} describedBy={overtaken ? "merge" : undefined}>
-                  {environment.value?.policy?.protected ? "Propose" : "Save"}
+                  {propose ? "Propose" : "Save"}
                 </ActionButton>
               </div>
             </div>

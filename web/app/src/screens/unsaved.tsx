@@ -2,6 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import { proposalHint, requiresChangeRequest } from "../approval";
 import { difference } from "../changes";
 import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems } from "../draft";
 import { mergeFlag } from "../merge";
@@ -14,7 +15,7 @@ import { Impact, useImpact } from "./impact";
 
 const isProtected = (env: string) => environments.value.find((e) => e.key === env)?.policy?.protected ?? false;
 
-/** save writes the draft, or proposes it in a protected environment. A failure is stored in the draft. Edits made during the request are kept. */
+/** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
 export async function save(env: string, key: string): Promise<void> {
   const draft = draftOf(env, key);
   if (!draft || draftProblems(draft.flag, draft.base.flag).length > 0) {
@@ -23,7 +24,8 @@ export async function save(env: string, key: string): Promise<void> {
   const flag = finalizeDraft(draft);
   const comment = draft.comment?.trim() ?? "";
   const what = comment || `${key}: ${difference(draft.base.flag, flag).join("; ")}`;
-  const title = isProtected(env) ? { changeTitle: [...what].slice(0, 120).join("") } : {};
+  const propose = isProtected(env) || draft.propose;
+  const title = propose ? { changeTitle: [...what].slice(0, 120).join("") } : {};
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
   try {
     const { state, receipt } = await api.write("FlagService/Put", { environment: env, flag, write: { expectedRevision: draft.base.revision, comment, ...title } });
@@ -43,7 +45,8 @@ export async function save(env: string, key: string): Promise<void> {
       }
     }
     const current = draftOf(env, key);
-    keepDraft(env, key, current && { ...current, problems: e instanceof ApiError && current.flag === draft.flag ? e.problems : [], error: errorText(e) });
+    const failure = !propose && requiresChangeRequest(e) ? { propose: true, error: proposalHint(e) } : { error: errorText(e) };
+    keepDraft(env, key, current && { ...current, problems: e instanceof ApiError && current.flag === draft.flag ? e.problems : [], ...failure });
   }
 }
 
@@ -133,7 +136,7 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
           Discard
         </button>
         <button class="btn primary" aria-busy={busy} aria-disabled={overtaken || open.length > 0} aria-describedby={overtaken ? "merge" : open.length > 0 ? "mend" : undefined}>
-          {isProtected(env) ? "Propose" : "Save"}
+          {isProtected(env) || draft.propose ? "Propose" : "Save"}
         </button>
       </div>
       {open.length > 0 && (

@@ -3,7 +3,9 @@ package fsm
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"slices"
+	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
 )
@@ -28,6 +30,28 @@ func (m *changeMove) countingApprovals() int {
 	counted := *m.c
 	counted.Approvals = slices.DeleteFunc(slices.Clone(m.c.Approvals), func(a Consent) bool { return !m.approvalValid(a) })
 	return counted.valid(m.d.state.samePerson)
+}
+
+// ApprovalLapsed reports whether an approval of an open request no longer counts, because the approver's token was revoked or has expired,
+// or the policy no longer accepts the approver. For a scheduled request, it checks the scheduled time.
+func (s *State) ApprovalLapsed(e *Environment, c *Change, a Consent) bool {
+	return c.Open() && !s.trialMove(e, c, model.Actor{Kind: model.ActorSystem}, c.NotBefore).approvalValid(a)
+}
+
+// nameLapsedApprovals adds the approvers whose approvals no longer count to a blocker about missing approvals.
+func (m *changeMove) nameLapsedApprovals(err error) error {
+	var names []string
+	for _, a := range m.c.Approvals {
+		if !m.approvalValid(a) {
+			names = append(names, cmp.Or(a.By.ID, a.By.Email, a.By.Kind))
+		}
+	}
+	blocker, ok := errors.AsType[*model.Error](err)
+	if !ok || len(names) == 0 {
+		return err
+	}
+	return m.fail(blocker.Kind, "%s; approvals by %s no longer count (token revoked or expired, or no longer an approver)",
+		blocker.Detail, strings.Join(names, ", "))
 }
 
 // enoughApprovals checks that the required number of approvals still count.

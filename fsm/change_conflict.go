@@ -111,9 +111,9 @@ func (s *State) Blockers(e *Environment, c *Change, caller model.Actor) (blocker
 	add(m.authorEntitled())
 	// A pending request lacks approvals as a matter of course. That is a blocker only if one that was given no longer counts.
 	if c.Status == ChangeApproved || c.Status == ChangeScheduled || m.countingApprovals() < c.valid(s.samePerson) {
-		add(m.enoughApprovals())
+		add(m.nameLapsedApprovals(m.enoughApprovals()))
 	} else if m.c.Valid() >= m.c.Required { // the count alone suggests that it is approved
-		add(m.checkScopedApprovals())
+		add(m.nameLapsedApprovals(m.checkScopedApprovals()))
 	}
 	_, err := s.RequestedGuard(m.cmd, nil)
 	add(err)

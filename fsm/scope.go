@@ -251,6 +251,17 @@ func (d *draft) checkTouchedScope(c Command) error {
 	return nil
 }
 
+// Owners yields the key and the owner of each flag and segment, without decoding their definitions.
+func (d *declarations) Owners(yield func(key, owner string) bool) {
+	more := true
+	for _, kind := range []model.ObjectKind{model.ObjectFlag, model.ObjectSegment} {
+		d.table(kind).All(func(_ string, it *item, _ uint64) bool {
+			more = more && yield(it.Key, it.owner())
+			return more
+		})
+	}
+}
+
 // lastOwner returns the owner of an item, or of its last version if it was deleted.
 func (d *declarations) lastOwner(kind model.ObjectKind, key string) string {
 	for _, v := range slices.Backward(d.versions(kind, key)) {

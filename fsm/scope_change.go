@@ -184,7 +184,12 @@ func (m *changeMove) checkScopedApprovals() error {
 		return nil
 	}
 	for _, u := range m.otherTeams(subjects) {
-		if !slices.ContainsFunc(approvers, func(a approver) bool { return a.represents(m.d.before, u.flag) }) {
+		switch {
+		case slices.ContainsFunc(approvers, func(a approver) bool { return a.represents(m.d.before, u.flag) }):
+		case u.flag.owner == "":
+			return m.fail(model.KindState, "%s uses %s %q and needs an approval of its own; give that flag an owner and ask that team, "+
+				"or ask an approver whose scope matches its key, such as key:%s", u.flag.describe(), u.item.kind, u.item.key, u.flag.key)
+		default:
 			return m.fail(model.KindState, "%s uses %s %q, so its team must approve; ask an approver who has a scope that matches that flag, "+
 				"or a group named like its owner", u.flag.describe(), u.item.kind, u.item.key)
 		}

@@ -29,6 +29,16 @@ func blockersOf(state *fsm.State, env *fsm.Environment, c *fsm.Change, who auth.
 	return out
 }
 
+// lapsedApprovals returns the indexes of the approvals that no longer count. A replay has none; see blockersOf.
+func lapsedApprovals(state *fsm.State, env *fsm.Environment, c *fsm.Change, receipt *hoistv1.Receipt) (indexes []int) {
+	for i, a := range c.Approvals {
+		if !receipt.GetReplayed() && state.ApprovalLapsed(env, c, a) {
+			indexes = append(indexes, i)
+		}
+	}
+	return indexes
+}
+
 // allBlockers is State.Blockers, including the schemas of values. The request's own values were validated when it was written, so only
 // the value of a later rollout or schedule can violate one.
 func allBlockers(state *fsm.State, env *fsm.Environment, c *fsm.Change, who auth.Caller) []*model.Error {
@@ -64,6 +74,9 @@ func blockerText(e *model.Error) string {
 func encodeChange(state *fsm.State, env *fsm.Environment, c *fsm.Change, who auth.Caller, receipt *hoistv1.Receipt, detail bool) *hoistv1.Change {
 	m := wire.EncodeChange(env, c, detail)
 	m.Blockers = blockersOf(state, env, c, who, receipt)
+	for _, i := range lapsedApprovals(state, env, c, receipt) {
+		m.Approvals[i].Lapsed = true
+	}
 	for _, b := range m.GetBlockers() {
 		m.Allowed = slices.DeleteFunc(m.Allowed, func(move string) bool {
 			// A request can be scheduled for a time after the freeze.

@@ -161,6 +161,9 @@ func (a approvalREST) index(_ context.Context, r *rest.Call) (*rest.Reply, error
 		last = changeSortKey(w.change)
 		b := changeBodyOf(w.env, w.change)
 		b.Blockers = blockerBodies(blockersOf(r.State, w.env, w.change, r.Caller, nil))
+		for _, i := range lapsedApprovals(r.State, w.env, w.change, nil) {
+			b.Approvals[i].Lapsed = true
+		}
 		out.Items = append(out.Items, b)
 	}
 	return &rest.Reply{Value: out}, nil
@@ -189,6 +192,9 @@ func (a approvalREST) changeReply(r *rest.Call, id string, receipt *hoistv1.Rece
 	}
 	b := changeBodyOf(env, c)
 	b.Blockers = blockerBodies(blockersOf(state, env, c, r.Caller, receipt))
+	for _, i := range lapsedApprovals(state, env, c, receipt) {
+		b.Approvals[i].Lapsed = true
+	}
 	b.Epoch, b.Revision = state.Epoch(), state.Index()
 	if receipt != nil {
 		b.Revision = receipt.GetRevision()

@@ -2,7 +2,9 @@ package service
 
 import (
 	"context"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/hoistflags/hoist/fsm"
@@ -96,6 +98,10 @@ func (s environmentService) SetPolicy(ctx context.Context, r *hoistv1.SetPolicyR
 	receipt, err := s.write(ctx, req, fixed(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: r.GetDefaults()}))
 	if err != nil {
 		return nil, err
+	}
+	if policy.ApproverScopes != nil {
+		terms := slices.Concat(slices.Collect(maps.Values(*policy.ApproverScopes))...)
+		addEffectWarnings(receipt, scopeWarnings(s.store.State(), scope.Tenant, []string{scope.Environment}, terms))
 	}
 	out := &hoistv1.SetPolicyResponse{Receipt: receipt}
 	if state, env := s.environmentAfter(scope, receipt); env != nil {

@@ -36,6 +36,9 @@ func (s promotionService) message(who auth.Caller, id string, receipt *hoistv1.R
 	}
 	m := wire.EncodePromotion(state, env, c, true)
 	m.Blockers = blockersOf(state, env, c, who, receipt)
+	for _, i := range lapsedApprovals(state, env, c, receipt) {
+		m.Approvals[i].Lapsed = true
+	}
 	if items {
 		m.Items = changedItems(state, env, c)
 	}
@@ -193,6 +196,9 @@ func (s promotionService) List(ctx context.Context, r *hoistv1.ListPromotionsReq
 	for _, w := range page {
 		m := wire.EncodePromotion(state, w.env, w.change, false)
 		m.Blockers = blockersOf(state, w.env, w.change, who, nil)
+		for _, i := range lapsedApprovals(state, w.env, w.change, nil) {
+			m.Approvals[i].Lapsed = true
+		}
 		out.Promotions = append(out.Promotions, m)
 	}
 	return out, nil

@@ -63,6 +63,7 @@ type (
 		personBody
 		At      string `json:"at" jsonschema:"format=date-time"`
 		Comment string `json:"comment"`
+		Lapsed  bool   `json:"lapsed,omitzero"` // The request is open and this approval no longer counts, for example because its token was revoked.
 	}
 	validationBody struct {
 		Valid          bool          `json:"valid"`
@@ -119,7 +120,7 @@ func instantOrNull(ms int64) *string {
 func approvalBodies(list []fsm.Consent) []approvalBody {
 	out := []approvalBody{}
 	for _, a := range list {
-		out = append(out, approvalBody{personBodyOf(a.By), instant(a.At), a.Comment})
+		out = append(out, approvalBody{personBodyOf(a.By), instant(a.At), a.Comment, false})
 	}
 	return out
 }
@@ -161,6 +162,9 @@ func (p promotionREST) promotionReply(r *rest.Call, id string, receipt *hoistv1.
 	}
 	b := promotionBodyOf(state, env, c)
 	b.Blockers = blockerBodies(blockersOf(state, env, c, r.Caller, receipt))
+	for _, i := range lapsedApprovals(state, env, c, receipt) {
+		b.Approvals[i].Lapsed = true
+	}
 	b.Epoch = state.Epoch()
 	if receipt != nil {
 		b.Revision = receipt.GetRevision()
@@ -244,6 +248,9 @@ func (p promotionREST) index(_ context.Context, r *rest.Call) (*rest.Reply, erro
 	for _, w := range page {
 		b := promotionBodyOf(r.State, w.env, w.change)
 		b.Blockers = blockerBodies(blockersOf(r.State, w.env, w.change, r.Caller, nil))
+		for _, i := range lapsedApprovals(r.State, w.env, w.change, nil) {
+			b.Approvals[i].Lapsed = true
+		}
 		out.Items = append(out.Items, b)
 	}
 	return &rest.Reply{Value: out}, nil

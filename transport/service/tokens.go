@@ -135,12 +135,17 @@ func (s tokenService) Create(ctx context.Context, r *hoistv1.CreateTokenRequest)
 	if model.TokenKind(r.GetKind()) == model.TokenTrigger { // audit events must not attribute an alert's kill to the token's creator
 		owner = cmp.Or(r.GetName(), id)
 	}
-	return s.issueToken(ctx, req, text, fsm.CreateToken{ID: id, Digest: digest, For: model.Duration(r.GetExpiresInMs()), Grant: model.Grant{
+	out, err := s.issueToken(ctx, req, text, fsm.CreateToken{ID: id, Digest: digest, For: model.Duration(r.GetExpiresInMs()), Grant: model.Grant{
 		Tenant: req.who.Tenant, Kind: model.TokenKind(r.GetKind()), Name: r.GetName(), Environments: r.GetEnvironments(), Everywhere: r.GetEverywhere(),
 		Role: model.Role(r.GetRole()), Groups: r.GetGroups(), Owner: cmp.Or(r.GetOwner(), owner), Email: r.GetEmail(),
 		ActAs: r.GetActAs(), Origins: r.GetOrigins(), Rate: r.GetRate(), Action: model.TriggerAction(r.GetAction()), Flags: r.GetFlags(),
 		Scope: r.GetScope(),
 	}})
+	if err != nil {
+		return nil, err
+	}
+	addEffectWarnings(out.GetReceipt(), scopeWarnings(s.store.State(), req.who.Tenant, r.GetEnvironments(), r.GetScope()))
+	return out, nil
 }
 
 // issueToken proposes the token and returns its secret. A retry with the same seed returns the same secret.

@@ -120,7 +120,7 @@ func changeListCommand(a *command.App) *cobra.Command {
 					a.Notef("%s cannot be applied: %s", c.GetId(), blockers[0].GetMessage())
 				}
 				v.Names = append(v.Names, c.GetId())
-				v.Rows = append(v.Rows, []string{c.GetId(), c.GetStatus(), fmt.Sprintf("%d/%d", len(c.GetApprovals()), c.GetRequiredApprovals()),
+				v.Rows = append(v.Rows, []string{c.GetId(), c.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(c.GetApprovals()), c.GetRequiredApprovals()),
 					c.GetEnvironment(), actorLabel(c.GetAuthor()), c.GetTitle(), c.GetKind(), output.Time(c.GetCreatedAt())})
 			}
 			return a.Show(v)
@@ -179,13 +179,27 @@ func showBlockers(a *command.App, blockers []*hoistv1.ChangeBlocker) {
 func showApprovals(a *command.App, list []*hoistv1.ChangeApproval, required int32) {
 	names := make([]string, 0, len(list))
 	for _, c := range list {
-		names = append(names, strings.TrimSpace(actorLabel(c.GetBy())+" "+c.GetComment()))
+		name := actorLabel(c.GetBy())
+		if c.GetLapsed() {
+			name += " (no longer counts)"
+		}
+		names = append(names, strings.TrimSpace(name+" "+c.GetComment()))
 	}
-	a.Print("%d of %d approvals", len(list), required)
+	a.Print("%d of %d approvals", countApprovals(list), required)
 	if len(names) > 0 {
 		a.Print(": %s", strings.Join(names, "; "))
 	}
 	fmt.Fprintln(a.Stdout)
+}
+
+// countApprovals returns the number of approvals that still count.
+func countApprovals(list []*hoistv1.ChangeApproval) (n int) {
+	for _, c := range list {
+		if !c.GetLapsed() {
+			n++
+		}
+	}
+	return n
 }
 
 var itemSigns = map[string]string{"added": "+", "modified": "~", "removed": "-"}

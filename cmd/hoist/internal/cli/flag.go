@@ -176,7 +176,7 @@ func declaredText(s *hoistv1.FlagState) string {
 		return output.Value(f.GetValue())
 	}
 	if s.GetKilled() || !f.GetEnabled() {
-		return "off: " + orDefault(f.GetOff())
+		return "off variant: " + orDefault(f.GetOff())
 	}
 	text := ""
 	if count := len(f.GetRules()); count > 0 {
@@ -213,6 +213,7 @@ func flagGetCommand(a *command.App) *cobra.Command {
 			}
 			v := flagsView(&hoistv1.ListFlagsResponse{Flags: []*hoistv1.FlagState{got.GetState()}})
 			v.Message = got
+			v.Wide-- // show the owner, which is the first wide column
 			return a.Show(v)
 		}),
 	}

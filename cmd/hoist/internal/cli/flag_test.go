@@ -86,7 +86,7 @@ func TestFlagWrite_ChecksRevision(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "read it again", "flag", "enable", "guarded", "--if-revision", "1")
 	mustFail(t, failure.ExitNotFound, "try:", "flag", "enable", "nobody")
 	require.Contains(t, mustRun(t, "flag", "enable", "guarded", "--dry-run"), "nothing changed")
-	require.Contains(t, mustRun(t, "flag", "list"), "off: off", "a dry run changes nothing")
+	require.Contains(t, mustRun(t, "flag", "list"), "off variant: off", "a dry run changes nothing")
 	mustFail(t, failure.ExitFailed, "/default/variant", "flag", "create", "bad", "--type", "string", "--variant", "a=b", "--default", "nope")
 }
 

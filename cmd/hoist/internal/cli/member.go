@@ -119,7 +119,11 @@ requests. Also disable the user at the identity provider.`,
 			if done.GetReport() == nil {
 				a.Notef("the first response was lost; run the command again to list the service tokens and pending work that remain")
 			}
-			err = a.Report(ctx, n, w, done, "user "+output.Escaped(args[0], "")+" offboarded")
+			result := " offboarded"
+			if !done.GetReceipt().GetChanged() && !w.DryRun {
+				result = " has no personal tokens or sessions to revoke"
+			}
+			err = a.Report(ctx, n, w, done, "user "+output.Escaped(args[0], "")+result)
 			if a.Output == "table" && done.GetReport() != nil {
 				printOffboardReport(a, done.GetReport(), w.DryRun)
 			}

@@ -34,7 +34,7 @@ func TestMember_ListAndOffboard(t *testing.T) {
 
 	require.Contains(t, mustRun(t, "member", "offboard", "ann", "--reason", "left"), "Revoked")
 	require.Contains(t, mustRun(t, "audit", "list"), "member.offboard")
-	require.Regexp(t, `(?s)no change.*billing`, mustRun(t, "member", "offboard", "ann"))
+	require.Regexp(t, `(?s)^user ann has no personal tokens or sessions to revoke: no change\n.*billing`, mustRun(t, "member", "offboard", "ann"))
 	withToken(t, ann)
 	mustFail(t, failure.ExitDenied, "revoked", "flag", "list")
 	withToken(t, backend)

@@ -222,7 +222,7 @@ func promotionListCommand(a *command.App) *cobra.Command {
 			v := output.View{Message: all, Header: []string{"ID", "STATUS", "APPROVALS", "FROM", "TO", "TYPE", "BY", "NOTES", "CREATED"}, Wide: 2}
 			for _, p := range all.GetPromotions() {
 				v.Names = append(v.Names, p.GetId())
-				v.Rows = append(v.Rows, []string{p.GetId(), p.GetStatus(), fmt.Sprintf("%d/%d", len(p.GetApprovals()), p.GetRequiredApprovals()),
+				v.Rows = append(v.Rows, []string{p.GetId(), p.GetStatus(), fmt.Sprintf("%d/%d", countApprovals(p.GetApprovals()), p.GetRequiredApprovals()),
 					p.GetSourceEnvironment(), p.GetTargetEnvironment(), p.GetPromotionType(), actorLabel(p.GetCreatedBy()), p.GetNotes(), output.Time(p.GetCreatedAt())})
 			}
 			return a.Show(v)

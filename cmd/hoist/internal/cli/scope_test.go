@@ -96,3 +96,54 @@ func TestEnvPolicy_EmptyOptionResetsField(t *testing.T) {
 	require.NotRegexp(t, `owner:payments|strict`, mustRun(t, "env", "policy"))
 	mustFail(t, failure.ExitUsage, "--guard-template is empty", "flag", "create", "a", "--guard", "1m", "--guard-template", "")
 }
+
+func TestScope_WarnsAboutTermsThatMatchNothing(t *testing.T) {
+	dev(t)
+	mustRun(t, "apply", "-f", hoisttest.File(t, "all.yaml", teamFiles+otherTeamFlag))
+	mustRun(t, "env", "create", "empty")
+	stderr := func(args ...string) string {
+		t.Helper()
+		got := hoisttest.Run(t, args...)
+		require.Zero(t, got.Code, got.Stderr)
+		return got.Stderr
+	}
+	create := func(env, term string) string {
+		return stderr("token", "create", "--kind", "server", "-e", env, "--scope", "key:rank", "--scope", term)
+	}
+	const hint = `matches no flag or segment in dev; did you mean "owner:payments"?`
+	require.Contains(t, create("dev", "owner:paymnets"), `"owner:paymnets" `+hint)
+	require.Contains(t, create("dev", "owner:PAYMENTS"), hint)
+	require.Contains(t, create("dev", "key:pya.*"), `"key:pya.*" matches no flag or segment in dev; check its spelling`)
+	require.Contains(t, create("empty", "owner:payments"), `"owner:payments" matches no flag or segment in empty`)
+	require.NotContains(t, create("dev", "owner:payments"), "warning")
+	require.NotContains(t, create("dev", "key:vi*"), "warning", "it matches a segment")
+	require.Contains(t, stderr("env", "policy", "--approvers", "pay", "--approver-scope", "pay=owner:paymnets"), hint)
+}
+
+func TestScope_OwnerlessFlagAndLapsedApproval(t *testing.T) {
+	dev(t)
+	root := os.Getenv("HOIST_TOKEN")
+	token := func(owner, role, scope string) string {
+		return strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", role, "--owner", owner, "--scope", scope))
+	}
+	mustRun(t, "apply", "-f", hoisttest.File(t, "all.yaml", teamFiles+strings.Replace(otherTeamFlag, "    owner: search\n", "", 1)))
+	require.Regexp(t, `OWNER\n.* payments\n`, mustRun(t, "flag", "get", "fee"))
+	require.Regexp(t, `OWNER\n.* payments\n`, mustRun(t, "segment", "get", "vip"))
+	pat, pam, sam := token("pat", "editor", "owner:payments"), token("pam", "approver", "owner:payments"), token("sam", "approver", "key:rank")
+	mustRun(t, "env", "policy", "--team-approval", "--approvals", "1")
+	withToken(t, pat)
+	id := hoisttest.JSONField(t, mustRun(t, "segment", "add", "vip", "di", "--change", "add di", "-o", "json"), "receipt", "changeId")
+	withToken(t, pam)
+	mustRun(t, "change", "approve", id)
+	require.Contains(t, mustRun(t, "change", "get", id), "give that flag an owner and ask that team, or ask an approver whose scope matches its key, such as key:rank")
+	withToken(t, sam)
+	mustRun(t, "change", "approve", id)
+	require.NotContains(t, mustRun(t, "change", "get", id), "no longer")
+
+	withToken(t, root)
+	mustRun(t, "member", "offboard", "sam")
+	review := mustRun(t, "change", "get", id)
+	require.Regexp(t, `1 of 1 approvals: pam[^;]*; sam.*\(no longer counts\)`, review)
+	require.Regexp(t, `cannot be applied: .*approvals by sam no longer count`, review)
+	require.Contains(t, mustRun(t, "change", "list"), " 1/1 ")
+}

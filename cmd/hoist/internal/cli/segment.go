@@ -93,10 +93,10 @@ func segmentGetCommand(a *command.App) *cobra.Command {
 				a.Notef("warning: %s: %s", finding.Field, finding.Message)
 			}
 			return a.Show(output.View{Message: got, Names: []string{segment.GetKey()},
-				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "USED BY", "UPDATED", "OWNER"}, Wide: 3,
+				Header: []string{"KEY", "INCLUDED", "EXCLUDED", "RULES", "REVISION", "OWNER", "USED BY", "UPDATED"}, Wide: 2,
 				Rows: [][]string{{segment.GetKey(), fmt.Sprint(len(segment.GetInclude())), fmt.Sprint(len(segment.GetExclude())),
 					fmt.Sprint(len(segment.GetRules())), output.Revision(state.GetRevision()),
-					fmt.Sprint(state.GetReferrers()), output.Time(state.GetUpdatedAt()), segment.GetOwner()}}})
+					segment.GetOwner(), fmt.Sprint(state.GetReferrers()), output.Time(state.GetUpdatedAt())}}})
 		}),
 	}
 	return a.Printing(a.Scoped(c), output.ListFormats...)

@@ -216,6 +216,8 @@ func (a *App) printResult(ctx context.Context, n *remote.Node, w *Writing, done 
 		a.Print("%s (dry run, nothing changed)\n", what)
 	case receipt.GetChanged():
 		a.Print("%s at revision %d\n", what, receipt.GetRevision())
+	case receipt.GetObjectRevision() == 0: // the object has no revision of its own
+		a.Print("%s: no change\n", what)
 	default:
 		a.Print("%s: no change, revision %d\n", what, receipt.GetObjectRevision())
 	}

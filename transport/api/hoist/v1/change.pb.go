@@ -487,10 +487,13 @@ func (x *ChangedItem) GetAfter() []byte {
 
 // ChangeApproval is the approval of one approver.
 type ChangeApproval struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	By            *Actor                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
-	At            *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
-	Comment       string                 `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	By      *Actor                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`
+	At      *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
+	Comment string                 `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
+	// The request is open and this approval no longer counts: its token was revoked or has expired, or the policy no longer accepts the
+	// approver.
+	Lapsed        bool `protobuf:"varint,4,opt,name=lapsed,proto3" json:"lapsed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -544,6 +547,13 @@ func (x *ChangeApproval) GetComment() string {
 		return x.Comment
 	}
 	return ""
+}
+
+func (x *ChangeApproval) GetLapsed() bool {
+	if x != nil {
+		return x.Lapsed
+	}
+	return false
 }
 
 // ChangeEvent records one action on a change request or promotion.
@@ -1064,11 +1074,12 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x06change\x18\x03 \x01(\tR\x06change\x12\x14\n" +
 	"\x05lines\x18\x04 \x03(\tR\x05lines\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\fR\x06before\x12\x14\n" +
-	"\x05after\x18\x06 \x01(\fR\x05after\"w\n" +
+	"\x05after\x18\x06 \x01(\fR\x05after\"\x8f\x01\n" +
 	"\x0eChangeApproval\x12\x1f\n" +
 	"\x02by\x18\x01 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
-	"\acomment\x18\x03 \x01(\tR\acomment\"\xce\x01\n" +
+	"\acomment\x18\x03 \x01(\tR\acomment\x12\x16\n" +
+	"\x06lapsed\x18\x04 \x01(\bR\x06lapsed\"\xce\x01\n" +
 	"\vChangeEvent\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12%\n" +

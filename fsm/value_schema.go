@@ -77,7 +77,7 @@ func servedValues(f *evaluator.Flag, overrides, previous []model.Override) (valu
 		kind, id, _ := strings.Cut(x.Owner, "/")
 		v := servedValue{"/value", kind + " " + id, *value}
 		if at := slices.IndexFunc(previous, ownedBy(x.Owner)); at < 0 {
-			v.source = "requested " + kind // a rejected write never creates the ID
+			v.source = textf("requested %s", kind).Current // a rejected write never creates the ID
 		} else if old := overrideValue(previous[at]); old != nil && old.Equal(*value) {
 			v.field = ""
 		}

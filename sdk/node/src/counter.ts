@@ -39,7 +39,7 @@ export class Counter {
     let variants = this.#flags.get(flag);
     let cell = variants?.get(variant);
     if (!cell) {
-      if (this.#variants === MAX_VARIANTS) return this.unknown("(not a string)", context);
+      if (this.#variants === MAX_VARIANTS) return void this.#dropped++;
       this.#variants++;
       if (!variants) this.#flags.set(flag, (variants = new Map<string, { count: number }>()));
       variants.set(variant, (cell = { count: 0 }));
@@ -49,7 +49,7 @@ export class Counter {
 
   /** Counts an evaluation of a key that names no flag. JavaScript callers may pass a key of any type. Never throws. */
   unknown(key: unknown, context: Context | undefined): void {
-    if (typeof key !== "string") return void this.#dropped++;
+    if (typeof key !== "string") return this.unknown("(not a string)", context);
     const name = this.#unknown.has(key) ? key : clip(key, MAX_KEY_BYTES);
     const count = (this.#unknown.get(name) ?? 0) + 1;
     if (count === 1 && this.#unknown.size === MAX_UNKNOWN_KEYS) return this.#read(context, ++this.#dropped, false);

@@ -27,6 +27,8 @@ const formatSDK = "sdk"
 // encodeSDKFile returns the flags and segments as an SDK with the same token would receive them. It waits until they include every write
 // that was acknowledged before the call, because a file without a recent kill would never be corrected.
 func encodeSDKFile(ctx context.Context, a *command.App, n *remote.Node) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, a.Timeout)
+	defer cancel()
 	var records recordSet
 	var head uint64
 	file := sdkfile.File{Format: sdkfile.Format, Environment: n.Environment}
@@ -41,10 +43,13 @@ func encodeSDKFile(ctx context.Context, a *command.App, n *remote.Node) ([]byte,
 			return true, records.apply(frame)
 		}
 		if head == 0 {
-			head, err = headRevision(ctx, n, mark.GetEpoch())
+			if head, err = headRevision(ctx, n, mark.GetEpoch()); err != nil {
+				return false, failure.New("export from a server that has a leader, or from a connected edge",
+					"cannot confirm that the flags are current, so nothing was exported: %v", err)
+			}
 		}
 		file.Revision = mark.GetRevision()
-		return file.Revision < head, err
+		return file.Revision < head, nil
 	})
 	if err != nil {
 		return nil, err

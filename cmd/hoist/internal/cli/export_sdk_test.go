@@ -1,14 +1,22 @@
 package cli
 
 import (
+	"context"
+	"errors"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/stream"
 )
 
 func TestExport_SDKFileServesKillsAndSegmentsOffline(t *testing.T) {
@@ -54,4 +62,26 @@ flags:
 		_, err := client.Open(t.Context(), cfg)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+// disconnectedEdge serves its last known flags, and cannot learn the cluster's revision.
+type disconnectedEdge struct {
+	hoistv1connect.UnimplementedSyncServiceHandler
+}
+
+func (disconnectedEdge) Follow(_ context.Context, r *hoistv1.FollowRequest, out *connect.ServerStream[hoistv1.FollowResponse]) error {
+	if r.GetRevision() == stream.HeadRevision {
+		return connect.NewError(connect.CodeUnavailable, errors.New("no upstream"))
+	}
+	return out.Send(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: "e", Revision: 7}}})
+}
+
+func TestExport_SDKFileFailsUnlessFlagsAreCurrent(t *testing.T) {
+	hoisttest.Isolate(t)
+	_, handler := hoistv1connect.NewSyncServiceHandler(disconnectedEdge{})
+	edge := httptest.NewServer(handler)
+	defer edge.Close()
+	path := filepath.Join(t.TempDir(), "flags.json")
+	mustFail(t, 1, "cannot confirm that the flags are current", "export", "--addr", edge.URL, "--format", "sdk", "-f", path)
+	require.NoFileExists(t, path)
 }

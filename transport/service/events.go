@@ -14,6 +14,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/internal/surrogate"
 	"github.com/hoistflags/hoist/transport/rest"
 	"github.com/hoistflags/hoist/transport/source"
 )
@@ -207,7 +208,7 @@ func (b *batch) message() *hoistv1.RecordEventsRequest {
 // Route returns the REST route of Record.
 func (s EventService) Route() rest.Route {
 	return rest.On("POST "+EventsPath, auth.Right{Verb: fsm.VerbRecordEvents}, func(ctx context.Context, c *rest.Call) (*rest.Reply, error) {
-		b, unreadable, err := decodeBatch(c.Body)
+		b, unreadable, err := decodeBatch(surrogate.Repair(c.Body))
 		if err != nil {
 			return nil, err
 		}

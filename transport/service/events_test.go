@@ -120,6 +120,9 @@ func TestEventService_RecordsBatches(t *testing.T) {
 	many := `{"outcomes":[` + strings.TrimSuffix(strings.Repeat(`{"event":"purchase"},`, 1001), ",") + `]}`
 	require.Equal(t, http.StatusRequestEntityTooLarge, apitest.Post(t, events, many, apitest.Bearer(server)...).Status)
 	require.Equal(t, http.StatusBadRequest, apitest.Post(t, events, `{"outcomes":[{"event":"purchase","value":NaN}]}`, apitest.Bearer(server)...).Status)
+	got = apitest.Post(t, events, `{"outcomes":[{"event":"purchase","units":{"targetingKey":"Ann \ud83d"}}]}`, apitest.Bearer(server)...)
+	require.Equal(t, http.StatusOK, got.Status, got.Body)
+	require.Equal(t, "Ann \ufffd", c.batches[len(c.batches)-1].GetOutcomes()[0].GetUnits()["targetingKey"])
 	c.fail = &model.Error{Kind: model.KindOverloaded, Detail: "later"}
 	got = apitest.Post(t, events, batch, apitest.Bearer(server)...)
 	require.Equal(t, http.StatusTooManyRequests, got.Status)

@@ -334,6 +334,7 @@ func TestCacheFile_FutureTimestampCountsAsStale(t *testing.T) {
 		require.Equal(t, "on", d.Variant)
 		require.True(t, d.Stale)
 		require.Greater(t, d.Age, 10*365*24*time.Hour)
+		require.ErrorContains(t, c.Flush(t.Context()), "counts are pending", "no server has accepted the evaluation from the cache file")
 	})
 }
 

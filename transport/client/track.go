@@ -42,6 +42,9 @@ func (c *Client) Flush(ctx context.Context) error {
 	if err := errors.Join(c.events.flush(ctx), c.replica.reports.Flush(ctx)); err != nil {
 		return fmt.Errorf("flush: %w", err)
 	}
+	if start := &c.replica.start; c.counter != nil && start.restored && !start.synced.isOpen() {
+		return fmt.Errorf("flush: evaluation counts are pending: %w", errNotYet)
+	}
 	return nil
 }
 

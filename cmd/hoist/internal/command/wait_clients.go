@@ -162,6 +162,8 @@ func describeDelivery(got *hoistv1.WaitForDeliveryResponse, environment string) 
 	lines := []string{fmt.Sprintf("served by %d of %d clients of %s", counts.GetCurrent(), total, environment)}
 	if total == 0 {
 		lines[0] = "no client of " + environment + " is known"
+	} else if total == counts.GetUnconfirmed() {
+		lines[0] = fmt.Sprintf("none of the %d known client(s) of %s can confirm a change", total, environment)
 	}
 	for _, reason := range got.GetPartial() {
 		lines = append(lines, "partial: "+reason)

@@ -11,7 +11,7 @@ import (
 
 // This file keeps the writes of scoped tokens inside their scope. It checks twice. Before a command runs, CheckScope checks the objects that
 // the command names, which covers rollouts, routes and other objects that belong to a flag. Afterwards, checkTouchedScope checks every flag
-// and segment that did change, whatever the command was.
+// and segment that did change, for any command.
 
 // subject is an object that must be in the caller's scope.
 type subject struct {

@@ -27,7 +27,7 @@ public final class Result {
   /** Identifies the experiment and variant if an experiment decided; otherwise null. */
   public final String exposure;
 
-  /** The flag whose variant this is; null if there is no variant. */
+  /** The flag that owns the variant; null if there is no variant. */
   final Flag flag;
 
   /**

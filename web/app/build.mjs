@@ -1,13 +1,17 @@
 // Builds the UI into ../dist. The argument "test" runs the unit tests instead, and "watch" rebuilds on every change.
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as esbuild from "esbuild";
 
+// With HOIST_UI_DIR, browser tests load this build instead of the one in the binary, which saves rebuilding the binary.
+const dist = process.env.HOIST_UI_DIR ?? "../dist";
+
 const page = {
-  entryPoints: { app: "src/main.tsx", style: "src/hoist.css" },
-  outdir: "../dist",
+  entryPoints: { app: "src/main.tsx", style: "src/styles/index.css" },
+  outdir: dist,
   bundle: true,
+  splitting: true,
   minify: true,
   format: "esm",
   target: "es2022",
@@ -40,10 +44,14 @@ if (process.argv[2] === "test") {
     rmSync(outdir, { recursive: true });
   }
 } else {
-  for (const file of ["index.html", "icon.svg"]) {
-    cpSync(`src/${file}`, `../dist/${file}`);
+  mkdirSync(dist, { recursive: true });
+  for (const chunk of readdirSync(dist).filter((file) => /-[A-Z0-9]{8}\.js$/.test(file))) {
+    rmSync(join(dist, chunk)); // the name contains a hash, so the build would not overwrite it
   }
-  writeFileSync("../dist/licenses.txt", licenses());
+  for (const file of ["index.html", "icon.svg"]) {
+    cpSync(`src/${file}`, join(dist, file));
+  }
+  writeFileSync(join(dist, "licenses.txt"), licenses());
   if (process.argv[2] === "watch") {
     await (await esbuild.context(page)).watch();
   } else {

@@ -5,7 +5,7 @@ import { randomInt } from "node:crypto";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
 import { pasteInto, pollControl, typeInto } from "./typing.mjs";
@@ -97,6 +97,10 @@ export async function newContext(browser, options) {
   const context = await browser.newContext(options);
   context.setDefaultTimeout(60_000);
   await context.addInitScript(pollControl);
+  const build = process.env.HOIST_UI_DIR;
+  if (build) {
+    await context.route(/\/ui\/[^/?]+\.(js|css)$/, (route) => route.fulfill({ path: join(build, basename(route.request().url())) }));
+  }
   return context;
 }
 

@@ -3,12 +3,10 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
+import { assertAccessible } from "./accessibility.mjs";
 import { binary, launch, newContext, serve, signIn, visit } from "./hoist.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
-
-const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 const markup = `<img src=x onerror=document.title=1> "it's" שלום`;
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
@@ -431,11 +429,7 @@ for (const [name, options] of Object.entries({
 })) {
   test(`accessibility: every screen passes axe ${name}`, async (t) => {
     const { page } = await open(t, "?env=dev", options);
-    const check = async (address) => {
-      const found = await page.evaluate(`${axe}; axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"] })`);
-      assert.deepEqual(found.violations.map((v) => `${address}: ${v.help}: ${v.nodes.map((n) => n.html).slice(0, 3)}`), []);
-      assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), `${address} is wider than the screen`);
-    };
+    const check = (address) => assertAccessible(page, address);
     const show = (address) => page.evaluate(`history.pushState(null, "", ${JSON.stringify(address)}); dispatchEvent(new PopStateEvent("popstate"))`);
     await check("flags");
     for (const [address, heading] of Object.entries({

@@ -3,51 +3,16 @@ import { useEffect } from "preact/hooks";
 import { query } from "./address";
 import { Patterns } from "./parts/basics";
 import { Overlays } from "./parts/dialog";
-import { Audit } from "./screens/audit";
-import { Compare } from "./screens/compare";
-import { Experiment } from "./screens/experiment";
-import { Experiments } from "./screens/experiments";
-import { Flag } from "./screens/flag";
+import { currentDetail, currentScreen, currentScreenName } from "./screen-table";
 import { Flags } from "./screens/flags";
-import { Frame, More, screenName } from "./screens/frame";
-import { Now } from "./screens/now";
-import { Pipeline } from "./screens/pipeline";
-import { Review, Reviews } from "./screens/reviews";
-import { Rollout, Rollouts } from "./screens/rollouts";
-import { Segment, Segments } from "./screens/segments";
-import { Servers } from "./screens/servers";
-import { Settings } from "./screens/settings";
+import { Frame, More } from "./screens/frame";
 import { SignIn } from "./screens/sign-in";
-import { Start } from "./screens/start";
-import { Try } from "./screens/try";
 import { start, state, pollError } from "./store";
 
-const screens: Record<string, () => preact.ComponentChild> = {
-  flags: () => <Flags />,
-  flag: () => <Flag />,
-  rollouts: () => <Rollouts />,
-  rollout: () => <Rollout />,
-  start: () => <Start />,
-  experiments: () => <Experiments />,
-  experiment: () => <Experiment />,
-  compare: () => <Compare />,
-  reviews: () => <Reviews />,
-  review: () => <Review />,
-  now: () => <Now />,
-  pipeline: () => <Pipeline />,
-  segments: () => <Segments />,
-  segment: () => <Segment />,
-  try: () => <Try />,
-  settings: () => <Settings />,
-  more: () => <More />,
-  audit: () => <Audit />,
-  servers: () => <Servers />,
-};
-
 function App() {
-  const name = screenName();
+  const View = currentDetail()?.View ?? currentScreen()?.View ?? (currentScreenName() === "more" ? More : Flags);
   useEffect(() => {
-    document.title = `${query.value.get("flag") ?? name} · hoist`;
+    document.title = `${query.value.get("flag") ?? currentScreen()?.label ?? "More"} · hoist`;
     document.body.classList.toggle("alone", state.value === "sign-in");
   });
   if (state.value === "sign-in") {
@@ -56,7 +21,11 @@ function App() {
   if (state.value === "starting") {
     return <main id="main">{pollError.value && <p class="note loud">{pollError.value}</p>}</main>;
   }
-  return <Frame>{(screens[name] ?? screens.flags)?.()}</Frame>;
+  return (
+    <Frame>
+      <View />
+    </Frame>
+  );
 }
 
 /** "/" focuses the filter, and Ctrl-K focuses the flag search. */

@@ -6,16 +6,25 @@ import type { DescMessage, MessageJsonType } from "@bufbuild/protobuf";
 type Generated = typeof import("./api/hoist/v1/audit_pb") &
   typeof import("./api/hoist/v1/change_pb") &
   typeof import("./api/hoist/v1/cluster_pb") &
+  typeof import("./api/hoist/v1/delivery_pb") &
   typeof import("./api/hoist/v1/environment_pb") &
   typeof import("./api/hoist/v1/evaluation_pb") &
+  typeof import("./api/hoist/v1/event_pb") &
   typeof import("./api/hoist/v1/experiment_pb") &
   typeof import("./api/hoist/v1/flag_pb") &
+  typeof import("./api/hoist/v1/guard_pb") &
+  typeof import("./api/hoist/v1/history_pb") &
+  typeof import("./api/hoist/v1/manifest_pb") &
+  typeof import("./api/hoist/v1/member_pb") &
+  typeof import("./api/hoist/v1/notification_pb") &
   typeof import("./api/hoist/v1/promotion_pb") &
   typeof import("./api/hoist/v1/rollout_pb") &
   typeof import("./api/hoist/v1/route_pb") &
   typeof import("./api/hoist/v1/schedule_pb") &
   typeof import("./api/hoist/v1/segment_pb") &
-  typeof import("./api/hoist/v1/token_pb");
+  typeof import("./api/hoist/v1/template_pb") &
+  typeof import("./api/hoist/v1/token_pb") &
+  typeof import("./api/hoist/v1/usage_pb");
 
 type ServiceName = Extract<keyof Generated, `${string}Service`>;
 

@@ -1,11 +1,12 @@
 // The layout around every screen: a top bar with environments, search and health, and the navigation.
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { navigate, href, query, screen } from "../address";
+import { navigate, href, screen } from "../address";
 import { token } from "../api";
 import { Icon, type IconName, actorName, formatSpan } from "../parts/basics";
+import { currentDetail, currentScreenName, screenGroups } from "../screen-table";
 import { signOut } from "../session";
-import { cluster, staleSeconds, environment, environments, flags, currentEnv, poll, reviews, rollouts, self, pollError } from "../store";
+import { cluster, staleSeconds, environments, flags, currentEnv, poll, reviews, rollouts, self, pollError } from "../store";
 
 export function Logo() {
   return (
@@ -15,18 +16,9 @@ export function Logo() {
   );
 }
 
-/** screenName returns the screen that the URL selects. */
-export function screenName(): string {
-  const q = query.value;
-  return ["flag", "rollout", "review", "start", "segment", "experiment", "compare"].find((name) => q.has(name)) ?? q.get("at") ?? "flags";
-}
-
-/** Screens that show an object of one environment. Switching the environment goes to the corresponding list. */
-const environmentScreens = ["rollout", "review", "experiment"];
-
 function Environments() {
-  const list = environmentScreens.find((name) => query.value.has(name));
-  const elsewhere = list ? { [list]: undefined, at: `${list}s` } : {};
+  const detail = currentDetail();
+  const elsewhere = detail?.local ? { [detail.parameter]: undefined, at: detail.parent } : {};
   const bar = useRef<HTMLElement>(null);
   useEffect(() => {
     const chosen = bar.current?.querySelector("[aria-current]");
@@ -106,16 +98,19 @@ function Health() {
   return <HealthLink fine={Boolean(status.leader) && bad.length === 0} text={text} />;
 }
 
-/** The navigation entry that is highlighted for each form. */
-const parents: Record<string, string> = { start: "rollouts", compare: "experiments" };
+/** The numbers beside navigation entries. */
+const counts: Record<string, () => number | undefined> = {
+  rollouts: () => rollouts.value.get(currentEnv())?.length,
+  reviews: () => reviews.value.length,
+};
 
-function Screen({ name, icon, count, kind, children }: { name: string; icon: IconName; count?: number; kind?: "less" | "more"; children: ComponentChildren }) {
-  const current = screenName();
+function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconName; label: string; kind?: "less" | "more" }) {
+  const count = counts[name]?.();
   return (
     <li class={kind}>
-      <a href={screen(name === "flags" ? {} : { at: name })} aria-current={current === name || `${current}s` === name || parents[current] === name ? "page" : undefined}>
+      <a href={screen(name === "flags" ? {} : { at: name })} aria-current={currentScreenName() === name ? "page" : undefined}>
         <Icon name={icon} />
-        {children}
+        {label}
         {Boolean(count) && (
           <span class="count">
             {count}
@@ -174,48 +169,14 @@ export function Frame({ children }: { children: ComponentChildren }) {
         <CurrentUser />
       </header>
       <nav class="nav" aria-label="Screens">
-        <ul>
-          <Screen name="now" icon="now">
-            Now
-          </Screen>
-          <Screen name="flags" icon="flag">
-            Flags
-          </Screen>
-          <Screen name="rollouts" icon="rollout" count={rollouts.value.get(environment.value?.key ?? "")?.length}>
-            Rollouts
-          </Screen>
-          <Screen name="reviews" icon="review" count={reviews.value.length}>
-            Reviews
-          </Screen>
-          <Screen name="pipeline" icon="pipeline" kind="less">
-            Pipeline
-          </Screen>
-          <Screen name="experiments" icon="experiment" kind="less">
-            Experiments
-          </Screen>
-          <Screen name="more" icon="more" kind="more">
-            More
-          </Screen>
-        </ul>
-        <ul>
-          <Screen name="segments" icon="people">
-            Segments
-          </Screen>
-          <Screen name="try" icon="person">
-            Try
-          </Screen>
-        </ul>
-        <ul>
-          <Screen name="audit" icon="audit">
-            Audit
-          </Screen>
-          <Screen name="servers" icon="servers">
-            Servers
-          </Screen>
-          <Screen name="settings" icon="settings">
-            Settings
-          </Screen>
-        </ul>
+        {screenGroups.map((group, i) => (
+          <ul key={i}>
+            {group.map((s) => (
+              <NavigationLink key={s.name} name={s.name} icon={s.icon} label={s.label} kind={s.onPhone ? undefined : "less"} />
+            ))}
+            {i === 0 && <NavigationLink name="more" icon="more" label="More" kind="more" />}
+          </ul>
+        ))}
       </nav>
       <main id="main" tabIndex={-1}>
         <Banner />
@@ -227,26 +188,18 @@ export function Frame({ children }: { children: ComponentChildren }) {
 
 /** More lists the screens that do not fit in the navigation bar on a phone. */
 export function More() {
-  const names: [string, IconName, string, string][] = [
-    ["pipeline", "pipeline", "Pipeline", "Promote flags to the next environment"],
-    ["experiments", "experiment", "Experiments", "A/B tests and their metrics"],
-    ["segments", "people", "Segments", "Reusable sets of users"],
-    ["try", "person", "Try", "Evaluate flags for one user"],
-    ["audit", "audit", "Audit", "Log of all changes"],
-    ["servers", "servers", "Servers", "Cluster health"],
-    ["settings", "settings", "Settings", "Environments and tokens"],
-  ];
+  const others = screenGroups.flat().filter((s) => !s.onPhone);
   return (
     <>
       <div class="title">
         <h1>More</h1>
       </div>
       <ul class="screens">
-        {names.map(([name, icon, words, about]) => (
+        {others.map(({ name, icon, label, about }) => (
           <li key={name}>
             <a href={screen({ at: name })}>
               <Icon name={icon} />
-              <b>{words}</b>
+              <b>{label}</b>
               <span class="muted">{about}</span>
             </a>
           </li>

@@ -1,0 +1,16 @@
+// The accessibility and layout check that every screen and dialog must pass.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+
+const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+
+/** assertAccessible fails if axe finds a WCAG 2.2 AA violation in what the page shows, or if the page scrolls sideways. */
+export async function assertAccessible(page, name = page.url()) {
+  if (!(await page.evaluate("Boolean(globalThis.axe)"))) {
+    await page.evaluate(axe);
+  }
+  const found = await page.evaluate(`axe.run({ resultTypes: ["violations"], runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"] })`);
+  assert.deepEqual(found.violations.map((v) => `${name}: ${v.help}: ${v.nodes.map((n) => n.html).slice(0, 3)}`), []);
+  assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), `${name} is wider than the screen`);
+}

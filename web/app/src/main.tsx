@@ -1,19 +1,26 @@
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
-import { query } from "./address";
+import { href, navigate, query } from "./address";
 import { Patterns } from "./parts/basics";
 import { Overlays } from "./parts/dialog";
 import { currentDetail, currentScreen, currentScreenName } from "./screen-table";
 import { Flags } from "./screens/flags";
 import { Frame, More } from "./screens/frame";
 import { SignIn } from "./screens/sign-in";
-import { start, state, pollError } from "./store";
+import { currentEnv, start, state, pollError } from "./store";
 
 function App() {
   const View = currentDetail()?.View ?? currentScreen()?.View ?? (currentScreenName() === "more" ? More : Flags);
   useEffect(() => {
     document.title = `${query.value.get("flag") ?? currentScreen()?.label ?? "More"} · hoist`;
     document.body.classList.toggle("alone", state.value === "sign-in");
+  });
+  // The default environment changes over time, so a URL that is copied or reloaded must name its environment.
+  const unnamed = state.value === "ready" && !query.value.has("env") && currentEnv();
+  useEffect(() => {
+    if (unnamed && !query.value.has("env")) {
+      navigate(href({ env: unnamed }), true);
+    }
   });
   if (state.value === "sign-in") {
     return <SignIn />;

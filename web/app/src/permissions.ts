@@ -1,4 +1,5 @@
 // Permission checks for the signed-in token, based on the verbs that TokenService.Self returned.
+import { inScope, type Owned } from "./scope";
 import { self } from "./store";
 
 /**
@@ -67,4 +68,14 @@ export function missingRole(verb: Verb, env?: string): string | undefined {
   }
   const verbs = env === undefined ? rights.verbs : rights.environments?.find((e) => e.environment === env)?.verbs;
   return verbs?.includes(verb) ? undefined : roles[verb];
+}
+
+/** outOfScope explains why the caller's scope does not allow changes to a flag or segment, or returns undefined if it does. */
+export function outOfScope(item: Owned, env?: string): string | undefined {
+  const token = self.value?.token;
+  const grants = [token, ...(token?.scopedRoles ?? [])].filter((g) => g?.role && g.role !== "viewer" && (!env || !g.environments?.length || g.environments.includes(env)));
+  if (grants.length === 0 || grants.some((g) => inScope(g?.scope, item))) {
+    return undefined;
+  }
+  return `${item.key} is outside your scope (${grants.flatMap((g) => g?.scope).join(", ")}). Ask ${item.owner || "an admin"} to make the change.`;
 }

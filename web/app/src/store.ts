@@ -39,11 +39,11 @@ const staleAfter = 5;
 
 /**
  * defaultEnvironment returns the last environment that has flags, which is usually production. New environments are appended, so it prefers those
- * up to the last protected environment.
+ * up to the last protected environment. Without any flags, it returns the first environment.
  */
 function defaultEnvironment(all: EnvironmentJson[]): string {
   const pipeline = all.slice(0, all.map((e) => Boolean(e.policy?.protected)).lastIndexOf(true) + 1);
-  return [...all, ...pipeline].filter((e) => e.flags).at(-1)?.key ?? "";
+  return [...all, ...pipeline].filter((e) => e.flags).at(-1)?.key ?? all[0]?.key ?? "";
 }
 
 /** The default environment. It is chosen once, so that it does not change when other environments get flags. */

@@ -1,12 +1,15 @@
 // A button or link that requires a permission.
 import type { ComponentChildren } from "preact";
-import { missingRole, type Verb } from "../permissions";
+import { missingRole, outOfScope, type Verb } from "../permissions";
+import type { Owned } from "../scope";
 import { toast } from "./dialog";
 
 interface Props {
   verb: Verb;
   /** The environment of the action. Without it, the permission is needed for all environments. */
   env?: string;
+  /** The flag or segment that the action changes. It must be in the caller's scope. */
+  of?: Owned;
   /** Renders a link instead of a button. */
   href?: string;
   class?: string;
@@ -20,14 +23,14 @@ interface Props {
 }
 
 /** ActionButton stays visible but disabled if the caller lacks the permission, and names the required role. */
-export function ActionButton({ verb, env, href, class: kind = "btn", label, type = "button", busy, disabled, describedBy, onClick, children }: Props) {
+export function ActionButton({ verb, env, of, href, class: kind = "btn", label, type = "button", busy, disabled, describedBy, onClick, children }: Props) {
   const role = missingRole(verb, env);
-  if (role) {
-    const why = `Requires the ${role} role ${env === undefined ? "in all environments" : `in ${env}`}.`;
+  const why = role ? `Requires the ${role} role ${env === undefined ? "in all environments" : `in ${env}`}.` : of && outOfScope(of, env);
+  if (why) {
     return (
       <button class={kind} type="button" aria-label={label} aria-disabled="true" title={why} onClick={() => (toast.value = { text: why })}>
         {children}
-        {!/quiet/.test(kind) && <span class="needs">needs {role}</span>}
+        {!/quiet/.test(kind) && <span class="needs">{role ? `needs ${role}` : "out of scope"}</span>}
       </button>
     );
   }

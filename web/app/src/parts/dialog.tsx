@@ -18,6 +18,10 @@ export interface DialogOptions {
   icon?: IconName;
   /** Styles the action as destructive. */
   danger?: boolean;
+  /** Makes room for a diff, a table or a long form. */
+  wide?: boolean;
+  /** A name that the user must type to confirm an action that cannot be undone. */
+  confirm?: string;
   act: (answer: string) => Promise<unknown>;
 }
 
@@ -35,6 +39,19 @@ export const openDialog = (question: DialogOptions) => {
 };
 
 export const toast = signal<{ text: string; harm?: boolean } | undefined>(undefined);
+
+/** onDemand runs an action that imports its code first, such as opening a dialog, and reports a failure in a toast. */
+export function onDemand(action: () => Promise<unknown>): void {
+  action().catch((e: unknown) => {
+    toast.value = { harm: true, text: e instanceof ApiError ? errorText(e) : `This part of the page could not be loaded. Reload the page and try again. ${errorText(e)}` };
+  });
+}
+
+// A dialog belongs to the screen that opened it, so the browser's Back and Forward buttons close it.
+addEventListener("popstate", () => {
+  dialogQueue.length = 0;
+  currentDialog.value = undefined;
+});
 
 // A toast reports the last action, so the next click hides it. There is no timer, so that slow readers do not miss it.
 function hideToast(): void {
@@ -55,6 +72,7 @@ export function errorText(e: unknown): string {
 function Dialog({ question }: { question: DialogOptions }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [answer, setAnswer] = useState(question.field?.value ?? "");
+  const [typedName, setTypedName] = useState("");
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
   // Open before the next key event, because a fast user presses Enter right after the click.
@@ -62,6 +80,10 @@ function Dialog({ question }: { question: DialogOptions }) {
   const submit = async (e: Event) => {
     e.preventDefault();
     if (busy) {
+      return;
+    }
+    if (question.confirm !== undefined && typedName.trim() !== question.confirm) {
+      setError(`Type ${question.confirm} to confirm.`);
       return;
     }
     setBusy(true);
@@ -74,7 +96,7 @@ function Dialog({ question }: { question: DialogOptions }) {
     }
   };
   return (
-    <dialog class="dialog" ref={dialog} aria-labelledby="question" onClose={() => (currentDialog.value = dialogQueue.shift())}>
+    <dialog class={question.wide ? "dialog wide" : "dialog"} ref={dialog} aria-labelledby="question" onClose={() => (currentDialog.value = dialogQueue.shift())}>
       <form onSubmit={submit}>
         <div class="stack">
           <h3 id="question">{question.title}</h3>
@@ -87,12 +109,18 @@ function Dialog({ question }: { question: DialogOptions }) {
           </div>
         )}
         {question.more?.()}
+        {question.confirm !== undefined && (
+          <div class="field">
+            <label for="confirm">Type {question.confirm} to confirm</label>
+            <input id="confirm" autocomplete="off" spellcheck={false} value={typedName} onInput={(e) => setTypedName(e.currentTarget.value)} />
+          </div>
+        )}
         <ErrorMessage text={error} reveal />
         <div class="btns">
           <button class="btn quiet" type="button" onClick={() => dialog.current?.close()}>
             Cancel
           </button>
-          <button class={question.danger ? "btn danger now" : "btn primary"} aria-busy={busy} autofocus={!question.field && !question.more}>
+          <button class={question.danger ? "btn danger now" : "btn primary"} aria-busy={busy} autofocus={!question.field && !question.more && question.confirm === undefined}>
             {question.icon && <Icon name={question.icon} />}
             {question.action}
           </button>

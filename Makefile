@@ -264,7 +264,7 @@ bench: build ## Run the benchmarks (BENCH=pattern, PKG=./folder), then the serve
 	$(BIN) bench apply
 	$(BIN) bench promote
 
-benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md (ONLY=evaluators,ofrep,… for some of them)
+benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md (ONLY=ofrep,goals,goals/grpc,… for some of them)
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only '$(ONLY)'
 
 sizing: build ## Measure large installations and write the table of docs/operations/sizing.md

@@ -2,7 +2,7 @@
 // <!-- end NAME --> is replaced by what this machine gives now.
 //
 //	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md
-//	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md -only evaluators,bulk
+//	cd bench && go run ./tables -hoist ../bin/hoist -doc ../docs/reference/benchmarks.md -only evaluators,bulk,goals/grpc
 package main
 
 import (
@@ -49,7 +49,7 @@ func sections() []section {
 func main() {
 	hoist := flag.String("hoist", "../bin/hoist", "the binary to measure")
 	doc := flag.String("doc", "../docs/reference/benchmarks.md", "the page to write")
-	only := flag.String("only", "", "sections, separated by commas (default: all)")
+	only := flag.String("only", "", "sections or goals/GROUP, separated by commas (default: all)")
 	flag.Parse()
 	if err := run(*hoist, *doc, *only); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -62,8 +62,12 @@ func run(hoist, doc, only string) error {
 	if err != nil {
 		return err
 	}
+	names := strings.Split(only, ",")
+	if err := checkNames(names); only != "" && err != nil {
+		return err
+	}
 	for _, s := range sections() {
-		if only != "" && !slices.Contains(strings.Split(only, ","), s.name) {
+		if only != "" && !slices.Contains(names, s.name) {
 			continue
 		}
 		if only == "" && !bytes.Contains(page, []byte("<!-- begin "+s.name+" -->")) { // it belongs to another page
@@ -79,6 +83,24 @@ func run(hoist, doc, only string) error {
 		}
 		if err := os.WriteFile(doc, page, 0o644); err != nil {
 			return err
+		}
+	}
+	allGoals := slices.Contains(names, "goals") || only == "" && bytes.Contains(page, []byte("<!-- begin goals -->"))
+	return writeGoals(hoist, doc, func(group string) bool { return allGoals || slices.Contains(names, "goals/"+group) })
+}
+
+// checkNames rejects a name that selects nothing.
+func checkNames(names []string) error {
+	known := []string{"goals"}
+	for _, g := range goalGroups() {
+		known = append(known, "goals/"+g.name)
+	}
+	for _, s := range sections() {
+		known = append(known, s.name)
+	}
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			return fmt.Errorf("invalid section %q: expected one of %s", name, strings.Join(known, ", "))
 		}
 	}
 	return nil

@@ -1,6 +1,9 @@
 package main
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestTable_CountsColumnWidthInCharacters(t *testing.T) {
 	got := markdown("SIZE  CPU µS EACH  KIB\n1     -            -\n1000  14.7         30.4\n")
@@ -17,5 +20,32 @@ func TestPage_ReplacesOnlyMarkedBlocks(t *testing.T) {
 	}
 	if _, err := replace([]byte("a"), "x", ""); err == nil {
 		t.Fatal("a page without marks was taken")
+	}
+}
+
+func TestGoals_ReplacesOnlyMeasuredGroup(t *testing.T) {
+	groups := []goalGroup{{name: "a", args: []string{"x"}}, {name: "a-b", args: []string{"y", "--z"}}}
+	page := "| a | outside |\n<!-- begin goals -->\n" + goalsHeader + "| a-b | kept |\n| a | old |\n| removed | old |\n<!-- end goals -->\n"
+	got, err := replaceGoals([]byte(page), groups, "a", []goalRow{
+		{"slow", "3 s", "2 s", 1.5, atMost(1.25, "%.2f ×")}, {"fast", "3", "2", 1.5, atLeast(1.5, "%.1f")}})
+	want := "| a | outside |\n<!-- begin goals -->\n" + goalsHeader + "| a | slow | 3 s | 2 s | 1.50 × | ≤ 1.25 × | **no** |\n" +
+		"| a | fast | 3 | 2 | 1.5 | ≥ 1.5 | yes |\n| a-b | kept |\n\n```sh\nhoist bench x    # a\nhoist bench y --z    # a-b\n```\n<!-- end goals -->\n"
+	if err != nil || string(got) != want {
+		t.Fatalf("%v, got\n%s", err, got)
+	}
+}
+
+// A renamed JSON field decodes as zero, which would meet every upper limit.
+func TestGoals_RejectOutputWithoutMeasurements(t *testing.T) {
+	for _, g := range goalGroups() {
+		if rows, err := g.rows([]byte(`{"results":[{}]}`)); err == nil && len(rows) > 0 {
+			t.Errorf("%s: got %v", g.name, rows)
+		}
+	}
+}
+
+func TestOnly_RejectsUnknownName(t *testing.T) {
+	if err := checkNames([]string{"ofrep", "goals", "goals/grpc", "goals/nope"}); err == nil || !strings.Contains(err.Error(), `"goals/nope"`) {
+		t.Fatalf("got %v", err)
 	}
 }

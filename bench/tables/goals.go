@@ -1,0 +1,123 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// goalGroup is the rows of the goals table that one run of a command measures.
+type goalGroup struct {
+	name string   // the first cell of its rows; -only goals/NAME measures this group alone
+	args []string // the arguments after "hoist bench", without "-o json"
+	rows func(output []byte) ([]goalRow, error)
+}
+
+// goalGroups returns the groups in the order of the table.
+func goalGroups() []goalGroup {
+	return slices.Concat(
+		streamGoals(),
+	)
+}
+
+// goalRow compares a measurement with its goal.
+type goalRow struct {
+	work            string
+	hoist, baseline string  // formatted with their units
+	value           float64 // what the goal limits: a ratio, or hoist's own figure
+	goal            goal
+}
+
+// goal is a limit on goalRow.value.
+type goal struct {
+	limit   float64
+	format  string // formats the value and the limit, such as "%.2f ×" or "%.1f kB"
+	atLeast bool
+}
+
+func atMost(limit float64, format string) goal  { return goal{limit, format, false} }
+func atLeast(limit float64, format string) goal { return goal{limit, format, true} }
+
+const goalsHeader = "| group | work | hoist | baseline | result | goal | met |\n|---|---|---|---|---|---|---|\n"
+
+func (r goalRow) markdown(group string) string {
+	sign, met := "≤", r.value <= r.goal.limit
+	if r.goal.atLeast {
+		sign, met = "≥", r.value >= r.goal.limit
+	}
+	verdict := "**no**"
+	if met {
+		verdict = "yes"
+	}
+	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s %s | %s |\n", group, r.work, r.hoist, r.baseline,
+		fmt.Sprintf(r.goal.format, r.value), sign, fmt.Sprintf(r.goal.format, r.goal.limit), verdict)
+}
+
+// fromJSON adapts a function of a command's decoded output to goalGroup.rows.
+func fromJSON[T any](rows func(T) ([]goalRow, error)) func([]byte) ([]goalRow, error) {
+	return func(output []byte) ([]goalRow, error) {
+		var decoded T
+		if err := json.Unmarshal(output, &decoded); err != nil {
+			return nil, err
+		}
+		return rows(decoded)
+	}
+}
+
+// writeGoals measures the selected groups and stores the page after each of them.
+func writeGoals(hoist, doc string, selected func(group string) bool) error {
+	groups := goalGroups()
+	for _, g := range groups {
+		if !selected(g.name) {
+			continue
+		}
+		fmt.Fprintln(os.Stderr, "goals/"+g.name, "…")
+		output, err := exec.Command(hoist, slices.Concat([]string{"bench"}, g.args, []string{"-o", "json"})...).Output()
+		if err != nil {
+			return fmt.Errorf("goals/%s: %w", g.name, said(err))
+		}
+		rows, err := g.rows(output)
+		if err != nil {
+			return fmt.Errorf("goals/%s: %w", g.name, err)
+		}
+		page, err := os.ReadFile(doc)
+		if err != nil {
+			return err
+		}
+		if page, err = replaceGoals(page, groups, g.name, rows); err != nil {
+			return err
+		}
+		if err := os.WriteFile(doc, page, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replaceGoals replaces the rows of one group in the goals table. The other groups keep their rows.
+func replaceGoals(page []byte, groups []goalGroup, measured string, rows []goalRow) ([]byte, error) {
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("goals/%s: the benchmark returned no rows", measured)
+	}
+	_, old, _ := strings.Cut(string(page), "<!-- begin goals -->\n")
+	old, _, _ = strings.Cut(old, "<!-- end goals -->")
+	var table, commands strings.Builder
+	for _, g := range groups {
+		fmt.Fprintf(&commands, "hoist bench %s    # %s\n", strings.Join(g.args, " "), g.name)
+		if g.name == measured {
+			for _, row := range rows {
+				table.WriteString(row.markdown(g.name))
+			}
+			continue
+		}
+		for line := range strings.Lines(old) {
+			if strings.HasPrefix(line, "| "+g.name+" |") {
+				table.WriteString(line)
+			}
+		}
+	}
+	return replace(page, "goals", goalsHeader+table.String()+"\n```sh\n"+commands.String()+"```\n")
+}

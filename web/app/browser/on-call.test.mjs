@@ -187,9 +187,8 @@ test("review: shows the changed values of a rule, with Approve in reach on a pho
   const changed = flag("delivery", countries(["DE", "AT", "NL", "BE", "FR", "PL"]));
   const { receipt } = await hoist.call("FlagService/Put", { environment: "dev", flag: changed, write: { changeTitle: "Poland" } }, await tokenOf("tom", "editor"));
   const { page } = await open(t, `?env=dev&review=${receipt.changeId}`, phone);
-  await page.getByText("If country is one of DE AT NL BE FR and 1 more, they get on.").first().waitFor();
-  await page.getByText("Removed: IT").waitFor();
-  await page.getByText("Added: PL").waitFor();
+  await page.getByText("If country is one of DE AT NL BE FR PL").waitFor();
+  assert.deepEqual([await page.locator("del").allInnerTexts(), await page.locator("ins").allInnerTexts()], [["IT"], ["PL"]]);
   const { y } = await page.getByRole("button", { name: "Approve" }).boundingBox();
   assert.ok(y > 360 && y < 720, `Approve is at ${y}`);
 });

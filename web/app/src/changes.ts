@@ -1,86 +1,5 @@
-// Human-readable descriptions of audit verbs, and of the differences between two versions of a flag or segment.
-import type { FlagJson } from "./api/hoist/v1/flag_pb";
-import type { SegmentJson } from "./api/hoist/v1/segment_pb";
-import { same, without } from "./draft";
-import { percent, ruleName, shares } from "./served";
-
-/** decodeFlag decodes the base64 JSON record of a flag version. It returns undefined for an empty record. */
-export const decodeFlag = (record: string | undefined): FlagJson | undefined =>
-  record ? (JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(record), (c) => c.charCodeAt(0)))) as FlagJson) : undefined;
-
-function describeDefaultChange(before: FlagJson, after: FlagJson): string {
-  if (before.default?.variant && after.default?.variant && before.default.variant !== after.default.variant) {
-    return `Default: ${after.default.variant} instead of ${before.default.variant}`;
-  }
-  const was = new Map(shares(before.default).map((s) => [s.variant, s.percent]));
-  const is = new Map(shares(after.default).map((s) => [s.variant, s.percent]));
-  const moved = [...new Set([...was.keys(), ...is.keys()])].filter((v) => was.get(v) !== is.get(v));
-  return `Default: ${moved.map((v) => `${v} from ${+(was.get(v) ?? 0).toFixed(3)} to ${percent(is.get(v) ?? 0)}`).join(", ") || "split changed"}`;
-}
-
-const details: [keyof FlagJson, string][] = [
-  ["variants", "Variants"],
-  ["value", "Value"],
-  ["schema", "Schema"],
-  ["off", "Off variant"],
-  ["prerequisites", "Prerequisites"],
-  ["name", "Name"],
-  ["description", "Description"],
-  ["owner", "Owner"],
-  ["tags", "Tags"],
-  ["expires", "Expiry"],
-];
-
-/** difference describes the changes from before to after, one line each. A missing version means that the flag was created or deleted. */
-export function difference(before: FlagJson | undefined, after: FlagJson | undefined): string[] {
-  if (!after) {
-    return ["Deleted"];
-  }
-  if (!before) {
-    return ["Created"];
-  }
-  const found: string[] = [];
-  if (Boolean(before.enabled) !== Boolean(after.enabled)) {
-    found.push(after.enabled ? "Turned on" : "Turned off");
-  }
-  if (Boolean(before.archived) !== Boolean(after.archived)) {
-    found.push(after.archived ? "Archived" : "Unarchived");
-  }
-  if (!same(before.default, after.default)) {
-    found.push(describeDefaultChange(before, after));
-  }
-  const was = new Map((before.rules ?? []).map((r) => [r.id, r]));
-  const is = new Map((after.rules ?? []).map((r) => [r.id, r]));
-  for (const [id, rule] of is) {
-    if (!was.has(id)) {
-      found.push(`New rule: ${ruleName(rule)}`);
-    } else if (!same(was.get(id), rule)) {
-      found.push(`Rule changed: ${ruleName(rule)}`);
-    }
-  }
-  for (const [id, rule] of was) {
-    if (!is.has(id)) {
-      found.push(`Rule removed: ${ruleName(rule)}`);
-    }
-  }
-  if (found.length === 0 && !same([...was.keys()], [...is.keys()])) {
-    found.push("Rules reordered");
-  }
-  found.push(...details.filter(([name]) => !same(before[name], after[name])).map(([, words]) => `${words} changed`));
-  return found.length > 0 ? found : ["Details changed"];
-}
-
-export function segmentDifference(before: SegmentJson, after: SegmentJson): string[] {
-  const say = (members: string[], words: string) => (members.length === 0 ? [] : [`${members.slice(0, 5).join(", ")}${members.length > 5 ? ` and ${members.length - 5} more` : ""} ${words}`]);
-  const found = [
-    ...say(without(after.include, before.include), "added"),
-    ...say(without(before.include, after.include), "removed"),
-    ...say(without(after.exclude, before.exclude), "excluded"),
-    ...say(without(before.exclude, after.exclude), "no longer excluded"),
-    ...(same(before.rules, after.rules) ? [] : ["rules changed"]),
-  ];
-  return found.length > 0 ? found : ["details changed"];
-}
+// The labels of audit events.
+import type { AuditRowJson } from "./api/hoist/v1/audit_pb";
 
 const verbs: Record<string, string> = {
   "flag.put": "Changed",
@@ -196,3 +115,6 @@ const verbs: Record<string, string> = {
 
 /** describeVerb returns the label of an audit verb. */
 export const describeVerb = (verb: string | undefined) => verbs[verb ?? ""] ?? (verb ?? "").replace(/[.-]/g, " ");
+
+/** describeEvent returns the label of an audit event. A put of an object that had no earlier record is a creation. */
+export const describeEvent = (row: AuditRowJson): string => (row.verb?.endsWith(".put") && !row.before && row.after ? describeVerb(row.verb).replace(/Changed|(?<= )(changed|saved)/, (word) => (word === "Changed" ? "Created" : "created")) : describeVerb(row.verb));

@@ -16,6 +16,7 @@ export const roles = {
   "flag.kill": "operator",
   "flag.unkill": "operator",
   "segment.put": "editor",
+  "segment.restore": "editor",
   "schedule.put": "editor",
   "schedule.pause": "editor",
   "schedule.resume": "editor",

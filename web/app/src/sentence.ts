@@ -113,14 +113,6 @@ export function describeBucketing({ by, hash, missing }: SplitJson = {}): string
     .join(" ");
 }
 
-const clauseValues = (clauses: ClauseJson[] | undefined): string[] => (clauses ?? []).flatMap((c) => [...(c.values ?? []).map(text), ...clauseValues(c.clauses)]);
-
-/** valuesOnlyIn returns the clause values that rule has and other does not. Sentences show only five values, which can hide such a change. */
-export function valuesOnlyIn(rule: RuleJson, other: RuleJson): string[] {
-  const known = new Set(clauseValues(other.if));
-  return [...new Set(clauseValues(rule.if))].filter((v) => !known.has(v));
-}
-
 const readings: Record<string, string> = {
   size: "Counts the items of the list.",
   number: "Parses strings as numbers.",

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagStateJson } from "../src/api/hoist/v1/flag_pb";
-import { difference } from "../src/changes";
 import { summarizeServed } from "../src/served";
 import { duration, roundMeasurements } from "../src/format";
 import { describeClause, describeBucketing } from "../src/sentence";
@@ -72,16 +71,4 @@ test("describeClause: renders clauses as sentences", () => {
   assert.equal(say({ attribute: "x", operator: "exists" }), "x exists");
   assert.equal(say({ attribute: "n", operator: "in", values: [1, 2, 3, 4, 5, 6, 7] }), "n is one of 1 2 3 4 5 and 2 more");
   assert.equal(say({ attribute: "x", operator: "of-a-newer-release", values: ["y"] }), "x of-a-newer-release y");
-});
-
-test("difference: describes each kind of change", () => {
-  const { flag } = boolean;
-  assert.deepEqual(difference(undefined, flag), ["Created"]);
-  assert.deepEqual(difference(flag, undefined), ["Deleted"]);
-  assert.deepEqual(difference(flag, change({ enabled: false }).flag), ["Turned off"]);
-  assert.deepEqual(difference(flag, change({ default: split(["on", 5000], ["off", 95_000]) }).flag), ["Default: off from 100 to 95\u00a0%, on from 0 to 5\u00a0%"]);
-  assert.deepEqual(difference(flag, change({ rules: [{ id: "staff" }] }).flag), ["New rule: staff"]);
-  assert.deepEqual(difference(change({ rules: [{ id: "r" }] }).flag, flag), ["Rule removed: r"]);
-  assert.deepEqual(difference(flag, change({ default: { variant: "on" } }).flag), ["Default: on instead of off"]);
-  assert.deepEqual(difference(flag, change({ owner: "ann" }).flag), ["Owner changed"]);
 });

@@ -1,109 +1,138 @@
-// The history of a flag, newest first, with a button to restore earlier versions.
-import { useEffect, useState } from "preact/hooks";
+// The history of a flag or segment, newest first. A version expands to its diff, and can be restored.
+import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { VersionJson } from "../api/hoist/v1/flag_pb";
-import { decodeFlag, difference, describeVerb } from "../changes";
+import { screen } from "../address";
+import { describeEvent, describeVerb } from "../changes";
+import { type Definition, decodeRecord, summarizeDiff } from "../diff";
+import { reasonOf } from "../format";
+import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { actorName, When } from "../parts/basics";
-import { openDialog, toast } from "../parts/dialog";
-import { reasonOf } from "../format";
-import { cacheFlag } from "../store";
-import { receiptToast, changeRequestOptions } from "./schedules";
+import { Diff } from "../parts/diff";
+import { Disclosure } from "../parts/disclosure";
+import { LoadState } from "../parts/load-state";
+import { missingRole } from "../permissions";
+import { flags } from "../store";
+import { loadVersions, type ObjectRef } from "../versions";
+import { confirmRestore } from "./restore";
 
 interface Entry {
+  /** The audit event, or the corresponding fields of the version. */
+  event: AuditRowJson;
+  summary: string;
+  version?: VersionJson;
+  /** Absent if the event created no version, or if the previous version is no longer retained. */
+  sides?: { before: Definition | undefined; after: Definition | undefined };
+}
+
+interface Page {
+  entries: Entry[];
+  current?: VersionJson;
+  /** The revision at which the next page starts, if there are older versions. */
+  next?: string;
+}
+
+/** loadPage merges the versions up to a revision with the audit events that created no version, such as kills. */
+async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined): Promise<Page> {
+  const filter = { environment: ref.env, target: `${ref.kind}/${ref.key}` };
+  const [versions, audit] = await Promise.all([loadVersions(ref, size + 1, upTo), missingRole("audit.read") ? undefined : api.read("AuditService/List", { newest: true, limit: 200, filter })]);
+  const rows = audit?.rows ?? [];
+  const definitions = versions.map((v) => decodeRecord(v.record));
+  const entries = versions.slice(0, size).map((version, i): Entry => {
+    const row = rows.find((r) => r.revision === version.revision);
+    const event = { ...row, revision: version.revision, at: version.at, actor: version.actor, verb: version.verb };
+    if (i === versions.length - 1 && (!row || row.before)) {
+      return { event, version, summary: version.verb === `${ref.kind}.put` ? "Oldest retained version" : describeVerb(version.verb) };
+    }
+    const sides = { before: definitions[i + 1], after: definitions[i] };
+    return { event, version, sides, summary: summarizeDiff(ref.kind, sides.before, sides.after).join("; ") || describeVerb(version.verb) };
+  });
+  const [oldest, newest] = [Number(versions[size]?.revision ?? 0), Number(upTo ?? Infinity)];
+  const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !versions.some((v) => v.revision === r.revision));
+  return {
+    entries: [...entries, ...others.map((event) => ({ event, summary: describeEvent(event) }))].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
+    current: versions[0],
+    next: versions[size]?.revision,
+  };
+}
+
+interface PageProps {
+  object: ObjectRef;
+  /** Changes whenever there may be a new entry. */
   revision: string;
-  at?: string;
-  who: string;
-  what: string;
-  killed: boolean;
-  /** Whether the entry is a version that can be restored. */
-  version: boolean;
+  upTo?: string;
+  /** The newest version, if this is not the first page. */
+  current?: VersionJson;
 }
 
-/** entries merges the flag's versions with the audit events that created no version. */
-function entries(versions: VersionJson[], rows: AuditRowJson[]): Entry[] {
-  const changes = new Map(versions.map((v, i) => [v.revision ?? "", difference(decodeFlag(versions[i + 1]?.record), decodeFlag(v.record)).join("; ")]));
-  const all = versions.map((v, i): Entry => ({
-    revision: v.revision ?? "",
-    at: v.at,
-    who: actorName(v.actor),
-    // The oldest retained version has no predecessor to compare with.
-    what: i === versions.length - 1 && i > 0 ? describeVerb(v.verb) : (changes.get(v.revision ?? "") ?? ""),
-    killed: false,
-    version: i > 0 && Boolean(v.record),
-  }));
-  const known = new Set(all.map((e) => e.revision));
-  const others = rows
-    .filter((r) => !known.has(r.revision ?? ""))
-    .map((r): Entry => ({ revision: r.revision ?? "", at: r.at, who: actorName(r.actor), what: describeVerb(r.verb) + (reasonOf(r) && `: ${reasonOf(r)}`), killed: r.verb === "flag.kill", version: false }));
-  return [...all, ...others].sort((a, b) => Number(b.revision) - Number(a.revision));
+function HistoryPage({ object, revision, upTo, current }: PageProps) {
+  const size = object.kind === "segment" ? 5 : 20; // a version of a segment can have a million keys
+  const page = useLoaded(() => loadPage(object, size, upTo), JSON.stringify([object, upTo]), upTo ? "" : revision);
+  const [showOlder, setShowOlder] = useState(false);
+  const newest = current ?? page.data?.current;
+  return (
+    <>
+      {page.data?.entries.map(({ event, summary, version, sides }) => (
+        <li key={`${event.revision} ${event.seq}`}>
+          <When at={event.at} />
+          <Disclosure
+            summary={<span class={event.verb === "flag.kill" ? "killed" : undefined}>{summary}</span>}
+            note={`${actorName(event.actor)}${reasonOf(event) && `: ${reasonOf(event)}`}`}
+            actions={
+              version?.record &&
+              newest &&
+              version.record !== newest.record && (
+                <ActionButton verb={`${object.kind}.restore`} env={object.env} class="btn quiet" onClick={() => confirmRestore(object, newest, version)}>
+                  Restore
+                </ActionButton>
+              )
+            }
+            details={sides && (() => <Diff kind={object.kind} {...sides} />)}
+          />
+        </li>
+      ))}
+      {(!page.data || page.error) && (
+        <li class="plain">
+          <LoadState of={page} what="the history" />
+        </li>
+      )}
+      {page.data?.next &&
+        (showOlder ? (
+          <HistoryPage object={object} revision={revision} upTo={page.data.next} current={newest} />
+        ) : (
+          <li class="plain">
+            <button class="btn" type="button" onClick={() => setShowOlder(true)}>
+              Load older versions
+            </button>
+          </li>
+        ))}
+    </>
+  );
 }
 
-export function History({ env, flag, revision }: { env: string; flag: string; revision?: string }) {
-  const [list, setList] = useState<Entry[]>([]);
-  useEffect(() => {
-    let stale = false;
-    const rows = api.read("AuditService/List", { newest: true, limit: 20, filter: { environment: env, target: `flag/${flag}` } }).catch(() => ({ rows: [] })); // not every token can read the audit log
-    void Promise.all([api.read("FlagService/History", { environment: env, key: flag }), rows])
-      .then(([history, audit]) => !stale && setList(entries(history.versions ?? [], audit.rows ?? [])))
-      .catch(() => !stale && setList([]));
-    return () => {
-      stale = true;
-    };
-  }, [env, flag, revision]);
-  const title = changeRequestOptions(env, `${flag}: restore an earlier version`).write;
-  const restore = (entry: Entry) =>
-    openDialog({
-      title: `Restore this version of ${flag}?`,
-      text: `The flag in ${env} reverts to its state after “${entry.what}”. This creates a new version.`,
-      action: title ? "Propose" : "Restore",
-      act: async () => {
-        const { state, receipt } = await api.write("FlagService/Restore", { environment: env, key: flag, revision: entry.revision, write: { expectedRevision: revision, ...title } });
-        cacheFlag(env, state);
-        toast.value = receiptToast(receipt, `${flag} is restored.`);
-      },
-    });
+function ObjectHistory({ object, revision }: { object: ObjectRef; revision: string }) {
   return (
     <section class="stack" aria-labelledby="history">
-      <h2 id="history">History</h2>
-      <div class="scroll" role="region" tabIndex={0} aria-label="Changes">
-        <table class="table">
-          <thead>
-            <tr>
-              <th scope="col">Time</th>
-              <th scope="col" class="who">
-                Actor
-              </th>
-              <th scope="col">Change</th>
-              <th scope="col">
-                <span class="hide">Actions</span>
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {list.map((e) => (
-              <tr key={e.revision}>
-                <td>
-                  <When at={e.at} />
-                </td>
-                <td class="who">{e.who}</td>
-                <td class={e.killed ? "killed why" : "why"}>
-                  {e.what}
-                  <span class="by muted">{e.who}</span>
-                </td>
-                <td class="num">
-                  {e.version && (
-                    <ActionButton verb="flag.restore" env={env} class="btn quiet" onClick={() => restore(e)}>
-                      Restore
-                    </ActionButton>
-                  )}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+      <div class="head">
+        <h2 id="history">History</h2>
+        {!missingRole("audit.read") && (
+          <a class="end small" href={screen({ at: "audit", of: object.key })}>
+            Open in the audit log
+          </a>
+        )}
       </div>
+      <ol class="timeline">
+        <HistoryPage object={object} revision={revision} />
+      </ol>
     </section>
   );
 }
+
+export function History({ env, flag, revision }: { env: string; flag: string; revision?: string }) {
+  const overrides = flags.value.get(env)?.get(flag)?.exposures?.map((e) => e.revision);
+  return <ObjectHistory object={{ kind: "flag", env, key: flag }} revision={`${revision} ${overrides?.join()}`} />;
+}
+
+export const SegmentHistory = ({ env, segment, revision = "" }: { env: string; segment: string; revision?: string }) => <ObjectHistory object={{ kind: "segment", env, key: segment }} revision={revision} />;

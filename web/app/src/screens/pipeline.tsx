@@ -4,7 +4,7 @@ import { api } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
 import { href, screen } from "../address";
-import { decodeFlag, difference } from "../changes";
+import { decodeRecord as decodeFlag, summarizeDiff } from "../diff";
 import { summarizeServed } from "../served";
 import { ActionButton } from "../parts/act";
 import { Icon, actorName, ServedLabel, When } from "../parts/basics";
@@ -289,7 +289,7 @@ export function Pipeline() {
                     </td>
                     <th scope="row">
                       <a href={screen({ flag: i.key, env: source })}>{i.key}</a>
-                      <span class="muted small what">{difference(decodeFlag(i.before), decodeFlag(i.after)).join("; ")}</span>
+                      <span class="muted small what">{summarizeDiff("flag", decodeFlag(i.before), decodeFlag(i.after)).join("; ")}</span>
                     </th>
                     <td class="who">
                       <Served env={target} item={i} record={i.before} />

@@ -5,7 +5,7 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson, SegmentSummaryJson } from "../api/hoist/v1/segment_pb";
 import { navigate, query, screen } from "../address";
 import { proposalHint, requiresChangeRequest } from "../approval";
-import { segmentDifference } from "../changes";
+import { summarizeDiff } from "../diff";
 import { keepSegment, segmentDraftOf } from "../draft";
 import { mergeSegment } from "../merge";
 import { ActionButton } from "../parts/act";
@@ -209,7 +209,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                 <MergeNotice
                   key={state.revision}
                   headline={`${authors || "Another user"} changed ${key}`}
-                  changes={segmentDifference(saved, state.segment ?? {})}
+                  changes={summarizeDiff("segment", saved, state.segment ?? {})}
                   merge={(choices) => mergeSegment(saved, draft, state.segment ?? {}, choices)}
                   apply={(segment) => setDraft(segment, state)}
                 />

@@ -3,11 +3,12 @@ import { useEffect, useState } from "preact/hooks";
 import { api, ApiError } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { proposalHint, requiresChangeRequest } from "../approval";
-import { difference } from "../changes";
+import { summarizeDiff } from "../diff";
 import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems } from "../draft";
 import { mergeFlag } from "../merge";
 import { Fact, actorName } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
+import { Diff } from "../parts/diff";
 import { ErrorMessage } from "../parts/fields";
 import { environments, flags, refresh, cacheFlag } from "../store";
 import { MergeNotice } from "./merge-notice";
@@ -23,7 +24,7 @@ export async function save(env: string, key: string): Promise<void> {
   }
   const flag = finalizeDraft(draft);
   const comment = draft.comment?.trim() ?? "";
-  const what = comment || `${key}: ${difference(draft.base.flag, flag).join("; ")}`;
+  const what = comment || `${key}: ${summarizeDiff("flag", draft.base.flag, flag).join("; ")}`;
   const propose = isProtected(env) || draft.propose;
   const title = propose ? { changeTitle: [...what].slice(0, 120).join("") } : {};
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
@@ -73,7 +74,7 @@ function ConcurrentEdit({ env, draft, state }: { env: string; draft: Draft; stat
     <MergeNotice
       key={state.revision}
       headline={`${who} changed this flag`}
-      changes={difference(draft.base.flag, state.flag)}
+      changes={summarizeDiff("flag", draft.base.flag, state.flag)}
       merge={(choices) => mergeFlag(draft.base.flag ?? {}, draft.flag, state.flag ?? {}, choices)}
       apply={(flag) => keepDraft(env, key, { flag, base: state, problems: [] })}
     />
@@ -93,7 +94,7 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
   const overtaken = state.revision !== draft.base.revision;
   const open = draftProblems(draft.flag, draft.base.flag);
   const flag = finalizeDraft(draft);
-  const changes = difference(draft.base.flag, flag);
+  const changes = summarizeDiff("flag", draft.base.flag, flag);
   const touched = useImpact(env, { flag }, open.length === 0);
   return (
     <form
@@ -105,12 +106,8 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       }}
     >
       <h2 id="unsaved">Not saved yet</h2>
+      <Diff kind="flag" before={draft.base.flag} after={flag} />
       <ul class="facts">
-        {changes.map((line) => (
-          <Fact key={line} icon="plus">
-            {line}
-          </Fact>
-        ))}
         {!draft.flag.enabled && (
           <Fact icon="warn">
             The flag is off, so this change has no effect yet.{" "}

@@ -1,0 +1,20 @@
+import type { Loaded } from "../loaded";
+import { Icon } from "./basics";
+
+/** LoadState shows that a request is pending or has failed, and nothing otherwise. what completes "Loading …". */
+export function LoadState({ of, what }: { of: Loaded<unknown>; what: string }) {
+  if (of.error) {
+    return (
+      <div class="note harm" role="alert">
+        <Icon name="warn" />
+        <div>
+          Could not {of.data === undefined ? "load" : "refresh"} {what}: {of.error}
+        </div>
+        <button class="btn" type="button" onClick={of.reload}>
+          Retry
+        </button>
+      </div>
+    );
+  }
+  return of.data === undefined ? <p class="muted" aria-busy="true">Loading {what}…</p> : null;
+}

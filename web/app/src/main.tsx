@@ -7,6 +7,7 @@ import { currentDetail, currentScreen, currentScreenName } from "./screen-table"
 import { Flags } from "./screens/flags";
 import { Frame, More } from "./screens/frame";
 import { SignIn } from "./screens/sign-in";
+import { handleShortcut } from "./shortcuts";
 import { currentEnv, start, state, pollError } from "./store";
 
 function App() {
@@ -35,16 +36,7 @@ function App() {
   );
 }
 
-/** "/" focuses the filter, and Ctrl-K focuses the flag search. */
-addEventListener("keydown", (e) => {
-  const typing = (e.target as Element).matches("input, textarea, select");
-  const wanted = e.key === "/" && !typing ? "filter" : e.key === "k" && (e.ctrlKey || e.metaKey) ? "go-to" : "";
-  const field = document.getElementById(wanted);
-  if (field) {
-    e.preventDefault();
-    field.focus();
-  }
-});
+addEventListener("keydown", handleShortcut);
 
 document.body.replaceChildren();
 render(

@@ -22,6 +22,8 @@ export interface DialogOptions {
   wide?: boolean;
   /** A name that the user must type to confirm an action that cannot be undone. */
   confirm?: string;
+  /** The dialog only shows information, so it has no Cancel button. */
+  informs?: boolean;
   act: (answer: string) => Promise<unknown>;
 }
 
@@ -117,9 +119,11 @@ function Dialog({ question }: { question: DialogOptions }) {
         )}
         <ErrorMessage text={error} reveal />
         <div class="btns">
-          <button class="btn quiet" type="button" onClick={() => dialog.current?.close()}>
-            Cancel
-          </button>
+          {!question.informs && (
+            <button class="btn quiet" type="button" onClick={() => dialog.current?.close()}>
+              Cancel
+            </button>
+          )}
           <button class={question.danger ? "btn danger now" : "btn primary"} aria-busy={busy} autofocus={!question.field && !question.more && question.confirm === undefined}>
             {question.icon && <Icon name={question.icon} />}
             {question.action}

@@ -1,12 +1,14 @@
 // The layout around every screen: a top bar with environments, search and health, and the navigation.
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
-import { navigate, href, screen } from "../address";
+import { useEffect, useRef } from "preact/hooks";
+import { navigate, href, query, screen } from "../address";
 import { token } from "../api";
 import { Icon, type IconName, actorName, formatSpan } from "../parts/basics";
 import { currentDetail, currentScreenName, screenGroups } from "../screen-table";
 import { signOut } from "../session";
-import { cluster, staleSeconds, environments, flags, currentEnv, poll, reviews, rollouts, self, pollError } from "../store";
+import { showHelp } from "../shortcuts";
+import { cluster, staleSeconds, environments, currentEnv, poll, reviews, rollouts, self, pollError } from "../store";
+import { Search } from "./search";
 
 export function Logo() {
   return (
@@ -14,6 +16,18 @@ export function Logo() {
       <path d="M3 1h2.5v18H3zM7 2.5h11L14.5 7 18 11.5H7z" />
     </svg>
   );
+}
+
+/** With more environments than this, the top bar shows a menu. */
+const maxEnvironmentLinks = 5;
+
+/** isProduction reports whether an environment is the last protected one, or is named like production. */
+const isProduction = (env: string) => /(^|[-_.])prod/i.test(env) || environments.value.filter((e) => e.policy?.protected).at(-1)?.key === env;
+
+/** missingEnvironment returns the environment in the URL if it does not exist, or the token does not cover it. */
+function missingEnvironment(): string | undefined {
+  const named = query.value.get("env");
+  return named && named !== currentEnv() ? named : undefined;
 }
 
 function Environments() {
@@ -26,47 +40,29 @@ function Environments() {
       bar.current.scrollLeft += chosen.getBoundingClientRect().right - bar.current.getBoundingClientRect().right + 2; // scroll the selected environment into view
     }
   }, [currentEnv()]);
+  const selected = missingEnvironment() ? "" : currentEnv();
+  if (environments.value.length > maxEnvironmentLinks) {
+    return (
+      <select class="env-menu" aria-label="Selected environment" value={selected} onChange={(e) => navigate(href({ env: e.currentTarget.value, ...elsewhere }))}>
+        {!selected && <option value="">Choose an environment</option>}
+        {environments.value.map((e) => (
+          <option key={e.key} value={e.key}>
+            {e.policy?.protected ? `${e.key} (protected)` : e.key}
+          </option>
+        ))}
+      </select>
+    );
+  }
   return (
     <nav class="seg" aria-label="Environment" ref={bar}>
       {environments.value.map((e) => (
-        <a key={e.key} href={href({ env: e.key, ...elsewhere })} aria-current={e.key === currentEnv() ? "true" : undefined}>
+        <a key={e.key} href={href({ env: e.key, ...elsewhere })} aria-current={e.key === selected ? "true" : undefined}>
           {e.key}
           {e.policy?.protected && <Icon name="lock" />}
           {e.policy?.protected && <span class="hide">, changes need approval</span>}
         </a>
       ))}
     </nav>
-  );
-}
-
-/** The maximum number of search suggestions. */
-const maxSuggestions = 12;
-
-function GoTo() {
-  const [text, setText] = useState("");
-  const all = flags.value.get(currentEnv());
-  const wanted = text.trim().toLowerCase();
-  const keys = wanted ? [...(all?.keys() ?? [])].filter((key) => key.toLowerCase().includes(wanted)).slice(0, maxSuggestions) : [];
-  return (
-    <form
-      class="find"
-      role="search"
-      aria-label="Everything"
-      onSubmit={(e) => {
-        e.preventDefault();
-        navigate(all?.has(text.trim()) ? screen({ flag: text.trim() }) : screen({ find: text.trim() || undefined }));
-        setText("");
-      }}
-    >
-      <Icon name="search" />
-      <input id="go-to" type="search" list="keys" aria-label="Go to a flag" placeholder="Go to …" autocomplete="off" value={text} onInput={(e) => setText(e.currentTarget.value)} />
-      <datalist id="keys">
-        {keys.map((key) => (
-          <option key={key} value={key} />
-        ))}
-      </datalist>
-      <kbd>Ctrl K</kbd>
-    </form>
   );
 }
 
@@ -122,20 +118,27 @@ function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconN
   );
 }
 
-/** CurrentUser shows the signed-in actor and its role, which explains disabled buttons. */
+/** CurrentUser shows the signed-in actor with its role and scope, which explains disabled buttons. */
 function CurrentUser() {
   const { token: mine, actor } = self.value ?? {};
-  return mine || token.value ? (
+  const role = mine?.role !== actorName(actor) && mine?.role;
+  const scoped = (mine?.scopedRoles ?? []).map((r) => `${r.role} of ${r.scope?.join(", ")}`);
+  const text = [actorName(actor), mine?.scope?.length ? `${mine.role} of ${mine.scope.join(", ")}` : role, ...scoped].filter(Boolean).join(", ");
+  return (
     <div class="me">
-      <span class="muted">
-        {actorName(actor)}
-        {mine?.role && mine.role !== actorName(actor) && `, ${mine.role}`}
+      <span class="muted who-am-i" title={text}>
+        {mine || token.value ? text : ""}
       </span>
-      <button class="btn quiet" onClick={() => void signOut().then(poll)}>
-        Sign out
+      <button class="btn quiet" onClick={showHelp}>
+        Help
       </button>
+      {(mine || token.value) && (
+        <button class="btn quiet" onClick={() => void signOut().then(poll)}>
+          Sign out
+        </button>
+      )}
     </div>
-  ) : null;
+  );
 }
 
 /** Banner warns that the data is stale because the server is unreachable or has no quorum. */
@@ -146,25 +149,41 @@ function Banner() {
     <div class="note loud" role="status">
       <Icon name="warn" />
       <div>
-        <b>Nothing can be changed right now.</b> {text} Applications keep evaluating their flags.
+        <b>Nothing can be changed right now.</b> {text} SDKs and edges keep serving the flags that they already have.
       </div>
     </div>
   ) : null;
 }
 
+/** MissingEnvironment replaces the screen, so that nobody acts on another environment than the one that a link names. */
+function MissingEnvironment({ name }: { name: string }) {
+  return (
+    <div class="empty">
+      <h1>Environment not found</h1>
+      <p>
+        <code>{name}</code> does not exist, or your token does not cover it. Choose an environment in the top bar.
+      </p>
+    </div>
+  );
+}
+
+/** The screens that do not depend on the selected environment. */
+const globalScreens = ["settings", "servers", "more"];
+
 export function Frame({ children }: { children: ComponentChildren }) {
+  const missing = missingEnvironment();
   return (
     <>
       <a class="skip" href="#main">
         Skip to content
       </a>
-      <header class="top">
+      <header class={!missing && isProduction(currentEnv()) ? "top production" : "top"}>
         <a class="brand" href={screen({})} aria-label="hoist">
           <Logo />
           <span>hoist</span>
         </a>
         <Environments />
-        <GoTo />
+        <Search />
         <Health />
         <CurrentUser />
       </header>
@@ -180,7 +199,7 @@ export function Frame({ children }: { children: ComponentChildren }) {
       </nav>
       <main id="main" tabIndex={-1}>
         <Banner />
-        {children}
+        {missing && !globalScreens.includes(currentScreenName()) ? <MissingEnvironment name={missing} /> : children}
       </main>
     </>
   );

@@ -2,7 +2,7 @@
 import { Icon, formatSpan } from "../parts/basics";
 import { cluster, staleSeconds, pollError } from "../store";
 
-const roles: Record<string, string> = { leader: "leader", voter: "voter", "non-voter": "non-voter", "gossip-only": "gossip only" };
+const roles: Record<string, string> = { leader: "leader", voter: "follower", "non-voter": "non-voter", "gossip-only": "gossip only" };
 
 const size = (bytes: number) => `${(bytes / 2 ** 30).toFixed(0)}\u00a0GiB`;
 

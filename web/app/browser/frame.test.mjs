@@ -1,0 +1,98 @@
+// The top bar, the search, keyboard shortcuts and the loading of screens.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { gzipSync } from "node:zlib";
+import { assertAccessible } from "./accessibility.mjs";
+import { launch, serve, visit } from "./hoist.mjs";
+import { typeInto } from "./typing.mjs";
+
+const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+let hoist, browser;
+
+before(async () => {
+  const flags = ["beta-banner", "checkout", "search"].map((key) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } }));
+  [hoist, browser] = await Promise.all([serve({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }), launch()]);
+});
+
+after(async () => {
+  await browser?.close();
+  hoist?.stop();
+});
+
+const open = (t, address = "?env=dev") => visit(t, browser, hoist.url, hoist.admin, address);
+const heading = (page, name) => page.getByRole("heading", { level: 1, name }).waitFor();
+
+test("first screen: loads at most 120 kB of compressed script", async (t) => {
+  const { page } = await open(t);
+  await page.locator("tr.flag").first().waitFor();
+  const scripts = await page.evaluate(() => Promise.all(performance.getEntriesByType("resource").filter((r) => r.name.endsWith(".js")).map(async (r) => (await fetch(r.name)).text())));
+  const size = scripts.reduce((sum, script) => sum + gzipSync(script).length, 0);
+  t.diagnostic(`${size} bytes in ${scripts.length} files`);
+  assert.ok(size > 10_000 && size <= 120_000, `${size} bytes`);
+});
+
+test("screens: a failed download is reported, and Reload recovers", async (t) => {
+  const { page } = await open(t);
+  await page.route(/\/ui\/servers-\w+\.js$/, (route) => route.abort(), { times: 1 });
+  await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Servers" }).click();
+  await page.getByRole("alert").getByRole("button", { name: "Reload" }).click();
+  await heading(page, "Servers");
+});
+
+test("search: finds segments, flags and screens by keyboard", async (t) => {
+  const { page } = await open(t);
+  const search = page.getByRole("combobox", { name: "Search", exact: true });
+  await page.keyboard.press("Control+k");
+  await typeInto(search, "beta");
+  await page.getByRole("option", { name: "beta-testers segment" }).waitFor();
+  await assertAccessible(page);
+  await page.keyboard.press("ArrowDown");
+  await page.keyboard.press("Enter");
+  await heading(page, "beta-testers");
+  for (const [text, title] of [["checkout", "checkout"], ["aud", "Audit"]]) {
+    await typeInto(search, text);
+    await page.keyboard.press("Enter");
+    await heading(page, title);
+  }
+});
+
+test("shortcuts: j and k move through rows until they are turned off in the help", async (t) => {
+  const { page } = await open(t);
+  const focused = () => page.evaluate("document.activeElement.closest('tr')?.querySelector('a').textContent");
+  await page.locator("tr.flag").nth(2).waitFor();
+  for (const key of "jjjk") {
+    await page.keyboard.press(key);
+  }
+  assert.equal(await focused(), "checkout");
+  await page.keyboard.press("?");
+  await page.getByLabel("Use single-key shortcuts").uncheck();
+  await assertAccessible(page);
+  await page.reload();
+  await page.locator("tr.flag").first().waitFor();
+  await page.keyboard.press("j");
+  assert.equal(await focused(), undefined);
+});
+
+test("environment: the URL names it, an unknown one shows no flags, and six get a menu", async (t) => {
+  const { page } = await open(t, "");
+  await page.waitForURL(/env=dev/);
+  await page.goto(`${hoist.url}/ui/?env=prodution&flag=checkout`);
+  await heading(page, "Environment not found");
+  assert.equal(await page.getByRole("button", { name: /Kill/ }).count(), 0);
+  for (const key of ["qa-1", "qa-2", "qa-3"]) {
+    await hoist.call("EnvironmentService/Create", { key });
+  }
+  await page.getByLabel("Selected environment").selectOption("production");
+  await page.locator("header.production").waitFor();
+  assert.equal(new URL(page.url()).searchParams.get("flag"), "checkout");
+  await assertAccessible(page);
+});
+
+test("dialogs: Back closes an open dialog", async (t) => {
+  const { page } = await open(t);
+  await page.getByRole("link", { name: "checkout", exact: true }).click();
+  await page.getByRole("button", { name: "Help" }).click();
+  await page.getByRole("dialog").waitFor();
+  await page.goBack();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+});

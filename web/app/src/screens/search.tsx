@@ -1,0 +1,126 @@
+// The search in the top bar. It finds screens, flags, segments and experiments of the selected environment.
+import { useEffect, useState } from "preact/hooks";
+import { navigate, screen } from "../address";
+import { api } from "../api";
+import { Icon } from "../parts/basics";
+import { screenGroups } from "../screen-table";
+import { currentEnv, flags } from "../store";
+
+interface Result {
+  kind: string;
+  label: string;
+  /** Other text that the search matches. */
+  about?: string;
+  href: string;
+}
+
+/** The maximum number of results of each kind. */
+const maxPerKind = 6;
+
+/** best returns the matching results: exact matches first, then prefixes, then other matches of the label, then those of the description. */
+function best(candidates: Result[], wanted: string): Result[] {
+  const rank = ({ label, about = "" }: Result) => {
+    const name = label.toLowerCase();
+    return [name === wanted, name.startsWith(wanted), name.includes(wanted), about.toLowerCase().includes(wanted)].indexOf(true);
+  };
+  const counts = new Map<string, number>();
+  return candidates
+    .map((result) => ({ result, rank: rank(result) }))
+    .filter((r) => r.rank >= 0)
+    .sort((a, b) => a.rank - b.rank)
+    .map((r) => r.result)
+    .filter(({ kind }) => (counts.set(kind, (counts.get(kind) ?? 0) + 1).get(kind) ?? 0) <= maxPerKind);
+}
+
+/** useRemote returns the segments and experiments, which the store does not hold. */
+function useRemote(env: string, wanted: string): { results: Result[]; failed: boolean } {
+  const [found, setFound] = useState({ env, results: [] as Result[], failed: false });
+  useEffect(() => {
+    if (!wanted) {
+      return undefined;
+    }
+    const request = new AbortController();
+    const put = (results: Result[], failed: boolean) => request.signal.aborted || setFound({ env, results, failed });
+    Promise.all([api.read("SegmentService/List", { environment: env, query: wanted }, request.signal), api.read("ExperimentService/List", { environment: env }, request.signal)]).then(
+      ([{ segments = [] }, { experiments = [] }]) =>
+        put(
+          [
+            ...segments.map(({ state }) => ({ kind: "segment", label: state?.segment?.key ?? "", about: state?.segment?.name, href: screen({ segment: state?.segment?.key }) })),
+            ...experiments.map((x) => ({ kind: "experiment", label: x.key ?? "", about: x.name, href: screen({ experiment: x.key }) })),
+          ],
+          false,
+        ),
+      () => put([], true),
+    );
+    return () => request.abort();
+  }, [env, wanted]);
+  return found.env === env ? found : { results: [], failed: false };
+}
+
+function localResults(env: string): Result[] {
+  return [
+    ...[...(flags.value.get(env) ?? [])].map(([key, state]) => ({ kind: "flag", label: key, about: state.flag?.name, href: screen({ flag: key }) })),
+    ...screenGroups.flat().map((s) => ({ kind: "screen", label: s.label, about: s.about, href: screen({ at: s.name }) })),
+  ];
+}
+
+export function Search() {
+  const [text, setText] = useState("");
+  const [open, setOpen] = useState(false);
+  const [chosen, setChosen] = useState(""); // by URL, so that results that arrive later do not move the selection
+  const wanted = text.trim().toLowerCase();
+  const remote = useRemote(currentEnv(), wanted);
+  const results = wanted && open ? [...best([...localResults(currentEnv()), ...remote.results], wanted), { kind: "list", label: `Filter flags by “${text.trim()}”`, href: screen({ find: text.trim() }) }] : [];
+  const active = Math.max(results.findIndex((r) => r.href === chosen), 0);
+  const go = (result: Result | undefined) => {
+    if (result) {
+      setText("");
+      navigate(result.href);
+      document.getElementById("main")?.focus({ preventScroll: true });
+    }
+  };
+  const onKeyDown = (e: KeyboardEvent) => {
+    if (e.key === "ArrowDown" || e.key === "ArrowUp") {
+      e.preventDefault();
+      setChosen(results.at((active + (e.key === "ArrowDown" ? 1 : -1)) % results.length)?.href ?? "");
+    } else if (e.key === "Enter" && !e.isComposing) {
+      go(results[active]);
+    }
+  };
+  return (
+    <div class="find" role="search" aria-label="Everything">
+      <Icon name="search" />
+      <input
+        id="go-to"
+        type="text"
+        role="combobox"
+        aria-label="Search"
+        aria-expanded={results.length > 0}
+        aria-controls="search-results"
+        aria-activedescendant={results.length > 0 ? `search-result-${active}` : undefined}
+        placeholder="Search"
+        autocomplete="off"
+        value={text}
+        onInput={(e) => {
+          setText(e.currentTarget.value);
+          setChosen("");
+        }}
+        onKeyDown={onKeyDown}
+        onFocus={() => setOpen(true)}
+        onBlur={() => setOpen(false)}
+      />
+      <kbd>Ctrl K</kbd>
+      {/* Pressing the mouse must not take the focus from the field, which would close the list before the click. */}
+      <div class="search-results" hidden={results.length === 0} onMouseDown={(e) => e.preventDefault()}>
+        <ul id="search-results" role="listbox" aria-label="Search results">
+          {results.map((r, i) => (
+            <li key={r.href} id={`search-result-${i}`} role="option" aria-selected={i === active} onClick={() => go(r)}>
+              <span>{r.label}</span> <span class="muted small">{r.kind}</span>
+            </li>
+          ))}
+        </ul>
+        {remote.failed && <p class="muted small">Segments and experiments could not be searched.</p>}
+      </div>
+    </div>
+  );
+}

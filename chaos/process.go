@@ -187,9 +187,9 @@ func (w *Processes) Address(node string) string {
 // HTTP implements World.
 func (w *Processes) HTTP(int) connect.HTTPClient { return w.http }
 
-// status returns a node's status, or nil if it does not respond within half a second.
+// status returns a node's status, or nil if it does not respond. A healthy node takes a second while one of its peers is paused.
 func (w *Processes) status(node string) *hoistv1.ClusterStatusResponse {
-	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
+	ctx, cancel := context.WithTimeout(context.Background(), 1500*time.Millisecond)
 	defer cancel()
 	s, err := hoistv1connect.NewClusterServiceClient(w.http, w.Address(node)).Status(ctx, &hoistv1.ClusterStatusRequest{})
 	if err != nil {

@@ -174,9 +174,12 @@ func lastLines(path string, count int) string {
 	return strings.Join(lines[max(0, len(lines)-count):], "\n")
 }
 
-// Status returns the server's cluster status, with a timeout of one second.
+// statusTimeout must be well above one second, which is how long a healthy server waits for a frozen peer before it reports its status.
+const statusTimeout = 3 * time.Second
+
+// Status returns the server's cluster status.
 func (c *Server) Status(ctx context.Context) (*hoistv1.ClusterStatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	return c.Node.Cluster.Status(ctx, &hoistv1.ClusterStatusRequest{})
 }

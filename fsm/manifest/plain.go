@@ -23,8 +23,9 @@ import (
 type listItem struct {
 	kind  model.ObjectKind
 	index int    // index in its list
-	line  int    // line of its dash
+	line  int    // line of its dash, or of its opening brace
 	text  []byte // source lines
+	json  bool   // the file is in JSON syntax
 
 	// Parsing sets one of these, or none if the item cannot be parsed in isolation.
 	flag    *evaluator.Flag
@@ -41,7 +42,11 @@ func (p *parser) plain(data []byte) bool {
 	if bytes.IndexByte(data, '\r') >= 0 {
 		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	}
-	items, lists := cutItems(data)
+	cut := cutItems
+	if bytes.HasPrefix(bytes.TrimLeft(data, " \n"), []byte("{")) {
+		cut = cutJSON
+	}
+	items, lists := cut(data)
 	if len(items) == 0 || !readItems(items) {
 		return false
 	}
@@ -116,9 +121,12 @@ func readItems(items []listItem) bool {
 	var all sync.WaitGroup
 	for chunk := range slices.Chunk(items, len(items)/runtime.GOMAXPROCS(0)+1) {
 		all.Go(func() {
-			var r plainReader
+			convert := new(plainReader).item
+			if chunk[0].json {
+				convert = new(jsonReader).item
+			}
 			for i := range chunk {
-				if !chunk[i].readPlain(&r) && !chunk[i].readNodes() {
+				if !chunk[i].readPlain(convert) && !chunk[i].readNodes() {
 					return
 				}
 			}
@@ -129,8 +137,8 @@ func readItems(items []listItem) bool {
 }
 
 // readPlain accepts a flag or segment that has no findings. Findings need YAML nodes for their line numbers.
-func (it *listItem) readPlain(r *plainReader) bool {
-	switch record, ok := r.item(it.text); {
+func (it *listItem) readPlain(convert func(text []byte) ([]byte, bool)) bool {
+	switch record, ok := convert(it.text); {
 	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
 	case ok && it.kind == model.ObjectFlag:
 		if f, _, err := shortform.DecodeFlag(record); err == nil && len(f.Check()) == 0 && len(f.Lint()) == 0 {
@@ -147,7 +155,11 @@ func (it *listItem) readPlain(r *plainReader) bool {
 // readNodes parses this item alone with the YAML library.
 func (it *listItem) readNodes() bool {
 	var document yaml.Node
-	if yaml.Load(append([]byte("list:\n"), it.text...), &document) != nil {
+	alone := append([]byte("list:\n"), it.text...)
+	if it.json {
+		alone = slices.Concat([]byte("{list: [\n"), jsonAsYAML(it.text), []byte("]}"))
+	}
+	if yaml.Load(alone, &document) != nil {
 		return false
 	}
 	root := &document

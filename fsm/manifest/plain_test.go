@@ -38,6 +38,25 @@ segments:
     - bob
 `
 
+const jsonFile = `{
+  "segments": [{"key": "beta", "include": ["a", "\u00e9\ud83d\ude00\/"]}],
+  "flags": [
+    {
+      "key": "limit", "type": "object", "enabled": true,
+      "variants": [{"key": "low", "value": {"most": 10, "factor": -1.25}}, {"key": "high", "value": {"most": [20]}}],
+      "rules": [{"id": "beta", "if": [{"operator": "segment", "values": ["beta"]}], "then": {"variant": "high"}}],
+      "default": {"variant": "low"}
+    },
+	{"key": "a", "type": "boolean", "default": {"split": {"on": "10%", "off": "90%"}}}
+  ],
+  "schedules": []
+}
+`
+
+// Tokens with a meaning in JSON, to insert at random positions.
+var jsonSigns = []string{" ", "\n", "\r\n", "\t", ",", ":", `"`, "0", ".0", "e2", "e999", "-", "null", "[]", "{}", `\n`, `\ud83d`, `\u0000`, "#",
+	`"key":"b",`, `"if":null,`, `"description":"x",`, `"flags":[],`, `"other":[],`, `{},`, `null,`, "00000000000000000000", strings.Repeat("k", 1100)}
+
 // Tokens with a meaning in YAML, to insert at random positions.
 var yamlSigns = []string{" ", "  ", "\n", "\r\n", "\r", "\t", "#", " #", ":", ": ", "-", "- ", ",", "[", "]", "{", "}", `"`, "'", `\`, "? ", "&a ",
 	"*a", "!!str ", "|\n      ", ">+\n        ", "~", "null", "True", "0", "1e3", ".", "_", "0x", "<<: ", "%", "@", "---\n", "...\n", "\u0085", "\u2028",
@@ -67,6 +86,7 @@ func FuzzPlain(f *testing.F) {
 	require.NoError(f, err)
 	f.Add(string(shop))
 	f.Add(plainFile)
+	f.Add(jsonFile)
 	f.Add("segments:\n- key: a\n  include: &all [x]\n- key: b\n  include: *all\n")
 	f.Add("segments:\n- key: a\n  name: \"x\n- key: b\"\n")
 	f.Add("segments:\n- key: a\n  description: |+\n    x\n\n# y\n- key: a\nschedules:\n")
@@ -75,13 +95,30 @@ func FuzzPlain(f *testing.F) {
 
 func TestPlain_MatchesLibraryOnMutatedFiles(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for range 4000 {
-		text := plainFile
+	mutate := func(text string, signs []string) string {
 		for range 1 + random.IntN(2) {
 			at := random.IntN(len(text))
-			text = text[:at] + yamlSigns[random.IntN(len(yamlSigns))] + text[min(at+random.IntN(3), len(text)):]
+			text = text[:at] + signs[random.IntN(len(signs))] + text[min(at+random.IntN(3), len(text)):]
 		}
+		return text
+	}
+	for range 4000 {
+		bothWays(t, mutate(plainFile, yamlSigns))
+	}
+	for range 1000 {
+		bothWays(t, mutate(jsonFile, jsonSigns))
+	}
+}
+
+func TestPlain_JSONNeedsNoNodes(t *testing.T) {
+	for _, text := range []string{jsonFile, "\ufeff\n" + strings.ReplaceAll(jsonFile, "\n", "\r\n"), strings.ReplaceAll(jsonFile, "\n", "")} {
 		bothWays(t, text)
+		p := read([]Source{{Data: []byte(text)}}, false)
+		require.Empty(t, p.findings)
+		require.Len(t, p.objects, 3)
+		for _, o := range p.objects {
+			require.Nil(t, o.node, "%s of %q", o.name(), text)
+		}
 	}
 }
 

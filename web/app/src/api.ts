@@ -34,10 +34,10 @@ interface ConnectError {
 /** Error codes after which a write is retried. Its request ID makes the retry idempotent. */
 const retryableCodes = new Set(["", "NOT_READY", "UNKNOWN_OUTCOME", "NOT_LEADER"]);
 
-async function send<Response>(procedure: string, request: object, signal?: AbortSignal): Promise<Response> {
+async function send<Response>(procedure: string, request: object, signal?: AbortSignal, bearer = token.value): Promise<Response> {
   const headers: Record<string, string> = { "Content-Type": "application/json", "Connect-Protocol-Version": "1" };
-  if (token.value) {
-    headers.Authorization = `Bearer ${token.value}`;
+  if (bearer) {
+    headers.Authorization = `Bearer ${bearer}`;
   }
   const tenant = new URLSearchParams(location.search).get("tenant");
   if (tenant) {
@@ -63,6 +63,11 @@ function read<P extends ReadProcedure>(procedure: P, request: Procedures[P]["req
   return send(procedure, request, signal);
 }
 
+/** readAs sends a query with another token than the user's. */
+function readAs<P extends ReadProcedure>(bearer: string, procedure: P, request: Procedures[P]["request"]): Promise<Procedures[P]["response"]> {
+  return send(procedure, request, undefined, bearer);
+}
+
 /** requestId avoids crypto.randomUUID, which is unavailable on plain HTTP. */
 const requestId = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
@@ -84,4 +89,4 @@ async function write<P extends WriteProcedure>(procedure: P, request: Procedures
 }
 
 /** api calls procedures by name. The compiler rejects a write that is sent as a read, and the reverse. */
-export const api = { read, write };
+export const api = { read, readAs, write };

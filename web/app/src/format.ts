@@ -12,3 +12,6 @@ export const roundMeasurements = (text: string) => text.replace(/(measured \[?-?
 
 /** reasonOf returns the reason of an audit event. It omits that of a schedule run, which only repeats the schedule's ID and time. */
 export const reasonOf = (row: { verb?: string; reason?: string }) => (row.verb === "schedule.move" ? "" : (row.reason ?? ""));
+
+/** counted returns a number with its noun, such as "1 client" or "1,200 clients". */
+export const counted = (count: number, noun: string): string => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;

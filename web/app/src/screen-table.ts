@@ -32,6 +32,7 @@ export const screenGroups: Screen[][] = [
   ],
   [
     { name: "audit", label: "Audit", icon: "audit", about: "Log of all changes", View: lazy(async () => (await import("./screens/audit")).Audit) },
+    { name: "clients", label: "Clients", icon: "link", about: "Connect an application; SDKs and their lag", View: lazy(async () => (await import("./screens/clients")).Clients) },
     { name: "servers", label: "Servers", icon: "servers", about: "Cluster health", View: lazy(async () => (await import("./screens/servers")).Servers) },
     { name: "settings", label: "Settings", icon: "settings", about: "Environments, members, keys and integrations", View: lazy(async () => (await import("./screens/settings")).Settings) },
   ],
@@ -53,6 +54,7 @@ const detailScreens: DetailScreen[] = [
   { parameter: "rollout", parent: "rollouts", local: true, View: lazy(async () => (await import("./screens/rollouts")).Rollout) },
   { parameter: "review", parent: "reviews", local: true, View: lazy(async () => (await import("./screens/reviews")).Review) },
   { parameter: "start", parent: "rollouts", View: lazy(async () => (await import("./screens/start")).Start) },
+  { parameter: "connect", parent: "clients", View: lazy(async () => (await import("./screens/connect")).Connect) },
   { parameter: "segment", parent: "segments", View: lazy(async () => (await import("./screens/segments")).Segment) },
   { parameter: "experiment", parent: "experiments", local: true, View: lazy(async () => (await import("./screens/experiment")).Experiment) },
   { parameter: "compare", parent: "experiments", View: lazy(async () => (await import("./screens/compare")).Compare) },

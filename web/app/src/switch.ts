@@ -1,7 +1,25 @@
 // The kill and unkill dialogs that all screens use.
+import { signal } from "@preact/signals";
 import { api } from "./api";
+import type { ReceiptJson } from "./api/hoist/v1/common_pb";
 import { openDialog, toast } from "./parts/dialog";
 import { cacheFlag } from "./store";
+
+/** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
+export interface Write {
+  env: string;
+  epoch: string;
+  revision: string;
+  keys: string[];
+}
+
+/** The last kill that was made in this tab. KillBanner shows it. */
+export const lastKill = signal<Write | undefined>(undefined);
+
+/** trackKill reports a kill to the user, with its delivery progress. */
+export function trackKill(env: string, keys: string[], receipt: ReceiptJson | undefined): void {
+  lastKill.value = { env, keys, epoch: receipt?.epoch ?? "", revision: receipt?.revision ?? "" };
+}
 
 export function kill(env: string, key: string, off: string | undefined): void {
   openDialog({
@@ -12,9 +30,9 @@ export function kill(env: string, key: string, off: string | undefined): void {
     icon: "stop",
     danger: true,
     act: async (reason) => {
-      const { state } = await api.write("FlagService/Kill", { environment: env, key, reason, write: { comment: reason } });
+      const { state, receipt } = await api.write("FlagService/Kill", { environment: env, key, reason, write: { comment: reason } });
       cacheFlag(env, state);
-      toast.value = { text: `${key} is killed in ${env}.` };
+      trackKill(env, [key], receipt);
     },
   });
 }

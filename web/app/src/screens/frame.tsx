@@ -8,6 +8,7 @@ import { currentDetail, currentScreenName, screenGroups } from "../screen-table"
 import { signOut } from "../session";
 import { showHelp } from "../shortcuts";
 import { cluster, staleSeconds, environments, currentEnv, poll, reviews, rollouts, self, pollError } from "../store";
+import { KillBanner } from "./delivery";
 import { Search } from "./search";
 
 export function Logo() {
@@ -199,6 +200,7 @@ export function Frame({ children }: { children: ComponentChildren }) {
       </nav>
       <main id="main" tabIndex={-1}>
         <Banner />
+        <KillBanner />
         {missing && !globalScreens.includes(currentScreenName()) ? <MissingEnvironment name={missing} /> : children}
       </main>
     </>

@@ -4,6 +4,7 @@ import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
 import { flags } from "../store";
 import { kill, unkill } from "../switch";
+import { KillDelivery } from "./delivery";
 
 /** EmergencyActions shows the kill switch below the less drastic actions in children. */
 export function EmergencyActions({ env, flag, children }: { env: string; flag: string; children?: ComponentChildren }) {
@@ -21,6 +22,7 @@ export function EmergencyActions({ env, flag, children }: { env: string; flag: s
           <dd>All users get {state.flag?.off || "the default in your code"}, regardless of the flag's rules.</dd>
         </div>
       </dl>
+      <KillDelivery env={env} state={state} />
       <div class="btns">
         {state.killed ? (
           <ActionButton verb="flag.unkill" env={env} onClick={() => unkill(env, flag)}>

@@ -1,0 +1,190 @@
+// The Connect screen: an SDK key, a working program for each SDK, and the arrival of its first evaluation.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { href, navigate, query, screen } from "../address";
+import { api } from "../api";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { Ago, Icon } from "../parts/basics";
+import { CodeBlock } from "../parts/copy";
+import { ErrorMessage, TextField } from "../parts/fields";
+import { usePolled } from "../polled";
+import { clonePath, isApplicationName, parseServerUrl, type Sdk, sdks } from "../snippets";
+import { currentEnv, flags } from "../store";
+import { KeyStep, sdkKeyOf } from "./connect-key";
+import { NewFlagButton } from "./first-run";
+import { Gaps } from "./usage-gaps";
+
+function Step({ id, title, children }: { id: string; title: string; children: ComponentChildren }) {
+  return (
+    <li class="stack">
+      <h2 id={id} tabIndex={-1}>
+        {title}
+      </h2>
+      {children}
+    </li>
+  );
+}
+
+const isHidden = (sdk: Sdk, flag: FlagJson) => sdk.kind === "cli" && !flag.clientVisible;
+
+/** FirstEvaluation waits for one application. Browsers request all flags at once, and are counted under the name of their key. */
+function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: FlagJson; sdk: Sdk; application: string }) {
+  const key = flag.key ?? "";
+  const { known, error } = usePolled(() => api.read("UsageService/Get", { environment: env, key, window: "1h", step: "1h" }), `${env}/${key}`);
+  const clientSide = sdk.kind === "cli";
+  const users = [...(known?.flag?.applications?.filter((a) => Number(a.evaluations ?? 0) > 0) ?? []), ...(known?.bulkReaders?.filter((r) => r.clientToken && Number(r.requests ?? 0) > 0) ?? [])];
+  const own = users.find((u) => u.application === application && Boolean(u.clientToken) === clientSide);
+  const others = [...new Set(users.filter((u) => u !== own && (!u.clientToken || flag.clientVisible)).map((u) => u.application))];
+  const arrived = own && !isHidden(sdk, flag);
+  return (
+    <>
+      <div class={arrived ? "note arrived" : "note"} role="status">
+        <Icon name={arrived ? "check" : own ? "warn" : "clock"} />
+        <div>
+          {arrived ? (
+            <>
+              <b>Evaluation received from {application}.</b>{" "}
+              <span aria-live="off">
+                {clientSide ? "It loaded the client-side flags, including" : "It evaluated"} {key} <Ago at={own.lastUsed} /> ago.
+              </span>
+            </>
+          ) : own ? (
+            <b>
+              {application} is connected, but does not receive {key}.
+            </b>
+          ) : (
+            <>
+              <b>Waiting for the first evaluation from {application}…</b>
+              {!clientSide && sdk.install && " An SDK reports when it is closed, and otherwise within 25 s."}
+            </>
+          )}
+        </div>
+      </div>
+      <ErrorMessage text={error && `Evaluations cannot be checked. ${error}`} />
+      {!own && <Gaps coverage={known?.coverage} />}
+      {!own && others.length > 0 && (
+        <p class="small muted">
+          Other applications that use {key}: {others.slice(0, 10).join(", ")}
+          {others.length > 10 && ", …"}
+        </p>
+      )}
+      {arrived && (
+        <div class="btns">
+          <a class="btn" href={screen({ flag: key })}>
+            Open the flag
+          </a>
+          <a class="btn quiet" href={screen({})}>
+            Back to flags
+          </a>
+        </div>
+      )}
+    </>
+  );
+}
+
+function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys: string[] }) {
+  const sdk = sdks.find((s) => s.name === query.value.get("sdk")) ?? sdks[0];
+  const [typedName, setName] = useState<string>();
+  const [typedUrl, setUrl] = useState(new URL("..", location.href).href.replace(/\/$/, ""));
+  const name = typedName ?? `my-${sdk.name}-app`;
+  const application = isApplicationName(name.trim()) ? name.trim() : undefined;
+  const url = parseServerUrl(typedUrl);
+  const key = sdkKeyOf(env, sdk.kind);
+  const reportedAs = sdk.kind === "cli" && key ? key.token.name || key.token.id : application;
+  return (
+    <ol class="connect stack wide">
+      <Step id="sdk" title="Choose an SDK and a flag">
+        <nav class="seg" aria-label="SDK">
+          {sdks.map((s) => (
+            <a key={s.name} href={href({ sdk: s.name })} aria-current={s === sdk ? "true" : undefined}>
+              {s.label}
+            </a>
+          ))}
+        </nav>
+        <div class="connect-fields">
+          <div class="field">
+            <label for="connect-flag">Flag</label>
+            <select id="connect-flag" value={flag.key} onChange={(e) => navigate(href({ connect: e.currentTarget.value }), true)}>
+              {flagKeys.map((k) => (
+                <option key={k}>{k}</option>
+              ))}
+            </select>
+          </div>
+          <TextField id="connect-name" label="Application name" spellcheck={false} value={name} change={setName} error={application ? undefined : "Use up to 128 letters, digits, dots, dashes and underscores. Start with a letter or digit."} />
+          <TextField id="connect-url" label="URL of a server or edge" spellcheck={false} value={typedUrl} change={setUrl} error={url ? undefined : "Enter one URL, such as https://flags.example.com."} />
+        </div>
+      </Step>
+      <Step id="sdk-key" title="Get an SDK key">
+        <KeyStep env={env} kind={sdk.kind} name={application} />
+      </Step>
+      {sdk.install && (
+        <Step id="install" title="Install the SDK">
+          <p class="small muted">
+            {sdk.requires} {sdk.install.includes(clonePath) && `Replace ${clonePath} with the path of your clone of hoist.`}
+          </p>
+          <CodeBlock label="the install command" text={sdk.install} />
+        </Step>
+      )}
+      <Step id="evaluate" title="Evaluate the flag">
+        {isHidden(sdk, flag) && (
+          <p class="note harm" role="alert">
+            <Icon name="warn" />
+            <span>
+              <b>{flag.key} is not available to client-side SDKs.</b> In {env}, browsers get the default in your code. Turn on “Available to client-side SDKs” in{" "}
+              <a href={screen({ flag: flag.key, tab: "settings" })}>the flag's settings</a>.
+            </span>
+          </p>
+        )}
+        {key && url && application ? (
+          <>
+            <p class="small muted">
+              {sdk.file ? `Save this as ${sdk.file}${sdk.run ? "" : ", and load it as a module in your page"}.` : sdk.requires} {sdk.kind === "srv" && sdk.file && "Move the key to your secret store before you commit the code."}
+            </p>
+            <CodeBlock label="the code" text={sdk.code({ url, key: key.secret, flag: flag.key ?? "", type: flag.type ?? "", application })} />
+            {sdk.run && <CodeBlock label="the run command" text={sdk.run} />}
+          </>
+        ) : (
+          <p class="muted">{key ? "Correct the fields above to see the code." : "Create or paste a key to see the code."}</p>
+        )}
+      </Step>
+      <Step id="verify" title="Verify the connection">
+        {key && reportedAs ? <FirstEvaluation env={env} flag={flag} sdk={sdk} application={reportedAs} /> : <p class="muted">The first evaluation will appear here.</p>}
+      </Step>
+    </ol>
+  );
+}
+
+export function Connect() {
+  const env = currentEnv();
+  const all = flags.value.get(env);
+  const flagKeys = [...(all?.entries() ?? [])].flatMap(([key, s]) => (s.flag?.archived ? [] : [key])).sort();
+  const wanted = query.value.get("connect") || flagKeys[0];
+  const flag = wanted && flagKeys.includes(wanted) ? all?.get(wanted)?.flag : undefined;
+  return (
+    <>
+      <div class="title">
+        <div>
+          <h1>Connect an application</h1>
+          <p>Evaluate a flag of {env} from your code. Each environment has its own SDK keys.</p>
+        </div>
+      </div>
+      {flag ? (
+        <Steps env={env} flag={flag} flagKeys={flagKeys} />
+      ) : !all ? (
+        <p class="muted">Loading…</p>
+      ) : (
+        <div class="empty">
+          <h2>{wanted ? `${wanted} is archived or does not exist in ${env}` : `There are no flags in ${env} yet`}</h2>
+          <p class="muted">The example program evaluates one of your flags.</p>
+          {flagKeys.length > 0 ? (
+            <a class="btn" href={href({ connect: "" })}>
+              Choose another flag
+            </a>
+          ) : (
+            <NewFlagButton />
+          )}
+        </div>
+      )}
+    </>
+  );
+}

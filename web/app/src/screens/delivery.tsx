@@ -1,0 +1,155 @@
+// The delivery progress of a kill or another write: which clients have confirmed it, and which lag.
+import { useEffect, useRef, useState } from "preact/hooks";
+import { query, screen } from "../address";
+import { api } from "../api";
+import type { ClientJson, WaitForDeliveryResponseJson } from "../api/hoist/v1/delivery_pb";
+import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import { summarizeDelivery, totalClients } from "../delivery";
+import { counted } from "../format";
+import { formatSpan, Icon } from "../parts/basics";
+import { errorText } from "../parts/dialog";
+import { usePolled } from "../polled";
+import { flags } from "../store";
+import { lastKill, type Write } from "../switch";
+
+/** With more keys than this, the server checks every flag that the write changed. */
+const maxWaitedFlags = 1000;
+
+const maxNamedClients = 3;
+
+/** useDelivery polls until every client that reports revisions has confirmed the write. A failed request discards the previous result. */
+function useDelivery({ env, epoch, revision, keys }: Write): { result?: WaitForDeliveryResponseJson; error?: string } {
+  const [status, setStatus] = useState<{ result?: WaitForDeliveryResponseJson; error?: string }>({});
+  useEffect(() => {
+    const began = performance.now();
+    const abort = new AbortController();
+    let timer = 0;
+    const check = async () => {
+      const waitedMs = Math.round(performance.now() - began);
+      const request = { environment: env, epoch, revision, flags: keys.length > maxWaitedFlags ? [] : keys, timeoutMs: 500, waitedMs };
+      const next: typeof status = await api.read("DeliveryService/Wait", request, abort.signal).then(
+        (result) => ({ result }),
+        (e: unknown) => ({ error: errorText(e) }),
+      );
+      if (abort.signal.aborted) {
+        return;
+      }
+      setStatus(next);
+      if (!next.result || summarizeDelivery(next.result).state === "waiting") {
+        timer = window.setTimeout(check, waitedMs < 60_000 ? 500 : 5000);
+      }
+    };
+    void check();
+    return () => {
+      abort.abort();
+      clearTimeout(timer);
+    };
+  }, []);
+  return status;
+}
+
+const describeClient = (c: ClientJson) => `${c.state}, ${c.reason}, last heard ${formatSpan(Number(c.heardMs ?? 0) / 1000)} ago`;
+
+interface DeliveryProps {
+  write: Write;
+  /** Called when no client is left to wait for. */
+  onSettled?: () => void;
+}
+
+function Progress({ write, onSettled }: DeliveryProps) {
+  const { result, error } = useDelivery(write);
+  const summary = result && summarizeDelivery(result);
+  const { current = 0, lagging = 0, silent = 0, unconfirmed = 0 } = result?.counts ?? {};
+  const named = (result?.clients ?? []).filter((c) => c.state !== "unconfirmed").slice(0, maxNamedClients);
+  useEffect(() => {
+    if (summary && summary.state !== "waiting") {
+      onSettled?.();
+    }
+  }, [summary?.state]);
+  return (
+    <div class="delivery" data-state={summary?.state}>
+      <p class="delivery-head" role="status">
+        <Icon name={error ? "warn" : summary?.state === "confirmed" ? "check" : summary?.state === "unverified" ? "minus" : "clock"} />
+        <span>{error ? `Delivery cannot be confirmed. ${error}` : (summary?.headline ?? "Checking the delivery…")}</span>
+      </p>
+      {Boolean(summary?.reporting) && <progress aria-label="Clients that have confirmed" value={current} max={totalClients(result?.counts)} />}
+      {result && (
+        <ul>
+          {result.partial?.map((reason) => <li key={reason}>Incomplete view: {reason}.</li>)}
+          {named.map((c) => (
+            <li key={c.name}>
+              <b>{c.name}</b>: {describeClient(c)}
+            </li>
+          ))}
+          {lagging + silent > named.length && <li>and {(lagging + silent - named.length).toLocaleString("en")} more</li>}
+          <li class="muted">
+            {unconfirmed > 0 && `${counted(unconfirmed, "client")} cannot confirm changes. `}Browsers may show a cached result.{" "}
+            <a href={screen({ at: "clients", env: write.env })}>View clients</a>
+          </li>
+        </ul>
+      )}
+    </div>
+  );
+}
+
+const Delivery = ({ write, onSettled }: DeliveryProps) => <Progress key={`${write.env}/${write.epoch}/${write.revision}`} write={write} onSettled={onSettled} />;
+
+/** KillBanner follows the last kill that was made in this tab. While clients lag, it stays on every screen, unless it is dismissed or the flags are unkilled. */
+export function KillBanner() {
+  const write = lastKill.value;
+  const states = flags.value.get(write?.env ?? "");
+  const killed = write?.keys.filter((key) => states?.get(key)?.killed) ?? [];
+  const [seen, setSeen] = useState<Write>(); // the cache may get the kill later than this component
+  useEffect(() => {
+    if (killed.length > 0) {
+      setSeen(write);
+    } else if (seen === write) {
+      lastKill.value = undefined;
+    }
+  }, [write, killed.length]);
+  const settled = useRef<Write | undefined>(undefined);
+  useEffect(() => {
+    if (settled.current === write) {
+      lastKill.value = undefined;
+    }
+  }, [query.value]);
+  useEffect(() => () => void (lastKill.value = undefined), []); // at sign-out
+  if (!write) {
+    return null;
+  }
+  const count = killed.length || write.keys.length;
+  return (
+    <section class="note kill-banner" aria-label="Delivery of the kill">
+      <div>
+        <b role="alert">{count === 1 ? `${killed[0] ?? write.keys[0]} is` : `${counted(count, "flag")} are`} killed in {write.env}.</b>
+        <Delivery write={write} onSettled={() => (settled.current = write)} />
+      </div>
+      <button class="btn quiet" type="button" onClick={() => (lastKill.value = undefined)}>
+        Dismiss
+      </button>
+    </section>
+  );
+}
+
+/** CurrentEpochDelivery shows the delivery of a revision of the cluster's current epoch. */
+export function CurrentEpochDelivery(write: Omit<Write, "epoch">) {
+  const { known, error } = usePolled(async () => (await api.read("EnvironmentService/List", {})).position?.epoch, "", { intervalMs: 5000 });
+  if (error) {
+    return <p>Delivery cannot be confirmed. {error}</p>;
+  }
+  return known ? <Delivery write={{ ...write, epoch: known }} /> : <p class="muted">Checking the delivery…</p>;
+}
+
+/** KillDelivery shows the delivery of a flag's kill, whether it came from the web UI, the CLI or a trigger. */
+export function KillDelivery({ env, state }: { env: string; state: FlagStateJson }) {
+  const key = state.flag?.key ?? "";
+  const revision = state.exposures?.find((e) => e.owner === "kill")?.revision;
+  if (!revision || (lastKill.value?.env === env && lastKill.value.keys.includes(key))) {
+    return null;
+  }
+  return (
+    <section class="note" aria-label="Delivery of the kill">
+      <CurrentEpochDelivery env={env} revision={revision} keys={[key]} />
+    </section>
+  );
+}

@@ -1,0 +1,97 @@
+// The checklist that leads a newcomer from an empty server to a flag, a connected application and a colleague.
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { screen } from "../address";
+import { api } from "../api";
+import { checklistStatus, setChecklistStatus } from "../first-run";
+import { ActionButton } from "../parts/act";
+import { Icon } from "../parts/basics";
+import { onDemand } from "../parts/dialog";
+import { ErrorMessage } from "../parts/fields";
+import { missingRole } from "../permissions";
+import { usePolled } from "../polled";
+import { currentEnv, environments } from "../store";
+
+export function NewFlagButton() {
+  return (
+    <ActionButton verb="flag.put" env={currentEnv()} onClick={() => onDemand(async () => (await import("./definition")).newFlag(currentEnv()))}>
+      Create a flag
+    </ActionButton>
+  );
+}
+
+/** hasUsage reports whether an application has evaluated a flag in any environment. */
+async function hasUsage(): Promise<boolean> {
+  const lists = await Promise.all(environments.value.filter((e) => e.flags).map((e) => api.read("UsageService/List", { environment: e.key, window: "30d", include: ["flags"] })));
+  return lists.some((usage) => usage.flags?.some((f) => f.lastUsed) || usage.bulkReaders?.some((r) => Number(r.requests ?? 0) > 0));
+}
+
+/** hasColleague returns undefined if the caller may not list members. */
+const hasColleague = async () => (missingRole("token.read") ? undefined : ((await api.read("MemberService/List", {})).members?.length ?? 0) > 1);
+
+interface Item {
+  title: string;
+  text: string;
+  /** Undefined while it is unknown. */
+  done: boolean | undefined;
+  action: ComponentChildren;
+}
+
+export function Checklist() {
+  const [hidden, setHidden] = useState(false);
+  const connected = usePolled(hasUsage, "", { intervalMs: 5000 });
+  const colleague = usePolled(hasColleague, "", { intervalMs: 5000 });
+  const all = environments.value;
+  const names = all.map((e) => `${e.key}${e.policy?.protected ? " (protected)" : ""}`).join(", ");
+  const link = (text: string, to: Record<string, string>) => (
+    <a class="btn" href={screen(to)}>
+      {text}
+    </a>
+  );
+  const items: Item[] = [
+    { title: "Environments", text: all.length > 0 ? `You have ${names}.` : "Each environment has its own targeting and SDK keys.", done: all.length > 0, action: link("Manage environments", { at: "settings", section: "environments" }) },
+    { title: "Flag", text: "A flag controls which users get a feature.", done: all.some((e) => e.flags), action: <NewFlagButton /> },
+    { title: "Application", text: "Copy a working program for Go, Node, Python, Java, a browser or curl.", done: connected.known, action: link("Connect an application", { connect: "" }) },
+    { title: "Colleague", text: "Changes in a protected environment need the approval of a second member.", done: colleague.known, action: link("Add a colleague", { at: "settings", section: "members" }) },
+  ];
+  const done = items.filter((item) => item.done).length;
+  useEffect(() => {
+    if (done === items.length) {
+      setChecklistStatus("closed"); // it stays until the user leaves the screen
+    } else if (!checklistStatus()) {
+      setChecklistStatus("open");
+    }
+  }, [done]);
+  if (hidden) {
+    return null;
+  }
+  return (
+    <section class="panel stack first-run" aria-labelledby="first-run">
+      <div class="head">
+        <h2 id="first-run">Get started</h2>
+        <span class="muted small">
+          {done} of {items.length} done
+        </span>
+        <button class="btn quiet end" type="button" onClick={() => (setChecklistStatus("closed"), setHidden(true))}>
+          Hide checklist
+        </button>
+      </div>
+      <ol>
+        {items.map((item, i) => (
+          <li key={item.title} class={item.done ? "done" : undefined}>
+            <h3>
+              <span class="mark" aria-hidden="true">
+                {item.done ? <Icon name="check" /> : i + 1}
+              </span>
+              {item.title}
+              {item.done && <span class="hide">, done</span>}
+            </h3>
+            <p class="small muted">{item.text}</p>
+            {item.action}
+          </li>
+        ))}
+      </ol>
+      <ErrorMessage text={(connected.error || colleague.error) && `Progress cannot be checked. ${connected.error || colleague.error}`} />
+    </section>
+  );
+}

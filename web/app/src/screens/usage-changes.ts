@@ -1,0 +1,59 @@
+// The changes that are marked in a flag's usage graph.
+import { api } from "../api";
+import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import { describeVerb } from "../changes";
+import { actorName } from "../parts/basics";
+import { missingRole } from "../permissions";
+
+export interface Change {
+  at: string;
+  what: string;
+  who: string;
+  kill: boolean;
+}
+
+export interface Changes {
+  /** Oldest first. */
+  list: Change[];
+  /** Why changes may be missing, or "". */
+  missing: string;
+}
+
+/** For each of the flag, its rollouts and its experiments. */
+const maxEvents = 200;
+
+/** Events of rollouts and experiments that do not change what the flag serves. */
+const ignoredVerbs = new Set(["rollout.gates", "rollout.approve", "rollout.dismiss", "experiment.put", "experiment.outcomes", "experiment.archive", "experiment.delete"]);
+
+const toChange = (at: string | undefined, verb: string | undefined, who: string): Change => ({ at: at ?? "", what: describeVerb(verb), who, kill: verb === "flag.kill" });
+
+const byTime = (list: Change[]) => list.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+
+/** loadVersions is the fallback for callers who cannot read the audit log. */
+async function loadVersions(environment: string, state: FlagStateJson): Promise<Changes> {
+  const { versions = [] } = await api.read("FlagService/History", { environment, key: state.flag?.key, limit: maxEvents });
+  const kills = state.exposures?.filter((e) => e.owner === "kill").map((e) => toChange(e.at, "flag.kill", actorName(e.by))) ?? [];
+  return {
+    list: byTime([...versions.reverse().map((v) => toChange(v.at, v.verb, actorName(v.actor))), ...kills]),
+    missing: "Rollouts, experiments, schedules and earlier kills are not marked, because your token cannot read the audit log.",
+  };
+}
+
+/** loadChanges returns the edits, kills, rollout steps and experiment transitions of a flag since a time. */
+export async function loadChanges(environment: string, state: FlagStateJson, since: string): Promise<Changes> {
+  if (missingRole("audit.read")) {
+    return loadVersions(environment, state);
+  }
+  const flag = state.flag?.key;
+  const [{ rollouts = [] }, { experiments = [] }] = await Promise.all([api.read("RolloutService/List", { environment, flag }), api.read("ExperimentService/List", { environment })]);
+  const targets = [
+    `flag/${flag}`,
+    ...rollouts.filter((r) => !r.endedAt || Date.parse(r.endedAt) >= Date.parse(since)).map((r) => `rollout/${r.id}`),
+    ...experiments.filter((e) => e.flag === flag).map((e) => `experiment/${e.key}`),
+  ];
+  const pages = await Promise.all(targets.map(async (target) => (await api.read("AuditService/List", { newest: true, limit: maxEvents, filter: { environment, target, since } })).rows ?? []));
+  return {
+    list: byTime(pages.flat().flatMap((row) => (ignoredVerbs.has(row.verb ?? "") ? [] : [toChange(row.at, row.verb, actorName(row.actor))]))),
+    missing: pages.some((rows) => rows.length >= maxEvents) ? "Only the latest changes are marked. Choose a shorter period." : "",
+  };
+}

@@ -1,0 +1,198 @@
+// The install commands and example programs of the Connect screen. browser/first-hour.test.mjs runs them.
+
+export interface SnippetInput {
+  url: string;
+  key: string;
+  flag: string;
+  /** The flag's value type. */
+  type: string;
+  application: string;
+}
+
+export interface Sdk {
+  name: string;
+  label: string;
+  /** The kind of token that it needs. */
+  kind: "srv" | "cli";
+  requires: string;
+  install?: string;
+  file?: string;
+  run?: string;
+  code: (input: SnippetInput) => string;
+}
+
+/** quote returns a string literal for Go, JavaScript, Python and Java. */
+const quote = (text: string) => JSON.stringify(text);
+
+const shellQuote = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`;
+
+/** The getter and the default value for each value type. */
+type Getters = Record<"boolean" | "string" | "number" | "object", [getter: string, fallback: string]>;
+
+/** call returns the getter for the flag's type, with the flag's key and a default as its arguments. */
+function call(getters: Getters, { flag, type }: SnippetInput, context = ""): string {
+  const [getter, fallback] = getters[type === "boolean" || type === "string" || type === "number" ? type : "object"];
+  return `${getter}(${[quote(flag), fallback, context].filter(Boolean).join(", ")})`;
+}
+
+function go(input: SnippetInput): string {
+  const object = input.type === "object";
+  const value = `flags.${call({ boolean: ["Bool", "false"], string: ["String", '""'], number: ["Float", "0"], object: ["Object", "evaluator.Value{}"] }, input, "user")}`;
+  return `package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"time"
+
+${object ? '\t"github.com/hoistflags/hoist/evaluator"\n' : ""}	"github.com/hoistflags/hoist/transport/client"
+)
+
+func main() {
+	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	defer cancel()
+	// Keep one client for the life of the process.
+	flags, err := client.Open(ctx, client.Config{
+		Addr:        ${quote(input.url)},
+		Token:       ${quote(input.key)},
+		Application: ${quote(input.application)},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer flags.Close()
+
+	user, err := client.ContextFrom(map[string]any{"targetingKey": "user-1"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	value := ${value}
+	fmt.Println(${quote(`${input.flag}:`)}, ${object ? "string(value.AppendJSON(nil))" : "value"})
+}
+`;
+}
+
+const node = (input: SnippetInput) => `import { Client } from "hoistflags";
+
+// Keep one client for the life of the process.
+const flags = await Client.open({
+  addr: ${quote(input.url)},
+  token: ${quote(input.key)},
+  application: ${quote(input.application)},
+});
+
+const user = { targetingKey: "user-1" };
+const value = flags.${call({ boolean: ["boolean", "false"], string: ["string", '""'], number: ["number", "0"], object: ["object", "{}"] }, input, "user")};
+console.log(${quote(`${input.flag}:`)}, value);
+
+await flags.close();
+`;
+
+const python = (input: SnippetInput) => `from hoistflags import Client
+
+# Keep one client for the life of the process.
+with Client(
+    ${quote(input.url)},
+    token=${quote(input.key)},
+    application=${quote(input.application)},
+) as flags:
+    flags.wait_ready()
+
+    user = {"targetingKey": "user-1"}
+    value = flags.${call({ boolean: ["boolean", "False"], string: ["string", '""'], number: ["number", "0"], object: ["object", "{}"] }, input, "user")}
+    print(${quote(`${input.flag}:`)}, value)
+`;
+
+const java = (input: SnippetInput) => `import com.github.hoistflags.Context;
+import com.github.hoistflags.HoistClient;
+import com.github.hoistflags.Options;
+${input.type === "object" ? "import java.util.Map;\n" : ""}
+public class Main {
+  public static void main(String[] args) {
+    Options options = Options.builder()
+        .addr(${quote(input.url)})
+        .token(${quote(input.key)})
+        .application(${quote(input.application)})
+        .build();
+    // Keep one client for the life of the process.
+    try (HoistClient flags = HoistClient.open(options)) {
+      Context user = Context.of("user-1");
+      var value = flags.${call({ boolean: ["getBoolean", "false"], string: ["getString", '""'], number: ["getDouble", "0"], object: ["getObject", "Map.of()"] }, input, "user")};
+      System.out.println(${quote(`${input.flag}: `)} + value);
+    }
+  }
+}
+`;
+
+const browser = (input: SnippetInput) => `import { OpenFeature } from "@openfeature/web-sdk";
+import { HoistProvider } from "hoistflags-browser";
+
+const provider = new HoistProvider({
+  addr: ${quote(input.url)},
+  token: ${quote(input.key)},
+});
+await OpenFeature.setProviderAndWait(provider, { targetingKey: "user-1" });
+
+// Browsers get only flags that are available to client-side SDKs.
+const flags = OpenFeature.getClient();
+const value = flags.${call({ boolean: ["getBooleanValue", "false"], string: ["getStringValue", '""'], number: ["getNumberValue", "0"], object: ["getObjectValue", "{}"] }, input)};
+console.log(${quote(`${input.flag}:`)}, value);
+`;
+
+const curl = ({ url, key, flag, application }: SnippetInput) => `curl -sS ${shellQuote(`${url}/ofrep/v1/evaluate/flags/${flag}`)} \\
+  -H ${shellQuote(`Authorization: Bearer ${key}`)} \\
+  -H ${shellQuote(`Hoist-Application: ${application}`)} \\
+  -H 'Content-Type: application/json' \\
+  -d '{"context": {"targetingKey": "user-1"}}'
+`;
+
+/** The placeholder for a clone of hoist, from which the SDKs other than Go's are built. */
+export const clonePath = "path/to/hoist";
+
+export const sdks: [Sdk, ...Sdk[]] = [
+  { name: "go", label: "Go", kind: "srv", requires: "Needs Go 1.26 or later. Run it in your module.", install: "go get github.com/hoistflags/hoist/transport/client@latest", file: "main.go", run: "go run main.go", code: go },
+  {
+    name: "node",
+    label: "Node",
+    kind: "srv",
+    requires: "Needs Node 20 or later.",
+    install: `make -C ${clonePath} package-node\nnpm install ${clonePath}/bin/hoistflags-0.1.0.tgz`,
+    file: "main.mjs",
+    run: "node main.mjs",
+    code: node,
+  },
+  { name: "python", label: "Python", kind: "srv", requires: "Needs Python 3.10 or later.", install: `pip install ${clonePath}/sdk/python`, file: "main.py", run: "python3 main.py", code: python },
+  {
+    name: "java",
+    label: "Java",
+    kind: "srv",
+    requires: "Needs Java 17 or later, and Maven. It installs com.github.hoistflags:hoistflags:0.1.0 in your local Maven repository.",
+    install: `make -C ${clonePath} package-java`,
+    file: "Main.java",
+    run: `java -cp ${clonePath}/sdk/java/target/hoistflags-0.1.0.jar Main.java`,
+    code: java,
+  },
+  {
+    name: "browser",
+    label: "Browser",
+    kind: "cli",
+    requires: "Needs a bundler, such as Vite or esbuild.",
+    install: `make -C ${clonePath} package-browser\nnpm install ${clonePath}/bin/browser/hoistflags-browser-0.1.0.tgz @openfeature/web-sdk`,
+    file: "flags.js",
+    code: browser,
+  },
+  { name: "curl", label: "curl", kind: "srv", requires: "The server evaluates the flag. OpenFeature's OFREP providers for other languages send the same request.", code: curl },
+];
+
+/** parseServerUrl returns the URL without a trailing slash, or undefined if it is not a plain HTTP or HTTPS URL. */
+export function parseServerUrl(text: string): string | undefined {
+  const trimmed = text.trim();
+  if (!/^https?:\/\/[^\s?#@,]+$/i.test(trimmed) || !URL.canParse(trimmed)) {
+    return undefined;
+  }
+  return new URL(trimmed).href.replace(/\/+$/, "");
+}
+
+/** isApplicationName reports whether every SDK reports the name unchanged. */
+export const isApplicationName = (name: string): boolean => /^[A-Za-z0-9][\w.-]{0,127}$/.test(name);

@@ -12,14 +12,16 @@ import (
 // goalGroup is the rows of the goals table that one run of a command measures.
 type goalGroup struct {
 	name string   // the first cell of its rows; -only goals/NAME measures this group alone
-	args []string // the arguments after "hoist bench", without "-o json"
+	args []string // the arguments after "hoist bench", without "-o json"; nil if rows takes the measurements itself
 	rows func(output []byte) ([]goalRow, error)
 }
 
 // goalGroups returns the groups in the order of the table.
-func goalGroups() []goalGroup {
+func goalGroups(hoist string) []goalGroup {
 	return slices.Concat(
 		streamGoals(),
+		startGoals(hoist),
+		writeThroughputGoals(),
 	)
 }
 
@@ -69,15 +71,18 @@ func fromJSON[T any](rows func(T) ([]goalRow, error)) func([]byte) ([]goalRow, e
 
 // writeGoals measures the selected groups and stores the page after each of them.
 func writeGoals(hoist, doc string, selected func(group string) bool) error {
-	groups := goalGroups()
+	groups := goalGroups(hoist)
 	for _, g := range groups {
 		if !selected(g.name) {
 			continue
 		}
 		fmt.Fprintln(os.Stderr, "goals/"+g.name, "…")
-		output, err := exec.Command(hoist, slices.Concat([]string{"bench"}, g.args, []string{"-o", "json"})...).Output()
-		if err != nil {
-			return fmt.Errorf("goals/%s: %w", g.name, said(err))
+		var output []byte
+		if g.args != nil {
+			var err error
+			if output, err = exec.Command(hoist, slices.Concat([]string{"bench"}, g.args, []string{"-o", "json"})...).Output(); err != nil {
+				return fmt.Errorf("goals/%s: %w", g.name, said(err))
+			}
 		}
 		rows, err := g.rows(output)
 		if err != nil {
@@ -106,7 +111,11 @@ func replaceGoals(page []byte, groups []goalGroup, measured string, rows []goalR
 	old, _, _ = strings.Cut(old, "<!-- end goals -->")
 	var table, commands strings.Builder
 	for _, g := range groups {
-		fmt.Fprintf(&commands, "hoist bench %s    # %s\n", strings.Join(g.args, " "), g.name)
+		command := "make benchdocs ONLY=goals/" + g.name
+		if g.args != nil {
+			command = "hoist bench " + strings.Join(g.args, " ")
+		}
+		fmt.Fprintf(&commands, "%s    # %s\n", command, g.name)
 		if g.name == measured {
 			for _, row := range rows {
 				table.WriteString(row.markdown(g.name))

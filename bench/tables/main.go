@@ -92,7 +92,7 @@ func run(hoist, doc, only string) error {
 // checkNames rejects a name that selects nothing.
 func checkNames(names []string) error {
 	known := []string{"goals"}
-	for _, g := range goalGroups() {
+	for _, g := range goalGroups("") {
 		known = append(known, "goals/"+g.name)
 	}
 	for _, s := range sections() {

@@ -37,7 +37,7 @@ func TestGoals_ReplacesOnlyMeasuredGroup(t *testing.T) {
 
 // A renamed JSON field decodes as zero, which would meet every upper limit.
 func TestGoals_RejectOutputWithoutMeasurements(t *testing.T) {
-	for _, g := range goalGroups() {
+	for _, g := range goalGroups("") {
 		if rows, err := g.rows([]byte(`{"results":[{}]}`)); err == nil && len(rows) > 0 {
 			t.Errorf("%s: got %v", g.name, rows)
 		}

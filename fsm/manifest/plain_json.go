@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -13,7 +14,7 @@ import (
 
 // cutJSON is cutItems for a document in JSON syntax.
 func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
-	d := jsontext.NewDecoder(bytes.NewBuffer(data)) // the decoder reads a bytes.Buffer in place
+	d := jsontext.NewDecoder(bytes.NewBuffer(data), jsontext.AllowDuplicateNames(true)) // jsonReader checks the names, in parallel
 	next := func(want jsontext.Kind) bool {
 		token, err := d.ReadToken()
 		return err == nil && token.Kind() == want
@@ -28,7 +29,7 @@ func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
 			return nil, nil
 		}
 		kind, known := listKinds[name.String()]
-		if !known || !isYAMLKey(data, d, name) || !next('[') {
+		if !known || slices.Contains(lists, kind) || !colonFollows(data, d) || !next('[') {
 			return nil, nil
 		}
 		lists = append(lists, kind)
@@ -52,41 +53,35 @@ func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
 	return items, lists
 }
 
-// isYAMLKey reports whether YAML accepts the object name that d has just read from data: it must be short, and on the line of its colon.
-func isYAMLKey(data []byte, d *jsontext.Decoder, name jsontext.Token) bool {
-	const longest = 64 // even with every character escaped, this is below YAML's limit of 1,024
-	return len(name.String()) <= longest && bytes.HasPrefix(data[d.InputOffset():], []byte(":"))
+// colonFollows reports whether the object name that d has just read from data is on the line of its colon, as YAML requires.
+func colonFollows(data []byte, d *jsontext.Decoder) bool {
+	return bytes.HasPrefix(data[d.InputOffset():], []byte(":"))
 }
 
 // plainNumber matches the numbers that converter.number copies unchanged.
 var plainNumber = regexp.MustCompile(`^-?[0-9]{1,15}(\.[0-9]{0,15}[1-9])?$`)
 
-// jsonReader compacts items in JSON syntax. Its buffers are reused.
-type jsonReader struct {
-	decoder jsontext.Decoder
-	encoder jsontext.Encoder
-	out     bytes.Buffer
-}
+// maxYAMLKey is below the 1,024 characters that YAML allows for a key.
+const maxYAMLKey = 1000
 
-// item returns false for an item that converter would change or report. The result is valid until the next call.
+// jsonReader checks items in JSON syntax.
+type jsonReader struct{ decoder jsontext.Decoder }
+
+// item returns the item unchanged, or false if converter would change or report it.
 func (r *jsonReader) item(text []byte) ([]byte, bool) {
-	r.out.Reset()
 	d := &r.decoder
-	d.Reset(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true)) // cutJSON has checked the names
-	r.encoder.Reset(&r.out, jsontext.AllowDuplicateNames(true))
+	d.Reset(bytes.NewBuffer(text))
 	for {
+		begin := d.InputOffset()
 		token, err := d.ReadToken()
 		if err != nil {
-			return r.out.Bytes(), errors.Is(err, io.EOF)
+			return text, errors.Is(err, io.EOF)
 		}
 		parent, length := d.StackIndex(d.StackDepth())
 		switch kind := token.Kind(); {
 		case kind == 'n', d.StackDepth() > maxDepth,
 			kind == '0' && !plainNumber.MatchString(token.String()),
-			kind == '"' && parent == '{' && length%2 == 1 && !isYAMLKey(text, d, token):
-			return nil, false
-		}
-		if r.encoder.WriteToken(token) != nil {
+			kind == '"' && parent == '{' && length%2 == 1 && (!colonFollows(text, d) || d.InputOffset()-begin > maxYAMLKey):
 			return nil, false
 		}
 	}

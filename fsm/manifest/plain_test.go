@@ -43,7 +43,7 @@ const jsonFile = `{
   "flags": [
     {
       "key": "limit", "type": "object", "enabled": true,
-      "variants": [{"key": "low", "value": {"most": 10, "factor": -1.25}}, {"key": "high", "value": {"most": [20]}}],
+      "variants": [{"key": "low", "value": {"most": 10, "factor": -1.25}}, {"key": "high", "value": {"most": [20, "\u00e9\/<"], "\u0061": {}}}],
       "rules": [{"id": "beta", "if": [{"operator": "segment", "values": ["beta"]}], "then": {"variant": "high"}}],
       "default": {"variant": "low"}
     },

@@ -48,7 +48,10 @@ func (w Write) changes() changes {
 			c.segments = append(c.segments, s)
 		}
 	}
-	later, _ := c.after.Since(w.Revision)
+	var later evaluator.Difference
+	if len(d.RemovedFlags) > 0 {
+		later, _ = c.after.Since(w.Revision)
+	}
 	for _, key := range d.RemovedFlags {
 		_, _, exists := c.after.Flag(key)
 		if _, byLaterWrite := slices.BinarySearch(later.RemovedFlags, key); !exists && !byLaterWrite {

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// writeThroughputGoals returns the group that compares writes with bare Raft.
+func writeThroughputGoals() []goalGroup {
+	return []goalGroup{{name: "writes", args: strings.Fields("writes --compare-baseline --rounds 9 --round 700ms"), rows: fromJSON(writeRows)}}
+}
+
+func writeRows(out throughputOutput) ([]goalRow, error) {
+	goals := map[int]float64{1: 0.7, 64: 0.65} // by number of clients
+	baselines := map[int]float64{}
+	for _, r := range out.Results {
+		if strings.HasPrefix(r.Name, "base") {
+			baselines[r.Clients] = r.PerSecond
+		}
+	}
+	var rows []goalRow
+	for _, r := range out.Results {
+		if _, store, ok := strings.Cut(r.Name, "log in "); ok && baselines[r.Clients] > 0 && goals[r.Clients] > 0 {
+			rows = append(rows, goalRow{fmt.Sprintf("writes of %d client(s) with the log store `%s`, over bare Raft", r.Clients, store),
+				fmt.Sprintf("%.0f per s", r.PerSecond), fmt.Sprintf("%.0f per s", baselines[r.Clients]),
+				r.RatioToBaseline, atLeast(goals[r.Clients], "%.2f ×")})
+		}
+	}
+	if len(rows) != 4 {
+		return nil, errors.New("expected two log stores and a baseline, each with 1 and 64 clients")
+	}
+	return rows, nil
+}

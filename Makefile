@@ -240,7 +240,7 @@ $(GROWTHBOOK_JAVA):
 	git -c advice.detachedHead=false clone -q -b v$(@:bin/growthbook-java-%=%) $(GROWTHBOOK_GIT) $@
 	cd bench/java/growthbook && $(MVN) install || { rm -rf $(CURDIR)/$@; exit 1; }
 
-bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH beside those of LaunchDarkly, Unleash and GrowthBook, in under three minutes
+bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH beside those of LaunchDarkly, Unleash and GrowthBook, in about three minutes
 	cd bench/java && $(MVN) package && HOIST_BINARY=$(abspath $(BIN)) java -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main $(JMH)
 
 CASES ?= 100000

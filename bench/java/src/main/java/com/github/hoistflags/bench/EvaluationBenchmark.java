@@ -28,7 +28,7 @@ public class EvaluationBenchmark {
   @Param({"static", "five-rules", "split", "list-of-10000"})
   public String flag;
 
-  @Param({"hoist", "LaunchDarkly", "Unleash", "GrowthBook"})
+  @Param({"hoist", "hoist-counting", "LaunchDarkly", "Unleash", "GrowthBook"})
   public String sdk;
 
   private Sdk subject;
@@ -44,7 +44,8 @@ public class EvaluationBenchmark {
     Path folder = Path.of(System.getProperty("bench.folder"));
     subject =
         switch (sdk) {
-          case "hoist" -> new HoistSdk();
+          case "hoist" -> new HoistSdk(false);
+          case "hoist-counting" -> new HoistSdk(true);
           case "LaunchDarkly" -> new LaunchDarklySdk(folder);
           case "Unleash" -> new UnleashSdk(folder);
           case "GrowthBook" -> new GrowthBookSdk();

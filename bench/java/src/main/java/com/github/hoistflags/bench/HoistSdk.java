@@ -6,18 +6,23 @@ import com.github.hoistflags.Options;
 import java.util.List;
 import java.util.Map;
 
-/** Follows a real server, and counts usage. */
+/** Follows a real server. */
 final class HoistSdk implements Sdk {
-  private final HoistClient client =
-      HoistClient.open(
-          Options.builder()
-              .addr(System.getProperty("hoist.addr"))
-              .token(System.getProperty("hoist.token"))
-              .build());
+  private final HoistClient client;
   private final Context[] contexts =
       Workload.USERS.stream()
           .map(key -> Context.builder(key).set("country", "NL").set("plan", "pro").build())
           .toArray(Context[]::new);
+
+  HoistSdk(boolean reportUse) {
+    client =
+        HoistClient.open(
+            Options.builder()
+                .addr(System.getProperty("hoist.addr"))
+                .token(System.getProperty("hoist.token"))
+                .reportUse(reportUse)
+                .build());
+  }
 
   static String definitions() {
     Map<String, ?> common =

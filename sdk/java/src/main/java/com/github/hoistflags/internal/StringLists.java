@@ -68,8 +68,9 @@ final class StringLists {
 
   /** Returns the position of a short string, or of the free slot where it belongs. */
   private int find(Value string) {
-    long hash = string.head * 0x9e3779b97f4a7c15L + string.tail;
-    int at = 2 * (int) ((hash ^ hash >>> 32) * 0xd6e8feb86659fd93L >>> shift);
+    // Multiplicative hashing spreads consecutive IDs more evenly than a random function would.
+    long hash = string.head * 0x9e3779b97f4a7c15L + string.tail * 0xd6e8feb86659fd93L;
+    int at = 2 * (int) (hash >>> shift);
     while (((packed[at] ^ string.head) | (packed[at + 1] ^ string.tail)) != 0
         && packed[at + 1] != 0) {
       at = at + 2 & packed.length - 1;

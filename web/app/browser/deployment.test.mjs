@@ -39,6 +39,7 @@ test("reverse proxy: the UI works under a path prefix", async (t) => {
   t.after(() => proxy.close());
   const { page } = await visit(t, browser, `http://127.0.0.1:${proxy.address().port}/flags`, hoist.admin, "?env=dev");
   await page.getByRole("link", { name: "checkout" }).click();
+  await page.getByRole("switch", { name: "Targeting" }).click();
   await page.getByRole("button", { name: "Turn off" }).click();
   await page.getByText("checkout is off in dev").waitFor();
   assert.equal(await hoist.served("checkout"), "off");

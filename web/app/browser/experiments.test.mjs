@@ -27,7 +27,7 @@ const everybody = async () => new Set(await Promise.all(Array.from({ length: 40 
 
 test("experiment lifecycle: create, pause, resume and ship", async (t) => {
   const { page } = await open(t, "?env=dev&flag=button");
-  await page.getByRole("link", { name: "Compare" }).click();
+  await page.getByRole("link", { name: "Create experiment" }).click();
   await page.getByRole("button", { name: "New metric" }).click();
   await typeInto(page.getByLabel("Name, such as"), "Orders");
   await typeInto(page.getByLabel("Event that your application reports"), "purchase");

@@ -52,10 +52,12 @@ test("text fields: every field of every screen keeps its text and focus across r
   // Each form has the files that render its fields, its address, the buttons and steps that reveal it, and its number of text fields.
   const forms = [
     ["flags frame", "", [], 2, "body"],
-    ["dialog fields definition", "", ["New flag", choose("Type", "JSON")], 3],
-    ["rule-editor chips unsaved try", "flag=fields", ["Edit rule 1", "And …", "Edit the percentages for all other users"], 8],
-    ["definition", "flag=layout", ["Edit name, owner and tags"], 4],
-    ["definition", "flag=layout", ["Add a variant"], 2],
+    ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON")], 9],
+    ["rule-editor clause-editor split-editor chips unsaved try", "flag=fields", ["Edit rule 1", "And …", "Edit the percentages for all other users"], 12],
+    ["value-dialogs", "flag=layout&tab=variants", ["Add a variant"], 2],
+    ["prerequisites", "flag=layout", ["Add a prerequisite"], 1],
+    ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1],
+    ["flag-settings flag-details", "flag=layout&tab=settings", [], 4],
     ["schedules", "flag=check", ["Schedule a change"], 2],
     ["segments", "at=segments&segment=fields", [], 4],
     ["start start-guards", "start=check", [() => page.getByLabel("Quick").check(), "Change the steps", "Add a Prometheus guard"], 12],
@@ -65,7 +67,7 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["reviews", `review=${receipt.changeId}`, [], 1],
     ["pipeline", "at=pipeline", [], 1],
     ["audit", "at=audit", [], 2],
-    ["try", "at=try", [() => typeInto(page.getByLabel("User key"), "u")], 3],
+    ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
     ["settings", "at=settings", ["Edit the approval policy of dev"], 1],
     ["tokens", "at=settings", ["New token", choose("Kind", "adm")], 5],
     ["tokens", "at=settings", ["New token", choose("Kind", "cli")], 4],
@@ -210,10 +212,8 @@ test("lists: a line is one item, and untouched lines are saved unchanged", async
   assert.deepEqual([include.sort(), exclude.sort()], [[...oddKeys, "user-9"].sort(), [row, "Globex, Ltd."]]);
 
   await t.test("tags", async () => {
-    await page.goto(`${hoist.url}/ui/?env=dev&flag=layout`);
-    await button(page, "Edit name, owner and tags").click();
-    await append("Tags, one", "c");
-    await button(page, "Done").click();
+    await page.goto(`${hoist.url}/ui/?env=dev&flag=layout&tab=settings`);
+    await typeInto(page.getByLabel("Add to Tags"), "c");
     await save(page, "layout");
     assert.deepEqual((await storedFlag("layout")).tags, ["a, b", "c"]);
   });
@@ -230,42 +230,36 @@ test("lists: a line is one item, and untouched lines are saved unchanged", async
 });
 
 test("save: every rejection is shown", async (t) => {
-  const page = await open(t, "flag=layout", { viewport: { width: 375, height: 720 } });
+  const page = await open(t, "flag=layout&tab=variants", { viewport: { width: 375, height: 720 } });
   const rejected = (scope, text) => page.locator(scope).getByRole("alert").getByText(text).waitFor();
 
   await t.test("a variant's key and value, before the dialog closes", async () => {
     await button(page, "Add a variant").click();
     for (const [key, value, error] of [["Variant B", "{}", "Invalid key “Variant B”"], ["b", '{"id":9007199254740993}', "9007199254740993 is too large"]]) {
-      await typeInto(page.getByLabel("Key, such as"), key);
+      await typeInto(page.getByLabel("Key", { exact: true }), key);
       await typeInto(page.getByLabel("Value", { exact: true }), value);
       await button(page, "Done").click();
       await rejected("dialog", error);
     }
   });
 
-  await t.test("a variant that the server rejects, which can then be removed", async () => {
+  await t.test("a variant that the server rejects in a dry run", async () => {
     await typeInto(page.getByLabel("Value", { exact: true }), "1");
     await button(page, "Done").click();
-    await button(page, "Save").click();
-    await rejected(".variants", "not of the flag's type");
-    await rejected("aside", /^Variant 2, value: /);
-    const box = await page.locator("aside").getByRole("alert").boundingBox();
-    assert.ok(box.y >= 0 && box.y + box.height < 720, "the error is on the screen");
-    await button(page, "Remove the variant b").click();
-    await page.getByText("Not saved yet").waitFor({ state: "detached" });
+    await rejected("dialog", "not of the flag's type");
+    await button(page, "Cancel").click();
   });
 
-  await page.setViewportSize({ width: 1440, height: 900 });
-  await t.test("a field without a control on the screen, and a long comment", async () => {
-    await button(page, "Edit name, owner and tags").click();
+  await t.test("an owner, and a long comment", async () => {
+    await page.getByRole("navigation", { name: "Flag" }).getByRole("link", { name: "Settings" }).click();
     await pasteInto(page.getByLabel("Owner", { exact: true }), "a\u202eb");
-    await button(page, "Done").click();
-    await button(page, "Save").click();
+    await page.keyboard.press("Enter");
     await refresh(page);
     await rejected("aside", /^Owner: /);
-    await button(page, "Edit name, owner and tags").click();
+    const box = await page.locator("aside").getByRole("alert").boundingBox();
+    assert.ok(box.y >= 0 && box.y + box.height < 720, "the error is on the screen");
+    await page.setViewportSize({ width: 1440, height: 900 });
     await typeInto(page.getByLabel("Owner", { exact: true }), "ab");
-    await button(page, "Done").click();
     await pasteInto(page.getByLabel("Reason for the change"), "x".repeat(600));
     await button(page, "Save").click();
     await rejected("aside", /512/);
@@ -274,7 +268,7 @@ test("save: every rejection is shown", async (t) => {
 
   await t.test("a segment's clause and list", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&at=segments&segment=rejected`);
-    await page.getByLabel("Operator", { exact: true }).selectOption("is an address in");
+    await page.getByLabel("Operator", { exact: true }).selectOption("is in CIDR range");
     await typeInto(page.getByLabel("Included"), "u");
     await typeInto(page.getByLabel("Excluded"), "u");
     await button(page, "Save").click();

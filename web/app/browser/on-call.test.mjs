@@ -113,7 +113,7 @@ test("killed flag: shows the reason, and is marked on dependent flags", async (t
   await row(page, "checkout").getByText("off: payments is killed").waitFor();
   await page.getByRole("link", { name: "payments" }).last().click();
   await page.locator(".note", { hasText: /All users get off.*cards fail/ }).waitFor();
-  await typeInto(page.getByLabel("User key"), "user-1");
+  await typeInto(page.getByLabel("Targeting key"), "user-1");
   await page.getByText("because the flag is killed").waitFor();
 });
 
@@ -133,7 +133,7 @@ test("flag screen: shows what an active schedule serves", async (t) => {
 
 test("Try: asks for the attributes of segments, and keeps the context for all flags", async (t) => {
   const { page } = await open(t, "?env=dev&flag=reports");
-  await typeInto(page.getByLabel("User key"), "user-1");
+  await typeInto(page.getByLabel("Targeting key"), "user-1");
   await typeInto(page.getByLabel("/account/seats"), "80");
   await page.getByText("by the rule large").waitFor();
   await page.getByRole("link", { name: "All flags for this user" }).click();

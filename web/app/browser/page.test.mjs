@@ -109,7 +109,7 @@ test("flag list: find a flag in 2 steps", async (t) => {
 
 test("Try: explain a result in 1 step", async (t) => {
   const { page, fill, steps } = await open(t, "?env=dev&flag=checkout");
-  await fill(page.getByLabel("User key"), "user-1");
+  await fill(page.getByLabel("Targeting key"), "user-1");
   await page.getByText("Does not match: email is missing").waitFor();
   assert.equal(await page.locator("output").innerText(), "off");
   assert.ok(steps() <= 1);
@@ -265,7 +265,7 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
 test("history: revert a change in 3 steps", async (t) => {
   await call("FlagService/SetEnabled", { environment: "dev", key: "undone", enabled: false });
   assert.equal(await served("undone"), "off");
-  const { page, click, steps } = await open(t, "?env=dev&flag=undone");
+  const { page, click, steps } = await open(t, "?env=dev&flag=undone&tab=history");
   await click(page.getByRole("button", { name: "Restore" }).first());
   await click(page.getByRole("dialog").getByRole("button", { name: "Restore" }));
   await page.getByText("undone is restored").waitFor();

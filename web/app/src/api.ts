@@ -77,7 +77,9 @@ async function write<P extends WriteProcedure>(procedure: P, request: Procedures
   for (let pause = 250; ; pause *= 2) {
     try {
       const response = await send<Procedures[P]["response"] & { receipt?: ReceiptJson }>(procedure, once);
-      writeWarnings.value = [...new Set([...writeWarnings.value, ...(response.receipt?.warnings ?? [])])];
+      if (!request.write?.dryRun) {
+        writeWarnings.value = [...new Set([...writeWarnings.value, ...(response.receipt?.warnings ?? [])])];
+      }
       return response;
     } catch (e) {
       if (pause > 4000 || !(e instanceof ApiError) || !retryableCodes.has(e.code)) {

@@ -34,3 +34,19 @@ export const requiresChangeRequest = (e: unknown): boolean => e instanceof ApiEr
 
 /** proposalHint returns the reason for such a rejection, and replaces the server's advice for the CLI and REST. */
 export const proposalHint = (e: unknown): string => `${errorText(e).replace(/[:;] send the same write.*/s, ".")} Choose Propose to open a change request.`;
+
+export const isProtected = (env: string): boolean => Boolean(environments.value.find((e) => e.key === env)?.policy?.protected);
+
+/** writeOrPropose sends an edit, as a change request if the environment is protected or the server requires one. The receipt shows which. */
+export async function writeOrPropose<Response>(env: string, title: string, send: (options: WriteOptionsJson) => Promise<Response>): Promise<Response> {
+  if (!isProtected(env)) {
+    try {
+      return await send({});
+    } catch (e) {
+      if (!requiresChangeRequest(e)) {
+        throw e;
+      }
+    }
+  }
+  return send({ changeTitle: [...title].slice(0, 120).join("") });
+}

@@ -3,6 +3,7 @@ import type { EvaluationJson, ExplainRequestJson } from "./api/hoist/v1/evaluati
 import type { ClauseJson, FlagJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
 import { ruleName } from "./served";
+import { parseValue } from "./values";
 
 export type Context = NonNullable<ExplainRequestJson["context"]>;
 
@@ -59,6 +60,16 @@ export function contextOf(texts: Record<string, string>, clauses: ClauseJson[]):
   }, {});
 }
 
+/** parseContext parses a pasted context. It also accepts the body of an evaluation request, which wraps the context. */
+export function parseContext(json: string): Context {
+  const isObject = (value: unknown): value is Context => typeof value === "object" && value !== null && !Array.isArray(value);
+  const value = parseValue("object", json, '{"targetingKey": "user-1"}');
+  if (!isObject(value)) {
+    throw new Error('Invalid context: expected a JSON object, such as {"targetingKey": "user-1"}.');
+  }
+  return Object.keys(value).length === 1 && isObject(value.context) ? value.context : value;
+}
+
 /** describeReason returns a short explanation of an evaluation result. */
 export function describeReason(result: EvaluationJson, flag: FlagJson): string {
   if (result.label === "kill") {
@@ -66,7 +77,7 @@ export function describeReason(result: EvaluationJson, flag: FlagJson): string {
   }
   switch (result.reason) {
     case "DISABLED":
-      return "because the flag is off";
+      return "because targeting is off";
     case "PREREQUISITE_FAILED":
       return "because a prerequisite is not met";
     case "ERROR":

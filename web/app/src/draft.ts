@@ -1,9 +1,10 @@
 // Unsaved edits of flags and segments. A draft survives navigation and concurrent saves by other users, but not a reload.
 import { signal } from "@preact/signals";
-import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
+import type { ClauseJson, FlagJson, FlagStateJson, RuleJson, ServeJson, WeightJson } from "./api/hoist/v1/flag_pb";
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "./api/hoist/v1/segment_pb";
-import { shares } from "./served";
+import { targetKeys, targetRules, uniqueName } from "./flag-edits";
+import { shares, valueText } from "./served";
 import { mergeFlag } from "./merge";
 import { isExact } from "./values";
 
@@ -20,6 +21,9 @@ export interface Draft {
   /** The audit comment. It carries over to the next version of the draft. */
   comment?: string;
 }
+
+/** A rule keeps its ID while it is in a draft, because merges and the editor identify it by that ID. newId replaces the ID on saving. */
+export type DraftRule = RuleJson & { newId?: string };
 
 export interface SegmentDraft {
   segment: SegmentJson;
@@ -76,7 +80,7 @@ export function without(list: string[] = [], others: string[] = []): string[] {
 }
 
 /** Matches the IDs of unsaved rules. Stored IDs cannot contain a colon. */
-const unsavedRuleId = /^new:/;
+export const unsavedRuleId = /^new:/;
 
 let newRuleCount = 0;
 
@@ -92,27 +96,26 @@ export function addRule(flag: FlagJson): RuleJson {
 /** Matches values that applications may send either as a string or as a number or boolean. */
 const ambiguous = /^(-?\d+(\.\d+)?|true|false)$/;
 
+/** deriveRuleId names a rule after its first clause, such as "age-gte-18". A targeting key or segment needs no attribute. */
+export function deriveRuleId(rule: RuleJson): string {
+  const { attribute, operator = "", negate, values = [] } = rule.if?.[0] ?? { attribute: "all-users" };
+  const plain = operator === "in" || operator === "segment";
+  const words = [plain && attribute === "targetingKey" ? "" : attribute, negate && "not", !plain && operator, values.length > 0 && valueText(values[0])];
+  return words.filter(Boolean).join("-").replace(/[^A-Za-z0-9._]+/g, "-").replace(/^[^A-Za-z0-9]+/, "").slice(0, 60).replace(/-+$/, "") || "rule";
+}
+
 /** finalizeDraft returns the flag to save. New rules get an ID derived from their first clause, because the flag list shows rule IDs. */
 export function finalizeDraft({ flag, base }: Draft): FlagJson {
   const before = base.flag?.rules ?? [];
-  const taken = new Set((flag.rules ?? []).map((r) => r.id));
-  const rules = (flag.rules ?? []).map((rule) => {
-    if (before.some((r) => same(r, rule))) {
+  const taken = new Set((flag.rules ?? []).map((r: DraftRule) => r.newId?.trim() || r.id));
+  const rules = flag.rules?.map(({ newId, ...rule }: DraftRule) => {
+    if (!newId?.trim() && before.some((r) => same(r, rule))) {
       return rule;
     }
     // Enable coercion only for edited clauses that do not specify how to read their attribute, so that other clauses keep their meaning.
     const typed = (c: ClauseJson) => !c.as && !c.scalar && !before.some((r) => r.id === rule.id && r.if?.some((old) => same(old, c)));
     const clauses = rule.if?.map((c) => (c.operator === "in" && typed(c) && c.values?.some((v) => typeof v === "string" && ambiguous.test(v)) ? { ...c, coerce: true } : c));
-    if (!unsavedRuleId.test(rule.id ?? "")) {
-      return { ...rule, if: clauses };
-    }
-    const first = rule.if?.[0]?.values?.[0] ?? rule.if?.[0]?.attribute ?? "all-users";
-    const about = typeof first === "string" ? first : JSON.stringify(first);
-    const stem = about.replace(/[^A-Za-z0-9._-]+/g, "-").replace(/^[^A-Za-z0-9]+|-+$/g, "").slice(0, 60) || "rule";
-    let id = stem;
-    for (let n = 2; taken.has(id); n++) {
-      id = `${stem}-${n}`;
-    }
+    const id = newId?.trim() || (unsavedRuleId.test(rule.id ?? "") ? uniqueName(deriveRuleId(rule), taken) : rule.id);
     taken.add(id);
     return { ...rule, id, if: clauses };
   });
@@ -181,13 +184,37 @@ export function splitError(serve: ServeJson | undefined): string {
   return below ? `The percentages add up to ${+((100_000 - (below.weight ?? 0)) / 1000).toFixed(3)}\u00a0%. Reduce them by ${+(-(below.weight ?? 0) / 1000).toFixed(3)}\u00a0%.` : "";
 }
 
-/** draftProblems returns invalid splits and clauses that were left without values. The server validates everything else. */
+/** duplicateTargets returns a problem for each variant that lists a targeting key of an earlier variant, because the key would have no effect. */
+function duplicateTargets(flag: FlagJson): ProblemJson[] {
+  const variants = new Map<string, string | undefined>();
+  return targetRules(flag).flatMap((rule, i) => {
+    const key = targetKeys(rule).find((k) => variants.has(k));
+    const problems = key === undefined ? [] : [{ field: `/rules/${i}`, message: `${key} is a target of both ${variants.get(key)} and ${rule.then?.variant}. Remove it from one of them.` }];
+    targetKeys(rule).forEach((k) => variants.set(k, rule.then?.variant));
+    return problems;
+  });
+}
+
+/**
+ * reassignsUsers reports whether a split has new percentages while its rule or a variant is renamed. The server finds the previous bucket
+ * ranges by those names, so it would move more users than the percentages require.
+ */
+function reassignsUsers(flag: FlagJson, before: FlagJson, rule?: DraftRule): boolean {
+  const split = (rule ? rule.then : flag.default)?.split;
+  const old = (rule ? before.rules?.find((r) => r.id === rule.id)?.then : before.default)?.split;
+  const namesUnknown = (weights: WeightJson[] = [], other: FlagJson) => weights.some((w) => w.variant && !other.variants?.some((v) => v.key === w.variant));
+  return Boolean(split && old && !split.ranges && (rule?.newId?.trim() || (namesUnknown(old.weights, flag) && namesUnknown(split.weights, before))));
+}
+
+/** draftProblems returns incomplete input, and edits that the server accepts although they are mistakes. The server validates everything else. */
 export function draftProblems(flag: FlagJson, before: FlagJson = {}): ProblemJson[] {
   const stored = (c: ClauseJson) => before.rules?.some((r) => r.if?.some((old) => same(old, c))); // imported clauses may have no values
-  const serves = [...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then })), { field: "/default", serve: flag.default }];
-  const wrong = serves.map(({ field, serve }) => ({ field, message: splitError(serve) })).filter((p) => p.message);
+  const serves = [...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then, rule: r })), { field: "/default", serve: flag.default, rule: undefined }];
+  const renamed = "Save the new name and the new percentages separately. Together they would move users between variants.";
+  const wrong = serves.map(({ field, serve, rule }) => ({ field, message: splitError(serve) || (reassignsUsers(flag, before, rule) ? renamed : "") })).filter((p) => p.message);
   const empty = (flag.rules ?? []).flatMap((r, i) =>
     (r.if ?? []).flatMap((c, j) => (c.operator !== "exists" && !c.values?.length && !c.clauses?.length && !stored(c) ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${i + 1} has a clause without values. Enter a value or remove the clause.` }] : [])),
   );
-  return [...wrong, ...empty];
+  const prerequisites = (flag.prerequisites ?? []).flatMap((p, i) => (p.variants?.length ? [] : [{ field: `/prerequisites/${i}`, message: `Select at least one variant of the prerequisite ${p.flag}.` }]));
+  return [...wrong, ...empty, ...duplicateTargets(flag), ...prerequisites];
 }

@@ -12,6 +12,7 @@ export const roles = {
   "flag.enable": "editor",
   "flag.disable": "editor",
   "flag.archive": "editor",
+  "flag.delete": "editor",
   "flag.restore": "editor",
   "flag.kill": "operator",
   "flag.unkill": "operator",
@@ -79,4 +80,10 @@ export function outOfScope(item: Owned, env?: string): string | undefined {
     return undefined;
   }
   return `${item.key} is outside your scope (${grants.flatMap((g) => g?.scope).join(", ")}). Ask ${item.owner || "an admin"} to make the change.`;
+}
+
+/** whyNotAllowed explains why the caller's role or scope does not allow an action, or returns undefined if they do. */
+export function whyNotAllowed(verb: Verb, env?: string, item?: Owned): string | undefined {
+  const role = missingRole(verb, env);
+  return role ? `Requires the ${role} role ${env === undefined ? "in all environments" : `in ${env}`}.` : item && outOfScope(item, env);
 }

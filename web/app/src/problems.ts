@@ -2,13 +2,16 @@
 import type { ProblemJson } from "./api/hoist/v1/common_pb";
 
 /** The name of one item, by the list that holds it. */
-const itemNames = new Map(Object.entries({ rules: "rule", if: "clause", clauses: "clause", values: "value", variants: "variant", tags: "tag", weights: "weight", steps: "step", metrics: "metric", arms: "variant", groups: "group", origins: "origin", include: "included key", exclude: "excluded key" }));
+const itemNames = new Map(Object.entries({ rules: "rule", if: "clause", clauses: "clause", values: "value", variants: "variant", tags: "tag", prerequisites: "prerequisite", weights: "weight", steps: "step", metrics: "metric", arms: "variant", groups: "group", origins: "origin", include: "included key", exclude: "excluded key" }));
 
 /** fieldPath removes the request's field from a JSON pointer, so that it points into the flag or segment. */
 export const fieldPath = (p: ProblemJson): string => (p.field ?? "").replace(/^\/(flag|segment)(?=\/)/, "");
 
 /** problemsAt returns the problems of a field and of everything in it. */
 export const problemsAt = (problems: ProblemJson[], field: string): ProblemJson[] => problems.filter((p) => `${fieldPath(p)}/`.startsWith(`${field}/`));
+
+/** messageAt joins the messages of problemsAt. It returns "" if there are none. */
+export const messageAt = (problems: ProblemJson[], field: string): string => problemsAt(problems, field).map((p) => p.message).join(" ");
 
 /** describeProblem prefixes the message with its location: /rules/0/if/1 becomes "Rule 1, clause 2". */
 export function describeProblem(p: ProblemJson): string {

@@ -18,7 +18,7 @@ const operators: Record<string, Words> = {
   "starts-with": { holds: "starts with", not: "does not start with" },
   "ends-with": { holds: "ends with", not: "does not end with" },
   contains: { holds: "contains", not: "does not contain" },
-  matches: { holds: "matches the pattern", not: "does not match the pattern" },
+  matches: { holds: "matches regex", not: "does not match regex" },
   lt: { holds: "is less than", not: "is not less than" },
   lte: { holds: "is at most", not: "is more than" },
   gt: { holds: "is more than", not: "is at most" },
@@ -30,11 +30,14 @@ const operators: Record<string, Words> = {
   "semver-lte": { holds: "is version", not: "is newer than version" },
   "semver-gt": { holds: "is newer than version", not: "is not newer than version" },
   "semver-gte": { holds: "is at least version", not: "is older than version" },
-  cidr: { holds: "is an address in", not: "is not an address in" },
+  cidr: { holds: "is in CIDR range", not: "is not in CIDR range" },
 };
 
+/** quoteList quotes a string that contains a comma, which would otherwise read as several values. */
+export const quoteList = (value: string): string => (value.includes(",") ? `“${value}”` : value);
+
 function listValues(list: unknown[], wrap: (value: string) => Piece, max: number): Piece[] {
-  const shown = list.slice(0, max).flatMap((v, i) => (i === 0 ? [wrap(text(v))] : [" ", wrap(text(v))]));
+  const shown = list.slice(0, max).flatMap((v, i) => [...(i === 0 ? [] : [" "]), wrap(quoteList(text(v)))]);
   return list.length > max ? [...shown, ` and ${list.length - max} more`] : shown;
 }
 
@@ -81,17 +84,35 @@ function comparison(clause: ClauseJson, max: number): Piece[] {
   return [attribute, ` ${verb} `, ...values(list, (value) => ({ value })), tail].filter((p) => p !== "");
 }
 
-/** comparisons lists the choices of the clause editor: each is an operator and whether it is negated. */
-export const comparisons: { operator: string; negate: boolean; words: string }[] = [
-  ...Object.entries(operators).flatMap(([operator, w]) => [
-    { operator, negate: false, words: operator === "semver-lte" ? "is version … or older" : (w.many ?? w.holds) },
-    ...(w.not && !/^(lte?|gte?|semver-lte?|semver-gte?)$/.test(operator) ? [{ operator, negate: true, words: w.manyNot ?? w.not }] : []), // ordering operators have explicit opposites
-  ]),
-  { operator: "exists", negate: false, words: "exists" },
-  { operator: "exists", negate: true, words: "is missing" },
-  { operator: "segment", negate: false, words: "are in the segment" },
-  { operator: "segment", negate: true, words: "are not in the segment" },
+/** A choice of the clause editor: an operator, and whether it is negated. */
+export interface Comparison {
+  operator: string;
+  negate: boolean;
+  words: string;
+}
+
+const bothWays = (operator: string, holds: string, not: string): Comparison[] => [
+  { operator, negate: false, words: holds },
+  { operator, negate: true, words: not },
 ];
+
+const comparisonsOf = (...names: string[]): Comparison[] =>
+  names.flatMap((operator) => {
+    const { holds = "", not = "", many = holds, manyNot = not } = operators[operator] ?? {};
+    const ordering = /(^|-)[lg]te?$/.test(operator); // these operators have explicit opposites
+    return bothWays(operator, operator === "semver-lte" ? "is version … or older" : many, manyNot).slice(0, ordering ? 1 : 2);
+  });
+
+/** The choices of the clause editor, by the type that they compare. */
+export const comparisonGroups: Record<string, Comparison[]> = {
+  Segment: bothWays("segment", "are in the segment", "are not in the segment"),
+  "Any type": [...comparisonsOf("in"), ...bothWays("exists", "exists", "is missing")],
+  String: comparisonsOf("starts-with", "ends-with", "contains", "matches"),
+  Number: comparisonsOf("lt", "lte", "gt", "gte"),
+  "Date and time": comparisonsOf("before", "after"),
+  "Semantic version": comparisonsOf("semver-eq", "semver-lt", "semver-lte", "semver-gt", "semver-gte"),
+  "IP address": comparisonsOf("cidr"),
+};
 
 /** describeClauses returns the part of a rule's sentence between "If" and the comma. */
 export function describeClauses(rule: RuleJson, max = 5): Piece[] {
@@ -124,6 +145,6 @@ const readings: Record<string, string> = {
 
 /** describeClauseOptions describes the options of a clause that the editor has no fields for. */
 export const describeClauseOptions = (c: ClauseJson) =>
-  [c.as && (readings[c.as] ?? `Reads the attribute as ${c.as}.`), c.ignoreCase && "Ignores case.", c.scalar && "A list counts as missing.", c.ifMissing && "Also matches if the attribute is missing.", describeBucketing({ hash: c.hash })]
+  [c.as && (readings[c.as] ?? `Reads the attribute as ${c.as}.`), c.scalar && "A list counts as missing.", c.ifMissing && "Also matches if the attribute is missing.", describeBucketing({ hash: c.hash })]
     .filter(Boolean)
     .join(" ");

@@ -1,10 +1,10 @@
 // Parsing and validation of typed values, keys and numbers.
-import type { FlagJson, VariantJson } from "./api/hoist/v1/flag_pb";
+import type { VariantJson } from "./api/hoist/v1/flag_pb";
 
 type Value = NonNullable<VariantJson["value"]>;
 
 /** parseValue parses a value of a flag's type. It throws an error with a hint for invalid input. */
-export function parseValue(type: string | undefined, text: string): Value {
+export function parseValue(type: string | undefined, text: string, example = '{"columns": 3}'): Value {
   const trimmed = text.trim();
   switch (type) {
     case "string":
@@ -27,7 +27,7 @@ export function parseValue(type: string | undefined, text: string): Value {
   try {
     value = JSON.parse(text) as Value;
   } catch (cause) {
-    throw new Error(`Invalid JSON: ${(cause as Error).message}. Enter a value such as {"columns": 3}.`, { cause });
+    throw new Error(`Invalid JSON: ${(cause as Error).message}. Enter a value such as ${example}.`, { cause });
   }
   checkLossless(text);
   return value;
@@ -88,11 +88,4 @@ export function numberIn(field: string, text: string): number {
 export function parsePercent(text: string): number {
   const value = parseNumber(text);
   return Number(value.toFixed(3)) === value ? value : Number.NaN;
-}
-
-/** blankFlag returns an enabled flag that serves its off variant, so that creating it affects no users. */
-export function blankFlag(key: string, type: string, first: string): FlagJson {
-  const variants = type === "boolean" ? [{ key: "on", value: true }, { key: "off", value: false }] : [{ key: "standard", value: parseValue(type, first) }];
-  const off = type === "boolean" ? "off" : "standard";
-  return { key, type, enabled: true, variants, off, default: { variant: off } };
 }

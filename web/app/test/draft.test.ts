@@ -24,12 +24,12 @@ test("withValue: converts a value to the type that the clause compares", () => {
   assert.deepEqual(withValue({ operator: "before" }, "2026-12-31").values, ["2026-12-31T00:00:00Z"]);
 });
 
-test("finalizeDraft: derives the ID of a new rule from its first value", () => {
+test("finalizeDraft: derives the ID of a new rule from its first clause", () => {
   const base = flag([rule("acme")]);
   const added = { ...addRule(base), if: [{ attribute: "targetingKey", operator: "in", values: ["acme"] }] };
   assert.equal(added.then?.variant, "on");
   assert.deepEqual(ids(finalizeDraft({ flag: flag([rule("acme"), added]), base: { flag: base }, problems: [] })), ["acme", "acme-2"]);
   const number = { ...added, if: [{ attribute: "shop", operator: "in", values: ["17"] }] };
-  assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base }, problems: [] }).rules, [{ id: "17", if: [{ attribute: "shop", operator: "in", values: ["17"], coerce: true }], then: { variant: "on" } }]);
+  assert.deepEqual(finalizeDraft({ flag: flag([number]), base: { flag: base }, problems: [] }).rules, [{ id: "shop-17", if: [{ attribute: "shop", operator: "in", values: ["17"], coerce: true }], then: { variant: "on" } }]);
   assert.deepEqual(draftProblems(flag([addRule(base)])).map((p) => p.field), ["/rules/0/if/0"]);
 });

@@ -1,6 +1,6 @@
 // A button or link that requires a permission.
 import type { ComponentChildren } from "preact";
-import { missingRole, outOfScope, type Verb } from "../permissions";
+import { missingRole, type Verb, whyNotAllowed } from "../permissions";
 import type { Owned } from "../scope";
 import { toast } from "./dialog";
 
@@ -25,7 +25,7 @@ interface Props {
 /** ActionButton stays visible but disabled if the caller lacks the permission, and names the required role. */
 export function ActionButton({ verb, env, of, href, class: kind = "btn", label, type = "button", busy, disabled, describedBy, onClick, children }: Props) {
   const role = missingRole(verb, env);
-  const why = role ? `Requires the ${role} role ${env === undefined ? "in all environments" : `in ${env}`}.` : of && outOfScope(of, env);
+  const why = whyNotAllowed(verb, env, of);
   if (why) {
     return (
       <button class={kind} type="button" aria-label={label} aria-disabled="true" title={why} onClick={() => (toast.value = { text: why })}>

@@ -1,5 +1,6 @@
 // An input for a list of values, which are shown as removable chips.
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { quoteList } from "../sentence";
 
 interface Props {
   label: string;
@@ -14,9 +15,18 @@ interface Props {
   wrong?: boolean;
   describedBy?: string;
   focus?: boolean;
+  placeholder?: string;
+  /** A comma is ordinary in these values, as in a regex, so it gets no warning. */
+  commas?: boolean;
 }
 
-export function Chips({ label, values, known = values, put, remove, list, wrong, describedBy, focus }: Props) {
+/** A longer list is folded. Its last values stay visible, because new values are added there. */
+const maxChips = 30;
+
+const splitAtCommas = (value: string): string[] => value.split(",").map((part) => part.trim()).filter(Boolean);
+
+export function Chips({ label, values, known = values, put, remove, list, wrong, describedBy, focus, placeholder = "Enter a value", commas }: Props) {
+  const [unfolded, setUnfolded] = useState(false);
   const field = useRef<HTMLInputElement>(null);
   /** The number of values before the one being typed. Typed text is part of the list immediately, without Enter. */
   const [before, setBefore] = useState<number | undefined>();
@@ -31,11 +41,24 @@ export function Chips({ label, values, known = values, put, remove, list, wrong,
       field.current.value = "";
     }
   };
+  const folded = unfolded ? 0 : Math.max(0, (before ?? values.length) - maxChips);
+  const isList = (value: string) => !commas && value.includes(",") && !known.includes(value);
+  const firstList = values.findIndex(isList);
+  const splitLists = () => {
+    put(firstList, values.slice(firstList).flatMap((value) => (isList(value) ? splitAtCommas(value) : [value])));
+    end();
+    field.current?.focus();
+  };
   return (
     <div class="chips wide" role="group" aria-label={label}>
-      {values.slice(0, before).map((value, i) => (
-        <button key={value} type="button" class={known.includes(value) ? undefined : "new"} aria-label={`Remove ${value}`} onClick={() => remove(i)}>
-          {value} <span aria-hidden="true">×</span>
+      {folded > 0 && (
+        <button type="button" onClick={() => setUnfolded(true)}>
+          Show {folded.toLocaleString("en")} more
+        </button>
+      )}
+      {values.slice(folded, before).map((value, i) => (
+        <button key={value} type="button" class={known.includes(value) ? undefined : "new"} aria-label={`Remove ${value}`} onClick={() => remove(folded + i)}>
+          {quoteList(value)} <span aria-hidden="true">×</span>
         </button>
       ))}
       <input
@@ -43,7 +66,7 @@ export function Chips({ label, values, known = values, put, remove, list, wrong,
         aria-label={`Add to ${label}`}
         aria-invalid={wrong}
         aria-describedby={describedBy}
-        placeholder={values.length > 0 ? "Add …" : "Enter a value"}
+        placeholder={values.length > 0 ? "Add …" : placeholder}
         autocomplete="off"
         list={list}
         onInput={(e) => {
@@ -77,6 +100,14 @@ export function Chips({ label, values, known = values, put, remove, list, wrong,
           }
         }}
       />
+      {firstList >= 0 && (
+        <p class="small" aria-live="polite">
+          {quoteList(values[firstList] ?? "")} is one value.{" "}
+          <button class="link" type="button" onClick={splitLists}>
+            Split at commas
+          </button>
+        </p>
+      )}
     </div>
   );
 }

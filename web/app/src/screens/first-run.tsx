@@ -14,7 +14,7 @@ import { currentEnv, environments } from "../store";
 
 export function NewFlagButton() {
   return (
-    <ActionButton verb="flag.put" env={currentEnv()} onClick={() => onDemand(async () => (await import("./definition")).newFlag(currentEnv()))}>
+    <ActionButton verb="flag.put" env={currentEnv()} onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(currentEnv()))}>
       Create a flag
     </ActionButton>
   );

@@ -5,9 +5,9 @@ import { navigate, href, query, screen } from "../address";
 import type { ServedSummary } from "../served";
 import { ActionButton } from "../parts/act";
 import { Ago, Icon, ServedLabel } from "../parts/basics";
+import { onDemand } from "../parts/dialog";
 import { kill, unkill } from "../switch";
 import { environments, flags, summarizeIn, currentEnv, rollouts } from "../store";
-import { newFlag } from "./definition";
 import { ArchiveButton, choose, chosen, stale, useStale } from "./stale";
 
 interface Row {
@@ -205,7 +205,7 @@ export function Flags() {
     <>
       <div class="title">
         <h1>Flags</h1>
-        <ActionButton verb="flag.put" env={currentEnv()} class="btn primary" onClick={() => newFlag(currentEnv())}>
+        <ActionButton verb="flag.put" env={currentEnv()} class="btn primary" onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(currentEnv()))}>
           <Icon name="plus" />
           New flag
         </ActionButton>

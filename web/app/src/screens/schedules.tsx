@@ -1,24 +1,26 @@
 // The schedules of a flag, and helpers for writes that may need a change request.
 import { signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
+import { isProtected } from "../approval";
+import { useLoaded } from "../loaded";
 import { percent, shares, valueText as text } from "../served";
 import { ActionButton } from "../parts/act";
 import { actorName, When } from "../parts/basics";
 import { openDialog, errorText, toast } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
-import { environment, environments } from "../store";
+import { LoadState } from "../parts/load-state";
+import { environment } from "../store";
 
 /** describeSchedule describes the effect of a schedule. */
 export function describeSchedule(s: ScheduleJson): string {
   const who = s.rule ? `Rule ${s.rule} serves` : "The default serves";
   switch (s.action) {
     case "ENABLE":
-      return "The flag is on";
+      return "Targeting is on";
     case "DISABLE":
-      return "The flag is off";
+      return "Targeting is off";
     case "SET_PERCENTAGE":
       return `${percent(Number(s.targetPercentage ?? 0))} of users get ${s.targetValue === undefined ? "the feature" : text(s.targetValue)}`;
     default:
@@ -27,7 +29,7 @@ export function describeSchedule(s: ScheduleJson): string {
 }
 
 /** changeRequestOptions returns the request fields that open a change request if the environment is protected. */
-export const changeRequestOptions = (env: string, what: string) => (environments.value.find((e) => e.key === env)?.policy?.protected ? { write: { changeTitle: what } } : {});
+export const changeRequestOptions = (env: string, what: string) => (isProtected(env) ? { write: { changeTitle: what } } : {});
 
 /** receiptToast returns the toast for a write: done if it was applied, or a notice that a change request was opened. */
 export const receiptToast = (receipt: { changeId?: string } | undefined, done: string) => ({
@@ -42,7 +44,7 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
   const variants = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => defaultShares.length > 1 || v !== defaultShares[0]?.variant);
   const choices: [string, ScheduleJson][] = [
     ...variants.map((v): [string, ScheduleJson] => [`the default serves ${v}`, { action: "SET_VALUE", targetValue: v }]),
-    flag.enabled ? ["the flag is off", { action: "DISABLE" }] : ["the flag is on", { action: "ENABLE" }],
+    flag.enabled ? ["targeting is off", { action: "DISABLE" }] : ["targeting is on", { action: "ENABLE" }],
   ];
   const what = signal(String(flag.enabled ? 0 : choices.length - 1));
   const start = signal("");
@@ -72,7 +74,7 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
         </div>
       </>
     ),
-    action: environments.value.find((e) => e.key === env)?.policy?.protected ? "Propose" : "Create schedule",
+    action: isProtected(env) ? "Propose" : "Create schedule",
     act: async () => {
       const [words, chosen] = choices[Number(what.value)] ?? ["", {}];
       const schedule: ScheduleJson = {
@@ -83,7 +85,7 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
         timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
         ...(end.value ? { end: new Date(end.value).toISOString() } : { land: true }), // a permanent change is written into the flag
       };
-      const { receipt } = await api.write("ScheduleService/Create", { schedule, ...changeRequestOptions(env, `${flag.key}: ${words} from ${start.value.replace("T", " ")}`) });
+      const { receipt } = await api.write("ScheduleService/Create", { schedule, ...changeRequestOptions(env, `${flag.key}: ${words} from ${start.value.replace("T", " ")} ${schedule.timezone}`) });
       toast.value = receiptToast(receipt, `Scheduled: ${words}.`);
       then();
     },
@@ -91,19 +93,13 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
 }
 
 export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
-  const [list, setList] = useState<ScheduleJson[]>([]);
-  const revision = environment.value?.revision;
-  const load = () =>
-    api
-      .read("ScheduleService/List", { environment: env, flag: flag.key })
-      .then(({ schedules }) => setList((schedules ?? []).filter((s) => s.status !== "ended")))
-      .catch(() => undefined); // the banner reports connection errors
-  useEffect(() => void load(), [env, flag.key, revision]);
+  const loaded = useLoaded(() => api.read("ScheduleService/List", { environment: env, flag: flag.key }), `${env}/${flag.key}`, environment.value?.revision);
+  const list = loaded.data?.schedules?.filter((s) => s.status !== "ended") ?? [];
   const act = async (method: "Pause" | "Resume" | "Delete", s: ScheduleJson, done: string) => {
     try {
       const { receipt } = await api.write(`ScheduleService/${method}`, { environment: env, id: s.id, ...changeRequestOptions(env, `${flag.key}: schedule ${done.toLowerCase()}`) });
       toast.value = receiptToast(receipt, `${done}.`);
-      await load();
+      loaded.reload();
     } catch (e) {
       toast.value = { text: errorText(e), harm: true };
     }
@@ -113,13 +109,14 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
       <div class="head">
         <h2 id="planned">Schedules</h2>
         <div class="btns">
-          <ActionButton verb="schedule.put" env={env} onClick={() => newSchedule(env, flag, () => void load())}>
+          <ActionButton verb="schedule.put" env={env} of={flag} onClick={() => newSchedule(env, flag, loaded.reload)}>
             Schedule a change
           </ActionButton>
         </div>
       </div>
+      <LoadState of={loaded} what="the schedules" />
       {list.length === 0 ? (
-        <p class="muted">No changes are scheduled.</p>
+        loaded.data && <p class="muted">This flag has no schedules.{isProtected(env) && " A proposed schedule appears here once its change request is applied."}</p>
       ) : (
         <table class="table">
           <thead>
@@ -155,15 +152,15 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
                 <td class="who">{actorName(s.createdBy)}</td>
                 <td class="num">
                   {s.status === "paused" || s.status === "suspended" ? (
-                    <ActionButton verb="schedule.resume" env={env} class="btn quiet" onClick={() => void act("Resume", s, "Resumed")}>
+                    <ActionButton verb="schedule.resume" env={env} of={flag} class="btn quiet" onClick={() => void act("Resume", s, "Resumed")}>
                       Resume
                     </ActionButton>
                   ) : (
-                    <ActionButton verb="schedule.pause" env={env} class="btn quiet" onClick={() => void act("Pause", s, "Paused")}>
+                    <ActionButton verb="schedule.pause" env={env} of={flag} class="btn quiet" onClick={() => void act("Pause", s, "Paused")}>
                       Pause
                     </ActionButton>
                   )}
-                  <ActionButton verb="schedule.drop" env={env} class="btn quiet" onClick={() => void act("Delete", s, "Removed")}>
+                  <ActionButton verb="schedule.drop" env={env} of={flag} class="btn quiet" onClick={() => void act("Delete", s, "Removed")}>
                     Remove
                   </ActionButton>
                 </td>

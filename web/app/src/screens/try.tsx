@@ -4,16 +4,23 @@ import { Fragment } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import type { ExplainClauseJson, ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
-import type { FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
+import type { ClauseJson, FlagJson, FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { SegmentJson } from "../api/hoist/v1/segment_pb";
 import { navigate, href, query, screen } from "../address";
-import { attributesOf, describeReason, clausesOf, type Context, contextOf } from "../context";
+import { attributesOf, describeReason, clausesOf, type Context, contextOf, parseContext } from "../context";
 import { valueText } from "../served";
 import { errorText } from "../parts/dialog";
+import { TextField } from "../parts/fields";
 import { environment, flags, currentEnv } from "../store";
 
 /** The typed context. It is kept across screens, in memory only. */
 export const typedContext = signal<Record<string, string>>({ targetingKey: "" });
+
+/** The context as JSON. While it is set, it replaces the typed attributes. */
+const jsonContext = signal<string | undefined>(undefined);
+
+/** The targeting key of the last evaluated context. */
+const evaluatedKey = signal("");
 
 /** useSegments loads the environment's segments if a flag uses one, because their rules read attributes too. */
 function useSegments(flags: FlagJson[]): SegmentJson[] {
@@ -41,8 +48,9 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
   const segments = useSegments(flags);
   const clauses = flags.flatMap((f) => clausesOf(f, segments));
   const typed = typedContext.value;
+  const json = jsonContext.value;
   useEffect(() => {
-    if (!typed.targetingKey) {
+    if (!(json?.trim() ?? typed.targetingKey)) {
       setAnswer(undefined);
       setError("");
       return;
@@ -50,8 +58,10 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
     let stale = false;
     const timer = setTimeout(async () => {
       try {
-        const answered = await ask(contextOf(typed, clauses));
+        const context = json === undefined ? contextOf(typed, clauses) : parseContext(json);
+        const answered = await ask(context);
         if (!stale) {
+          evaluatedKey.value = typeof context.targetingKey === "string" ? context.targetingKey : "This context";
           setAnswer(answered);
           setError("");
         }
@@ -66,13 +76,25 @@ function useEvaluation<Answer>(flags: FlagJson[], about: string, ask: (context: 
       stale = true;
       clearTimeout(timer);
     };
-  }, [about, currentEnv(), environment.value?.revision, typed, segments]);
-  return { answer, error, attributes: attributesOf(clauses) };
+  }, [about, currentEnv(), environment.value?.revision, typed, json, segments]);
+  return { answer, error, clauses };
 }
+
+/** withPrerequisites returns a flag and its prerequisites at any depth, because their rules read attributes too. */
+function withPrerequisites(flag: FlagJson): FlagJson[] {
+  const found = new Set([flag]);
+  for (const { prerequisites = [] } of found) {
+    prerequisites.flatMap((p) => flags.value.get(currentEnv())?.get(p.flag ?? "")?.flag ?? []).forEach((f) => found.add(f));
+  }
+  return [...found];
+}
+
+/** unmetReason returns why a prerequisite is not met, without the consequence that the server appends. */
+export const unmetReason = (step: ExplainStepJson): string => step.why?.split("; so ")[0] ?? "";
 
 /** useExplanation explains the evaluation of one flag for the typed context. */
 export const useExplanation = (key: string, state: FlagStateJson | undefined) =>
-  useEvaluation([state?.flag ?? {}], `${key} ${state?.revision}`, (context) => api.read("EvaluationService/Explain", { environment: currentEnv(), key, context }));
+  useEvaluation(withPrerequisites(state?.flag ?? {}), `${key} ${state?.revision}`, (context) => api.read("EvaluationService/Explain", { environment: currentEnv(), key, context }));
 
 /** describeOutcome describes why a rule did or did not match. It returns undefined for a rule that was not evaluated. */
 export function describeOutcome(step: ExplainStepJson | undefined): { text: string; decides: boolean } | undefined {
@@ -94,7 +116,7 @@ export function describeOutcome(step: ExplainStepJson | undefined): { text: stri
 function describeMismatch(c: ExplainClauseJson): string {
   switch (c.operator) {
     case "segment":
-      return `${typedContext.value.targetingKey} is ${c.negate ? "" : "not "}in ${c.asked?.replace(/[["\]]/g, "")}`;
+      return `${evaluatedKey.value} is ${c.negate ? "" : "not "}in ${c.asked?.replace(/[["\]]/g, "")}`;
     case "any":
     case "all":
       return (c.clauses ?? []).filter((inner) => Boolean(inner.result) === Boolean(c.negate)).map((inner) => (c.negate ? `${inner.attribute || "a group"} matches` : describeMismatch(inner))).join(", and ");
@@ -107,12 +129,33 @@ function describeMismatch(c: ExplainClauseJson): string {
   return c.operator === "share" ? `${c.seen} is ${c.negate ? "" : "not "}in the bucket range` : `${c.attribute} is ${c.seen}`;
 }
 
+/** ContextForm edits the context as one field per attribute that the clauses read, or as JSON. */
+function ContextForm({ clauses }: { clauses: ClauseJson[] }) {
+  const json = jsonContext.value;
+  const typed = contextOf(typedContext.value, clauses);
+  const toggle = () => (jsonContext.value = json !== undefined ? undefined : Object.keys(typed).length > 0 ? JSON.stringify(typed, null, 2) : "");
+  return (
+    <>
+      {json === undefined ? (
+        <Attributes names={attributesOf(clauses)} />
+      ) : (
+        <div class="code-field">
+          <TextField id="context-json" label="Context as JSON" rows={7} spellcheck={false} placeholder='{"targetingKey": "user-1", "plan": "pro"}' value={json} change={(text) => (jsonContext.value = text)} />
+        </div>
+      )}
+      <button class="link small context-mode" type="button" onClick={toggle}>
+        {json === undefined ? "Paste JSON" : "Use fields"}
+      </button>
+    </>
+  );
+}
+
 function Attributes({ names }: { names: string[] }) {
   return (
     <form class="attrs" aria-label="Context" onSubmit={(e) => e.preventDefault()}>
       {["targetingKey", ...names].map((name, i) => (
         <Fragment key={name}>
-          <label for={`attribute-${i}`}>{name === "targetingKey" ? "User key" : name}</label>
+          <label for={`attribute-${i}`}>{name === "targetingKey" ? "Targeting key" : name}</label>
           <input
             id={`attribute-${i}`}
             autocomplete="off"
@@ -126,23 +169,31 @@ function Attributes({ names }: { names: string[] }) {
   );
 }
 
-export function TryPanel({ flag, tried: { answer, error, attributes } }: { flag: FlagJson; tried: ReturnType<typeof useExplanation> }) {
+export function TryPanel({ flag, edited, tried: { answer, error, clauses } }: { flag: FlagJson; edited: boolean; tried: ReturnType<typeof useExplanation> }) {
   const result = answer?.evaluation;
+  const unmet = answer?.steps?.find((s) => s.kind === "prerequisite" && s.outcome === "no-match");
   return (
     <div class="panel stack">
       <h2 id="try">Try a user</h2>
       <div class="answer" aria-live="polite">
         {result ? (
           <>
-            <span class="muted">{typedContext.value.targetingKey} gets</span>
+            <span class="muted">{evaluatedKey.value} gets</span>
             <output>{result.variant || "the default in your code"}</output>
-            <span class="small">{describeReason(result, flag)}</span>
+            {unmet ? (
+              <span class="small">
+                because the prerequisite <a href={screen({ flag: unmet.id })}>{unmet.id}</a> is not met: {unmetReason(unmet)}
+              </span>
+            ) : (
+              <span class="small">{describeReason(result, flag)}</span>
+            )}
+            {edited && <span class="small muted">This is the saved flag, without your draft.</span>}
           </>
         ) : (
-          <span class="muted">{error || "Enter a user key to see which variant that user gets, and why."}</span>
+          <span class="muted">{error || "Enter a targeting key to see which variant that user gets, and why."}</span>
         )}
       </div>
-      <Attributes names={attributes} />
+      <ContextForm clauses={clauses} />
       {result && (
         <a class="small" href={screen({ at: "try" })}>
           All flags for this user
@@ -160,7 +211,7 @@ export function Try() {
   const env = currentEnv();
   const known = flags.value.get(env);
   const all = useMemo(() => [...(known?.values() ?? [])].flatMap((s) => s.flag ?? []), [known]);
-  const { answer, error, attributes } = useEvaluation(all, "", (context) => api.read("EvaluationService/EvaluateAll", { environment: env, context }));
+  const { answer, error, clauses } = useEvaluation(all, "", (context) => api.read("EvaluationService/EvaluateAll", { environment: env, context }));
   const text = query.value.get("find") ?? "";
   const found = (answer?.evaluations ?? []).filter((e) => e.key?.toLowerCase().includes(text.trim().toLowerCase()));
   return (
@@ -174,7 +225,7 @@ export function Try() {
       <div class="split">
         <aside class="panel stack start" aria-labelledby="context">
           <h2 id="context">Context</h2>
-          <Attributes names={attributes} />
+          <ContextForm clauses={clauses} />
         </aside>
         {answer ? (
           <section class="stack" aria-label="Flags">

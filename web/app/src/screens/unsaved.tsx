@@ -2,19 +2,18 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
-import { proposalHint, requiresChangeRequest } from "../approval";
+import { isProtected, proposalHint, requiresChangeRequest } from "../approval";
 import { summarizeDiff } from "../diff";
-import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems } from "../draft";
+import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems, same } from "../draft";
 import { mergeFlag } from "../merge";
 import { Fact, actorName } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { ErrorMessage } from "../parts/fields";
-import { environments, flags, refresh, cacheFlag } from "../store";
+import { shares } from "../served";
+import { flags, refresh, cacheFlag } from "../store";
 import { MergeNotice } from "./merge-notice";
 import { Impact, useImpact } from "./impact";
-
-const isProtected = (env: string) => environments.value.find((e) => e.key === env)?.policy?.protected ?? false;
 
 /** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
 export async function save(env: string, key: string): Promise<void> {
@@ -108,9 +107,9 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       <h2 id="unsaved">Not saved yet</h2>
       <Diff kind="flag" before={draft.base.flag} after={flag} />
       <ul class="facts">
-        {!draft.flag.enabled && (
+        {!draft.flag.enabled && flag.kind !== "config" && !(same(flag.rules, draft.base.flag?.rules) && same(flag.default, draft.base.flag?.default)) && (
           <Fact icon="warn">
-            The flag is off, so this change has no effect yet.{" "}
+            Targeting is off, so the rules have no effect yet. Once it is on, users who match no rule get {shares(flag.default).map((s) => s.variant).join(" or ")}.{" "}
             <button class="link" type="button" onClick={() => keepDraft(env, key, { ...draft, flag: { ...draft.flag, enabled: true } })}>
               Turn it on too
             </button>

@@ -1,0 +1,53 @@
+// Connects the sections of the flag screen to the flag's draft.
+import { api, ApiError } from "./api";
+import type { ProblemJson } from "./api/hoist/v1/common_pb";
+import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
+import { writeOrPropose } from "./approval";
+import { draftOf, keepDraft } from "./draft";
+import { whyNotAllowed } from "./permissions";
+
+export interface FlagEditor {
+  env: string;
+  /** The saved flag as it is now. */
+  state: FlagStateJson;
+  /** The draft, or else the saved flag. */
+  flag: FlagJson;
+  /** The version that the draft started from. */
+  before: FlagJson;
+  edited: boolean;
+  problems: ProblemJson[];
+  /** Why the caller cannot edit the flag, if that is the case. */
+  readOnly: string | undefined;
+  /** Replaces fields of the draft. A new draft is based on state, so that a concurrent save is detected. */
+  change: (fields: FlagJson) => void;
+}
+
+export function editorOf(env: string, state: FlagStateJson): FlagEditor {
+  const key = state.flag?.key ?? "";
+  const draft = draftOf(env, key);
+  const base = draft?.base ?? state;
+  const flag = draft?.flag ?? state.flag ?? {};
+  return {
+    env,
+    state,
+    flag,
+    before: base.flag ?? {},
+    edited: Boolean(draft),
+    problems: draft?.problems ?? [],
+    readOnly: whyNotAllowed("flag.put", env, state.flag),
+    change: (fields) => keepDraft(env, key, { flag: { ...flag, ...fields }, base, problems: [] }),
+  };
+}
+
+/** validateFlag returns the problems that the server finds in a dry run. Other failures, such as a freeze, are reported by the real write. */
+export async function validateFlag(env: string, flag: FlagJson): Promise<ProblemJson[]> {
+  try {
+    await writeOrPropose(env, "Validation", (write) => api.write("FlagService/Put", { environment: env, flag, write: { ...write, dryRun: true } }));
+    return [];
+  } catch (e) {
+    if (e instanceof ApiError && e.code) {
+      return e.problems;
+    }
+    throw e;
+  }
+}

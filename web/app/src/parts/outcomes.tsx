@@ -1,0 +1,88 @@
+// A write that is repeated in several environments: the choice of environments, and the outcome in each.
+import type { ReceiptJson } from "../api/hoist/v1/common_pb";
+import type { Signal } from "@preact/signals";
+import { screen } from "../address";
+import { isProtected } from "../approval";
+import { Icon } from "./basics";
+import { errorText } from "./dialog";
+
+/** The write was applied if it has neither an error nor a change request. */
+export interface Outcome {
+  error?: string;
+  changeId?: string;
+}
+
+export type Outcomes = ReadonlyMap<string, Outcome>;
+
+export const succeeded = (outcome: Outcome | undefined): boolean => outcome !== undefined && !outcome.error;
+
+/** writeInEach writes in every environment that has not succeeded yet, and throws if any fails. Call it again to retry those. */
+export async function writeInEach(envs: string[], outcomes: Signal<Outcomes>, write: (env: string) => Promise<ReceiptJson | undefined>): Promise<void> {
+  for (const env of envs.filter((e) => !succeeded(outcomes.value.get(e)))) {
+    const outcome = await write(env).then(
+      (receipt) => ({ changeId: receipt?.changeId }),
+      (e: unknown) => ({ error: errorText(e) }),
+    );
+    outcomes.value = new Map(outcomes.value).set(env, outcome);
+  }
+  const failed = envs.filter((env) => outcomes.value.get(env)?.error);
+  if (failed.length > 0) {
+    throw new Error(`Failed in ${failed.join(", ")}. Retry repeats only what failed.`);
+  }
+}
+
+/** summarizeOutcomes returns a sentence such as "Created a in dev. Change request opened in production." */
+export function summarizeOutcomes(done: string, outcomes: Outcomes): string {
+  const envs = (proposed: boolean) => [...outcomes].filter(([, o]) => succeeded(o) && Boolean(o.changeId) === proposed).map(([env]) => env).join(", ");
+  return [envs(false) && `${done} in ${envs(false)}.`, envs(true) && `Change request opened in ${envs(true)}. It takes effect after approval.`].filter(Boolean).join(" ");
+}
+
+interface EnvironmentChoiceProps {
+  /** unavailable is the reason why an environment cannot be selected. */
+  options: { env: string; unavailable?: string }[];
+  selected: string[];
+  change: (selected: string[]) => void;
+  outcomes: Outcomes;
+  /** The label of an applied write, such as "Created". */
+  done: string;
+}
+
+export function EnvironmentChoice({ options, selected, change, outcomes, done }: EnvironmentChoiceProps) {
+  const available = options.filter((o) => !o.unavailable && !succeeded(outcomes.get(o.env))).map((o) => o.env);
+  const all = available.every((env) => selected.includes(env));
+  return (
+    <fieldset class="outcomes">
+      <legend class="label">Environments</legend>
+      {available.length > 1 && (
+        <label class="check">
+          <input type="checkbox" checked={all} onChange={() => change(all ? [] : available)} />
+          <b>All environments</b>
+        </label>
+      )}
+      {options.map(({ env, unavailable }) => {
+        const outcome = outcomes.get(env);
+        return (
+          <div key={env}>
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={succeeded(outcome) || (!unavailable && selected.includes(env))}
+                disabled={!available.includes(env)}
+                onChange={(e) => change(e.currentTarget.checked ? [...selected, env] : selected.filter((other) => other !== env))}
+              />
+              {env}
+            </label>
+            <span class={outcome?.error ? "error" : "verdict"}>
+              {outcome && <Icon name={outcome.error ? "warn" : "check"} />}
+              {outcome?.changeId ? (
+                <a href={screen({ env, review: outcome.changeId })}>Change request opened</a>
+              ) : (
+                <span>{outcome ? (outcome.error ?? done) : (unavailable ?? (isProtected(env) ? "Protected: opens a change request" : ""))}</span>
+              )}
+            </span>
+          </div>
+        );
+      })}
+    </fieldset>
+  );
+}

@@ -1,0 +1,132 @@
+// The dialog that archives, unarchives or deletes flags in one or several environments.
+import { type Signal, signal } from "@preact/signals";
+import { useEffect, useState } from "preact/hooks";
+import { api } from "../api";
+import type { ReceiptJson, WriteOptionsJson } from "../api/hoist/v1/common_pb";
+import { writeOrPropose } from "../approval";
+import { keepDraft } from "../draft";
+import { dependentsOf } from "../flag-edits";
+import { Fact } from "../parts/basics";
+import { errorText, openDialog, toast } from "../parts/dialog";
+import { TextField } from "../parts/fields";
+import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { whyNotAllowed } from "../permissions";
+import { cacheFlag, environments, flags, refresh } from "../store";
+
+export type Removal = "archive" | "unarchive" | "delete";
+
+const wording = {
+  archive: { action: "Archive", done: "Archived", text: "An archived flag is not served, so applications use the default in their code. Its definition and history are kept, and you can unarchive it." },
+  unarchive: { action: "Unarchive", done: "Unarchived", text: "An unarchived flag is served again, with the targeting that it had." },
+  delete: { action: "Delete", done: "Deleted", text: "A deleted flag is not served, so applications use the default in their code. Its usage data is erased." },
+};
+
+/** affectedKeys returns the flags that the removal would change in an environment. Dependent flags come first, because they block the others. */
+function affectedKeys(removal: Removal, env: string, keys: string[]): string[] {
+  const found = keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []).filter((f) => removal === "delete" || Boolean(f.archived) !== (removal === "archive"));
+  const active = found.map((f) => ({ ...f, archived: false }));
+  const ranked = found.map(({ key = "" }) => ({ key, dependents: dependentsOf(key, active).length }));
+  return ranked.sort((a, b) => (removal === "unarchive" ? -1 : 1) * (a.dependents - b.dependents)).map((f) => f.key);
+}
+
+const send = (removal: Removal, environment: string, key: string, write: WriteOptionsJson) =>
+  removal === "delete" ? api.write("FlagService/Delete", { environment, key, write }) : api.write("FlagService/SetArchived", { environment, key, archived: removal === "archive", write });
+
+/** The number of flags per environment that get a dry run before the confirmation. */
+const maxChecked = 20;
+
+/** Warnings shows what dry runs report for one environment: applications that use the flags, and reasons why the write would fail. */
+function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys: string[] }) {
+  const [warnings, setWarnings] = useState<string[]>();
+  useEffect(() => {
+    const check = (key: string) =>
+      writeOrPropose(env, "Validation", (write) => send(removal, env, key, { ...write, dryRun: true })).then(
+        ({ receipt }) => receipt?.warnings ?? [],
+        (e: unknown) => [errorText(e)],
+      );
+    const unchecked = keys.length > maxChecked ? [`Only the first ${maxChecked} of ${keys.length} flags were checked for use.`] : [];
+    void Promise.all(keys.slice(0, maxChecked).map(check)).then((found) => setWarnings([...new Set(found.flat()), ...unchecked]));
+  }, []);
+  if (!warnings) {
+    return <Fact icon="clock">Checking usage in {env}…</Fact>;
+  }
+  return warnings.length === 0 ? (
+    <Fact icon="check">No use was reported in {env} in the last 24 hours.</Fact>
+  ) : (
+    <>
+      {warnings.map((warning) => (
+        <Fact key={warning} icon="warn">
+          <b>{env}:</b> {warning}
+        </Fact>
+      ))}
+    </>
+  );
+}
+
+/** removeFlags opens the dialog with the environment current selected. It calls done when all selected environments have succeeded. */
+export function removeFlags(removal: Removal, current: string, keys: string[], done?: () => void): void {
+  const words = wording[removal];
+  const subject = keys.length === 1 ? (keys[0] ?? "") : `${keys.length} flags`;
+  const selected = signal([current]);
+  const comment = signal("");
+  const outcomes: Signal<Outcomes> = signal(new Map());
+  /** The change request of each environment, which collects all flags, and the flags that it already contains. */
+  const proposals = new Map<string, { receipt: ReceiptJson; keys: string[] }>();
+  const unavailable = (env: string) => {
+    const affected = affectedKeys(removal, env, keys);
+    if (affected.length === 0) {
+      return !flags.value.has(env) ? "Loading…" : keys.some((key) => flags.value.get(env)?.has(key)) ? (removal === "archive" ? "Already archived" : "Not archived") : "Not defined";
+    }
+    return affected.map((key) => whyNotAllowed(removal === "delete" ? "flag.delete" : "flag.archive", env, flags.value.get(env)?.get(key)?.flag)).find(Boolean);
+  };
+  const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }));
+  const pending = () => options().filter((o) => !o.unavailable && selected.value.includes(o.env) && !succeeded(outcomes.value.get(o.env))).map((o) => o.env);
+  const removeIn = async (env: string) => {
+    for (const key of affectedKeys(removal, env, keys).filter((k) => !proposals.get(env)?.keys.includes(k))) {
+      const open = proposals.get(env);
+      const write = (more: WriteOptionsJson) => send(removal, env, key, { ...more, comment: comment.value.trim() });
+      const { state, receipt } = await (open ? write({ changeId: open.receipt.changeId }) : writeOrPropose(env, `${words.action} ${subject}`, write));
+      if (receipt && (open || receipt.changeId)) {
+        proposals.set(env, { receipt: open?.receipt ?? receipt, keys: [...(open?.keys ?? []), key] });
+      } else if (removal === "delete") {
+        keepDraft(env, key, undefined);
+        await refresh(env, key).catch(() => undefined); // the flag is deleted, and the next poll removes it from the cache
+      } else {
+        cacheFlag(env, state);
+      }
+    }
+    return proposals.get(env)?.receipt;
+  };
+  openDialog({
+    title: `${words.action} ${subject}?`,
+    text: words.text,
+    wide: true,
+    danger: removal === "delete",
+    confirm: removal === "delete" ? subject : undefined,
+    more: () => (
+      <>
+        {keys.length > 1 && <p class="small key-list">{keys.slice(0, 50).join(", ")}{keys.length > 50 && ` and ${keys.length - 50} more`}</p>}
+        <EnvironmentChoice options={options()} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done={words.done} />
+        {removal !== "unarchive" && (
+          <ul class="facts" aria-label="Usage" aria-live="polite">
+            {pending().map((env) => (
+              <Warnings key={env} removal={removal} env={env} keys={affectedKeys(removal, env, keys)} />
+            ))}
+          </ul>
+        )}
+        <TextField id="removal-reason" label="Reason" value={comment.value} change={(text) => (comment.value = text)} />
+      </>
+    ),
+    get action() {
+      return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : words.action;
+    },
+    act: async () => {
+      if (pending().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
+        throw new Error("Select at least one environment.");
+      }
+      await writeInEach(pending(), outcomes, removeIn);
+      done?.();
+      toast.value = { text: summarizeOutcomes(`${words.done} ${subject}`, outcomes.value) };
+    },
+  });
+}

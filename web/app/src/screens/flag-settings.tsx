@@ -1,0 +1,66 @@
+// The Settings tab of a flag: details, client visibility, expiry, and archiving or deleting it.
+import { navigate, query, screen } from "../address";
+import type { FlagEditor } from "../flag-editor";
+import { ActionButton } from "../parts/act";
+import { CodeBlock } from "../parts/copy";
+import { TextField } from "../parts/fields";
+import { messageAt } from "../problems";
+import { flags } from "../store";
+import { DetailFields } from "./flag-details";
+import { removeFlags } from "./flag-removal";
+
+function Lifecycle({ editor: { env, state } }: { editor: FlagEditor }) {
+  const { key = "", archived } = state.flag ?? {};
+  const leaveIfDeleted = () => {
+    if (query.value.get("flag") === key && !flags.value.get(env)?.has(key)) {
+      navigate(screen({}));
+    }
+  };
+  return (
+    <section class="stack" aria-labelledby="lifecycle">
+      <h2 id="lifecycle">Archive or delete</h2>
+      <p class="muted">Both stop serving the flag, in the environments that you select. An archived flag can be unarchived at any time.</p>
+      <div class="btns">
+        {!archived && (
+          <ActionButton verb="flag.archive" env={env} of={state.flag} onClick={() => removeFlags("archive", env, [key])}>
+            Archive
+          </ActionButton>
+        )}
+        <ActionButton verb="flag.delete" env={env} of={state.flag} class="btn danger" onClick={() => removeFlags("delete", env, [key], leaveIfDeleted)}>
+          Delete
+        </ActionButton>
+      </div>
+    </section>
+  );
+}
+
+export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () => void }) {
+  const { env, state, flag, before, problems, readOnly, change } = editor;
+  return (
+    <>
+      <form
+        class="stack"
+        aria-labelledby="details"
+        onSubmit={(e) => {
+          e.preventDefault();
+          save();
+        }}
+      >
+        <div class="head">
+          <h2 id="details">Details</h2>
+          <span class="muted small">{readOnly ?? `These settings apply to ${env}. A promotion copies them.`}</span>
+        </div>
+        <fieldset class="flag-form" aria-labelledby="details" disabled={Boolean(readOnly)}>
+          <TextField id="flag-name" label="Name" value={flag.name ?? ""} change={(name) => change({ name: name || undefined })} error={messageAt(problems, "/name")} />
+          <DetailFields flag={flag} savedTags={before.tags} problems={problems} change={change} />
+        </fieldset>
+        <button class="hide" tabIndex={-1} aria-hidden="true" />
+      </form>
+      <Lifecycle editor={editor} />
+      <details>
+        <summary>Saved definition as JSON</summary>
+        <CodeBlock text={JSON.stringify(state.flag, null, 2)} label="the definition" />
+      </details>
+    </>
+  );
+}

@@ -1,0 +1,138 @@
+// What a flag serves in each environment, and what overrides or is about to change it.
+import { api } from "../api";
+import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
+import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import { screen } from "../address";
+import { useLoaded } from "../loaded";
+import { ActionButton } from "../parts/act";
+import { actorName, Icon, ServedLabel, When } from "../parts/basics";
+import { LoadState } from "../parts/load-state";
+import { percent } from "../served";
+import { activeSchedulesOf, environments, flags, reviews, rolloutsOf, summarizeIn } from "../store";
+import { removeFlags } from "./flag-removal";
+import { describeSchedule } from "./schedules";
+
+/** experimentOf returns the key of the experiment that currently overrides the flag. */
+export const experimentOf = (state: FlagStateJson) => state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
+
+export function EnvironmentSummaries({ env, flag }: { env: string; flag: string }) {
+  return (
+    <dl class="envs">
+      {environments.value.map(({ key = "" }) => {
+        const loaded = flags.value.get(key);
+        const there = loaded?.get(flag);
+        return (
+          <div key={key} class={key === env ? "here" : undefined}>
+            <dt>{key}</dt>
+            <dd>{there ? <ServedLabel gets={summarizeIn(key, there)} /> : <span class="muted">{loaded ? "not defined" : "loading…"}</span>}</dd>
+          </div>
+        );
+      })}
+    </dl>
+  );
+}
+
+/** Overrides shows why the flag serves something other than its rules: archival, a kill, a rollout, a schedule or an experiment. */
+export function Overrides({ env, state }: { env: string; state: FlagStateJson }) {
+  const { key = "", off, archived } = state.flag ?? {};
+  const killed = state.exposures?.find((e) => e.owner === "kill");
+  const experiment = experimentOf(state);
+  if (archived) {
+    return (
+      <div class="note">
+        <Icon name="minus" />
+        <div>This flag is archived. Applications use the default in their code.</div>
+        <ActionButton verb="flag.archive" env={env} of={state.flag} onClick={() => removeFlags("unarchive", env, [key])}>
+          Unarchive
+        </ActionButton>
+      </div>
+    );
+  }
+  return (
+    <>
+      {killed && (
+        <p class="note harm">
+          <Icon name="stop" />
+          <span>
+            <b>All users get {off || "the default in your code"}.</b> Killed by {actorName(killed.by)} at <When at={killed.at} />
+            {killed.reason ? <>: “<bdi>{killed.reason}</bdi>”</> : "."}
+          </span>
+        </p>
+      )}
+      {rolloutsOf(env, key).map((r) => (
+        <p class="note" key={r.id}>
+          <Icon name="rollout" />
+          <span>
+            A rollout serves {r.candidate} to {percent(Number(r.weight ?? 0))} {r.seat?.startsWith("rule:") ? `of the users who match rule ${r.seat.slice("rule:".length)} ` : ""}now.{" "}
+            <a href={screen({ rollout: r.id })}>View rollout</a>
+          </span>
+        </p>
+      ))}
+      {activeSchedulesOf(env, key).map((s) => (
+        <p class="note" key={s.id}>
+          <Icon name="clock" />
+          <span>
+            <b>{describeSchedule(s)}</b> for now, as scheduled by {actorName(s.createdBy)}.{s.end && <> The schedule ends at <When at={s.end} />.</>}
+          </span>
+        </p>
+      ))}
+      {experiment && (
+        <p class="note">
+          <Icon name="experiment" />
+          <span>
+            An experiment is comparing the variants of this flag. <a href={screen({ experiment })}>View results</a>
+          </span>
+        </p>
+      )}
+    </>
+  );
+}
+
+/** flagOf returns the key of the flag that an item changes. Schedules, routes, rollouts and experiments name it in their record. */
+function flagOf({ kind, key, before, after }: ChangedItemJson): string | undefined {
+  if (kind === "flag" || kind === "config") {
+    return key;
+  }
+  const record = kind === "segment" ? undefined : after || before;
+  return record && (JSON.parse(atob(record)) as { flag?: string }).flag; // keys are ASCII, so other text need not be decoded
+}
+
+/** The flags that a change request affects, by its ID and revision. The list of change requests has no items, so each is fetched once. */
+const affectedFlags = new Map<string, (string | undefined)[]>();
+
+const versionOf = (change: ChangeJson) => `${change.id}@${change.revision}`;
+
+async function loadAffectedFlags(change: ChangeJson): Promise<void> {
+  if (!affectedFlags.has(versionOf(change))) {
+    const { id } = change;
+    const loaded = change.kind === "promotion" ? (await api.read("PromotionService/Get", { id })).promotion : (await api.read("ChangeService/Get", { id })).change;
+    affectedFlags.set(versionOf(change), (loaded?.items ?? []).map(flagOf));
+  }
+}
+
+const statuses: Record<string, string> = { APPROVED: "Approved, not yet applied", CHANGES_REQUESTED: "Changes requested", SCHEDULED: "Scheduled" };
+
+/** PendingChanges lists the open change requests and promotions that would change a flag. */
+export function PendingChanges({ env, flag }: { env: string; flag: string }) {
+  const open = reviews.value.filter((c) => c.environment === env && c.kind !== "review");
+  const loaded = useLoaded(() => Promise.all(open.map(loadAffectedFlags)), env, open.map(versionOf).join());
+  const pending = open.filter((c) => affectedFlags.get(versionOf(c))?.includes(flag));
+  return (
+    <>
+      {loaded.error && <LoadState of={loaded} what="the pending change requests" />}
+      {pending.length > 0 && (
+        <ul class="note pending" aria-label="Pending change requests">
+          {pending.map((c) => (
+            <li key={c.id}>
+              <Icon name="review" />
+              <span>
+                <b>{c.blockers?.length ? "Cannot be applied" : (statuses[c.status ?? ""] ?? "Waiting for approval")}:</b> <a href={screen({ review: c.id })}>{c.title}</a>, by {actorName(c.author)}
+                {c.scheduledAt && <>, for <When at={c.scheduledAt} /></>}
+              </span>
+            </li>
+          ))}
+        </ul>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,216 @@
+// The New flag dialog. It creates a flag or config in several environments.
+import { type Signal, signal } from "@preact/signals";
+import { api, ApiError } from "../api";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { navigate, screen } from "../address";
+import { writeOrPropose } from "../approval";
+import { validateFlag } from "../flag-editor";
+import { keyFromName, uniqueName } from "../flag-edits";
+import { Icon } from "../parts/basics";
+import { errorText, openDialog, toast } from "../parts/dialog";
+import { ErrorMessage, TextField } from "../parts/fields";
+import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { whyNotAllowed } from "../permissions";
+import { messageAt } from "../problems";
+import { cacheFlag, environments, flags, loadReviews, self } from "../store";
+import { checkKey, parseValue } from "../values";
+import { DetailFields } from "./flag-details";
+
+interface Form {
+  /** The fields that need no parsing. */
+  details: FlagJson;
+  /** The typed key. While it is undefined, the key follows the name. */
+  key?: string;
+  config: boolean;
+  type: string;
+  value: string;
+  variants: { key: string; text: string }[];
+  /** Indexes into variants. */
+  on: number;
+  off: number;
+  envs: string[];
+  problems: ProblemJson[];
+}
+
+type Change = (fields: Partial<Form>) => void;
+
+const types = { boolean: "boolean", string: "string", number: "number", object: "JSON" };
+
+const keyOf = (form: Form) => form.key?.trim() ?? keyFromName(form.details.name ?? "");
+
+/** initialVariants serves the current behaviour while targeting is off. */
+const initialVariants = (type: string): Pick<Form, "variants" | "on" | "off"> =>
+  type === "boolean"
+    ? { variants: [{ key: "on", text: "true" }, { key: "off", text: "false" }], on: 0, off: 1 }
+    : { variants: [{ key: "control", text: "" }, { key: "treatment", text: "" }], on: 0, off: 0 };
+
+/** parseForm returns the flag, and the problems of fields that cannot be parsed. */
+function parseForm(form: Form): { flag: FlagJson; problems: ProblemJson[] } {
+  const problems: ProblemJson[] = [];
+  const attempt = <T,>(field: string, parse: () => T): T | undefined => {
+    try {
+      return parse();
+    } catch (e) {
+      problems.push({ field, message: errorText(e) });
+      return undefined;
+    }
+  };
+  const common = { ...form.details, name: form.details.name?.trim(), key: keyOf(form), type: form.type };
+  attempt("/key", () => checkKey(common.key));
+  if (form.config) {
+    return { flag: { ...common, kind: "config", value: attempt("/value", () => parseValue(form.type, form.value)) }, problems };
+  }
+  const variants = form.variants.map((v, i) => {
+    attempt(`/variants/${i}/key`, () => checkKey(v.key.trim()));
+    return { key: v.key.trim(), value: attempt(`/variants/${i}/value`, () => parseValue(form.type, v.text)) };
+  });
+  return { flag: { ...common, variants, off: variants[form.off]?.key, default: { variant: variants[form.on]?.key } }, problems };
+}
+
+function Select({ id, label, value, options, change }: { id: string; label: string; value: string | number; options: Record<string, string> | string[]; change: (value: string) => void }) {
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select id={id} value={String(value)} onChange={(e) => change(e.currentTarget.value)}>
+        {Object.entries(options).map(([option, words]) => (
+          <option key={option} value={option}>
+            {words}
+          </option>
+        ))}
+      </select>
+    </div>
+  );
+}
+
+function VariantRows({ form, change }: { form: Form; change: Change }) {
+  const { variants, problems } = form;
+  const put = (i: number, fields: Partial<Form["variants"][number]>) => change({ variants: variants.map((v, j) => (j === i ? { ...v, ...fields } : v)) });
+  const remove = (i: number) => {
+    const shift = (index: number) => (index === i ? 0 : index > i ? index - 1 : index);
+    change({ variants: variants.filter((_, j) => j !== i), on: shift(form.on), off: shift(form.off) });
+  };
+  const Value = form.type === "object" ? "textarea" : "input";
+  return (
+    <fieldset class="variant-rows">
+      <legend class="label">Variants</legend>
+      {variants.map((v, i) => (
+        <div key={i}>
+          <input aria-label={`Key of variant ${i + 1}`} placeholder="Key" autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/key`))} value={v.key} onInput={(e) => put(i, { key: e.currentTarget.value })} />
+          <Value aria-label={`Value of variant ${i + 1}`} placeholder="Value" autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))} value={v.text} onInput={(e: { currentTarget: { value: string } }) => put(i, { text: e.currentTarget.value })} />
+          {variants.length > 1 && (
+            <button class="btn quiet" type="button" aria-label={`Remove variant ${i + 1}`} onClick={() => remove(i)}>
+              ×
+            </button>
+          )}
+          <ErrorMessage text={messageAt(problems, `/variants/${i}`)} />
+        </div>
+      ))}
+      <button class="btn quiet" type="button" onClick={() => change({ variants: [...variants, { key: uniqueName("treatment", new Set(variants.map((v) => v.key))), text: "" }] })}>
+        <Icon name="plus" />
+        Add a variant
+      </button>
+    </fieldset>
+  );
+}
+
+function Definition({ form, change }: { form: Form; change: Change }) {
+  const keys = form.variants.map((v) => v.key);
+  const setType = (type: string) => change({ type, ...((type === "boolean") !== (form.type === "boolean") && initialVariants(type)) });
+  return (
+    <>
+      <div class="field-pair">
+        <TextField id="flag-name" label="Name" focus value={form.details.name ?? ""} change={(name) => change({ details: { ...form.details, name } })} error={messageAt(form.problems, "/name")} />
+        <TextField id="flag-key" label="Key" spellcheck={false} value={form.key ?? keyOf(form)} change={(key) => change({ key })} error={messageAt(form.problems, "/key")} hint="Used in code. It cannot be changed later." />
+        <Select id="flag-kind" label="Kind" value={form.config ? "config" : "flag"} options={{ flag: "Flag: variants and targeting", config: "Config: one value for all users" }} change={(kind) => change({ config: kind === "config" })} />
+        <Select id="flag-type" label="Type" value={form.type} options={types} change={setType} />
+      </div>
+      {form.config ? (
+        <TextField id="flag-value" label="Value" rows={form.type === "object" ? 4 : undefined} value={form.value} change={(value) => change({ value })} error={messageAt(form.problems, "/value")} hint="A config is served as soon as it is created." />
+      ) : (
+        <>
+          {form.type !== "boolean" && <VariantRows form={form} change={change} />}
+          <div class="field-pair">
+            <Select id="flag-off" label="Off variant, while targeting is off" value={form.off} options={keys} change={(i) => change({ off: Number(i) })} />
+            <Select id="flag-on" label="Default, while targeting is on" value={form.on} options={keys} change={(i) => change({ on: Number(i) })} />
+          </div>
+        </>
+      )}
+    </>
+  );
+}
+
+/** defaultOwner returns an owner that keeps the flag within the scope of the caller's token. */
+function defaultOwner(): string | undefined {
+  const { token, actor } = self.value ?? {};
+  const terms = [...(token?.scope ?? []), ...(token?.scopedRoles ?? []).flatMap((r) => r.scope ?? [])];
+  return terms.find((term) => term.startsWith("owner:"))?.slice("owner:".length) ?? actor?.id;
+}
+
+async function create(env: string, flag: FlagJson) {
+  try {
+    const { state, receipt } = await writeOrPropose(env, `New ${flag.kind ?? "flag"} ${flag.key}`, (write) => api.write("FlagService/Put", { environment: env, flag, write: { ...write, expectedRevision: "0" } }));
+    cacheFlag(env, state);
+    return receipt;
+  } catch (e) {
+    throw e instanceof ApiError && e.code === "EXISTS" ? new Error(`Flag ${flag.key} already exists in ${env}.`) : e;
+  }
+}
+
+/** findProblems validates the form before anything is written, so that a mistake does not leave the flag in only some environments. */
+async function findProblems(form: Form, envs: string[]): Promise<ProblemJson[]> {
+  const { flag, problems } = parseForm(form);
+  const taken = envs.filter((env) => flags.value.get(env)?.has(flag.key ?? ""));
+  if (taken.length > 0) {
+    problems.push({ field: "/key", message: `Flag ${flag.key} already exists in ${taken.join(", ")}. Choose another key, or deselect ${taken.length === 1 ? "that environment" : "those environments"}.` });
+  }
+  return problems.length > 0 ? problems : validateFlag(envs[0] ?? "", flag);
+}
+
+/** newFlag opens the dialog. Afterwards it shows the flag, in the environment current if it was created there. */
+export function newFlag(current: string): void {
+  const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: whyNotAllowed("flag.put", env) }));
+  const available = () => options().filter((o) => !o.unavailable).map((o) => o.env);
+  const form = signal<Form>({ details: { owner: defaultOwner() }, config: false, type: "boolean", value: "", ...initialVariants("boolean"), envs: available(), problems: [] });
+  const outcomes: Signal<Outcomes> = signal(new Map());
+  const change: Change = (fields) => (form.value = { ...form.value, problems: [], ...fields });
+  const started = () => [...outcomes.value.values()].some(succeeded);
+  openDialog({
+    title: "New flag",
+    text: "A flag starts with targeting off and serves its off variant.",
+    wide: true,
+    more: () => (
+      <>
+        {/* A retry must create the same flag as in the environments that succeeded. */}
+        <fieldset class="flag-form" disabled={started()}>
+          <Definition form={form.value} change={change} />
+          <DetailFields flag={form.value.details} problems={form.value.problems} change={(fields) => change({ details: { ...form.value.details, ...fields } })} />
+        </fieldset>
+        <EnvironmentChoice options={options()} selected={form.value.envs} change={(envs) => change({ envs })} outcomes={outcomes.value} done="Created" />
+      </>
+    ),
+    get action() {
+      return [...outcomes.value.values()].some((o) => o.error) ? "Retry" : "Create";
+    },
+    act: async () => {
+      const sent = form.value;
+      const envs = available().filter((env) => sent.envs.includes(env));
+      if (!started()) {
+        if (envs.length === 0) {
+          throw new Error("Select at least one environment.");
+        }
+        const problems = await findProblems(sent, envs);
+        if (problems.length > 0) {
+          change({ problems });
+          throw new ApiError("", "", problems);
+        }
+      }
+      const { flag } = parseForm(sent);
+      await writeInEach(envs, outcomes, (env) => create(env, flag));
+      await loadReviews().catch(() => undefined); // the next poll loads them again and reports a failure
+      const created = [...outcomes.value].filter(([, o]) => succeeded(o) && !o.changeId).map(([env]) => env);
+      navigate(screen({ env: created.includes(current) ? current : (created[0] ?? envs[0]), flag: flag.key }));
+      toast.value = { text: summarizeOutcomes(`Created ${flag.key}`, outcomes.value) };
+    },
+  });
+}

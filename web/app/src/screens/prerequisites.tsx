@@ -1,0 +1,122 @@
+// The prerequisites of a flag, and the flags that depend on it.
+import { signal } from "@preact/signals";
+import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
+import type { PrerequisiteJson } from "../api/hoist/v1/flag_pb";
+import { screen } from "../address";
+import type { FlagEditor } from "../flag-editor";
+import { dependentsOf, orAbsent } from "../flag-edits";
+import { ActionButton } from "../parts/act";
+import { Fact, Icon, ServedLabel } from "../parts/basics";
+import { openDialog } from "../parts/dialog";
+import { ErrorMessage } from "../parts/fields";
+import { messageAt } from "../problems";
+import { flags, summarizeIn } from "../store";
+import { Suggestions } from "./clause-editor";
+import { unmetReason } from "./try";
+
+const flagsIn = (env: string) => [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []);
+
+function addPrerequisite({ env, flag, change }: FlagEditor): void {
+  const typed = signal("");
+  const all = flagsIn(env);
+  const cyclic = new Set([flag.key, ...dependentsOf(flag.key ?? "", all)]);
+  const candidates = all.filter((f) => !f.archived && f.kind !== "config" && !cyclic.has(f.key) && !flag.prerequisites?.some((p) => p.flag === f.key));
+  openDialog({
+    title: `Add a prerequisite to ${flag.key}`,
+    text: `Unless the other flag is on and serves a required variant, ${flag.key} serves its off variant.`,
+    more: () => (
+      <div class="field">
+        <label for="prerequisite">Flag key</label>
+        <input id="prerequisite" list="prerequisite-flags" autofocus required autocomplete="off" value={typed.value} onInput={(e) => (typed.value = e.currentTarget.value)} />
+        <Suggestions id="prerequisite-flags" items={candidates.filter((f) => f.key?.includes(typed.value.trim())).slice(0, 200).map((f) => ({ value: f.key ?? "", hint: f.name }))} />
+      </div>
+    ),
+    action: "Add",
+    act: () => {
+      const key = typed.value.trim();
+      const required = candidates.find((f) => f.key === key);
+      if (!required) {
+        const reason = cyclic.has(key) ? "it would create a cycle" : all.some((f) => f.key === key) ? "it is archived, a config or already a prerequisite" : `flag not found in ${env}`;
+        throw new Error(`Invalid prerequisite “${key}”: ${reason}.`);
+      }
+      const variant = required.variants?.find((v) => v.key !== required.off) ?? required.variants?.[0];
+      change({ prerequisites: [...(flag.prerequisites ?? []), { flag: key, variants: [variant?.key ?? ""] }] });
+      return Promise.resolve();
+    },
+  });
+}
+
+export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: ExplainStepJson[] }) {
+  const { env, state, flag, problems, readOnly, change } = editor;
+  const list = flag.prerequisites ?? [];
+  const row = (p: PrerequisiteJson, i: number) => {
+    const required = flags.value.get(env)?.get(p.flag ?? "");
+    const chosen = p.variants ?? [];
+    const step = steps.find((s) => s.kind === "prerequisite" && s.id === p.flag);
+    const choose = (variant: string, checked: boolean) => change({ prerequisites: list.map((old) => (old === p ? { ...p, variants: checked ? [...chosen, variant] : chosen.filter((v) => v !== variant) } : old)) });
+    return (
+      <li key={p.flag} class={step?.outcome === "no-match" ? "rule decides" : "rule"}>
+        <Icon name="link" />
+        <div class="body">
+          <fieldset class="inline" aria-label={`Required variants of ${p.flag}`} disabled={Boolean(readOnly)}>
+            <span>
+              <a href={screen({ flag: p.flag })}>{p.flag}</a> must serve
+            </span>
+            {[...new Set([...(required?.flag?.variants ?? []).map((v) => v.key ?? ""), ...chosen])].map((variant) => (
+              <label key={variant} class="check">
+                <input type="checkbox" checked={chosen.includes(variant)} onChange={(e) => choose(variant, e.currentTarget.checked)} />
+                {variant}
+              </label>
+            ))}
+          </fieldset>
+          {required && (
+            <div class="verdict">
+              Now: <ServedLabel gets={summarizeIn(env, required)} />
+            </div>
+          )}
+          {step?.outcome === "no-match" && <p class="verdict">Not met: {unmetReason(step)}</p>}
+          <ErrorMessage text={messageAt(problems, `/prerequisites/${i}`)} />
+        </div>
+        <div class="btns">
+          <ActionButton verb="flag.put" env={env} of={state.flag} class="btn quiet" label={`Remove the prerequisite ${p.flag}`} onClick={() => change({ prerequisites: orAbsent(list.filter((old) => old !== p)) })}>
+            Remove
+          </ActionButton>
+        </div>
+      </li>
+    );
+  };
+  return (
+    <section class="stack" aria-labelledby="prerequisites">
+      <div class="head">
+        <h3 id="prerequisites">Prerequisites</h3>
+        <span class="muted small long">{list.length > 0 ? "If one is not met, the off variant is served" : "None"}</span>
+        <div class="btns">
+          <ActionButton verb="flag.put" env={env} of={state.flag} class="btn quiet" onClick={() => addPrerequisite(editor)}>
+            <Icon name="plus" />
+            Add a prerequisite
+          </ActionButton>
+        </div>
+      </div>
+      {list.length > 0 && <ul class="rules">{list.map(row)}</ul>}
+    </section>
+  );
+}
+
+const maxDependents = 20;
+
+export function Dependents({ env, flag }: { env: string; flag: string }) {
+  const keys = dependentsOf(flag, flagsIn(env));
+  return keys.length === 0 ? null : (
+    <section class="stack" aria-labelledby="dependents">
+      <h2 id="dependents">Dependent flags</h2>
+      <ul class="facts">
+        {keys.slice(0, maxDependents).map((key) => (
+          <Fact key={key} icon="link">
+            <a href={screen({ flag: key })}>{key}</a>
+          </Fact>
+        ))}
+        {keys.length > maxDependents && <li>and {keys.length - maxDependents} more</li>}
+      </ul>
+    </section>
+  );
+}

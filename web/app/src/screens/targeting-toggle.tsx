@@ -1,0 +1,94 @@
+// The switch that turns targeting on and off, and its confirmation.
+import { api, ApiError } from "../api";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { isProtected, writeOrPropose } from "../approval";
+import { draftOf, keepDraft } from "../draft";
+import type { FlagEditor } from "../flag-editor";
+import { dependentsOf } from "../flag-edits";
+import { Icon } from "../parts/basics";
+import { openDialog, toast } from "../parts/dialog";
+import { whyNotAllowed } from "../permissions";
+import { cacheFlag, flags, refresh } from "../store";
+import { Impact, useImpact } from "./impact";
+import { describeServe } from "./rules";
+import { receiptToast } from "./schedules";
+
+const maxNamed = 20;
+
+/** Consequences shows the impact preview, the dependent flags, and what the switch does not include. */
+function Consequences({ env, flag }: { env: string; flag: FlagJson }) {
+  const key = flag.key ?? "";
+  const impact = useImpact(env, { flag }, true);
+  const dependents = dependentsOf(key, [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []));
+  return (
+    <>
+      {flag.enabled && <p>{describeServe(flag.default, flag.rules?.length ? "Users who match no rule" : "All users")}</p>}
+      {impact && <Impact flag={flag} answer={impact} />}
+      {dependents.length > 0 && (
+        <p class={flag.enabled ? "note" : "note harm"}>
+          <Icon name="link" />
+          <span>
+            <b>{dependents.length === 1 ? "1 flag depends" : `${dependents.length} flags depend`} on this flag:</b> {dependents.slice(0, maxNamed).join(", ")}
+            {dependents.length > maxNamed && ` and ${dependents.length - maxNamed} more`}. {!flag.enabled && "A flag whose prerequisite is off serves its own off variant. "}The preview does not count those changes.
+          </span>
+        </p>
+      )}
+      {draftOf(env, key) && <p class="small muted">Your unsaved changes are not included. They stay in the draft.</p>}
+    </>
+  );
+}
+
+function confirmToggle({ env, state: opened }: FlagEditor): void {
+  const { key = "", enabled: was, off } = opened.flag ?? {};
+  const [enabled, word] = [!was, was ? "off" : "on"];
+  const shown = () => flags.value.get(env)?.get(key) ?? opened; // the dialog follows concurrent saves
+  openDialog({
+    title: `Turn targeting ${word} for ${key}?`,
+    text: `${enabled ? `The rules apply in ${env}.` : `All users in ${env} get ${off || "the default in your code"}. The rules are kept.`}${isProtected(env) ? " This needs approval." : ""}`,
+    field: { label: "Reason" },
+    more: () => <Consequences env={env} flag={{ ...shown().flag, enabled }} />,
+    action: isProtected(env) ? "Propose" : `Turn ${word}`,
+    act: async (comment) => {
+      const expectedRevision = shown().revision;
+      const send = writeOrPropose(env, `${key}: turn targeting ${word}`, (write) => api.write("FlagService/SetEnabled", { environment: env, key, enabled, write: { ...write, expectedRevision, comment } }));
+      const { state, receipt } = await send.catch(async (e: unknown) => {
+        if (e instanceof ApiError && e.code === "CONFLICT") {
+          await refresh(env, key);
+        }
+        throw shown().revision === expectedRevision ? e : new Error("Another user has just changed this flag. Check the preview, then confirm again.");
+      });
+      const draft = draftOf(env, key);
+      if (draft && state && !receipt?.changeId && draft.base.revision === expectedRevision) {
+        keepDraft(env, key, { ...draft, flag: { ...draft.flag, enabled: state.flag?.enabled }, base: state });
+      }
+      cacheFlag(env, state);
+      toast.value = receiptToast(receipt, `Targeting of ${key} is ${word} in ${env}.`);
+    },
+  });
+}
+
+export function TargetingToggle({ editor }: { editor: FlagEditor }) {
+  const { env, state, flag, readOnly, change } = editor;
+  const { enabled = false, off, archived } = state.flag ?? {};
+  const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
+  const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : `Serves ${off || "the default in your code"} to everyone.`;
+  return (
+    <section class="toggle" aria-labelledby="targeting">
+      <button class="switch" type="button" role="switch" aria-label="Targeting" aria-checked={enabled} aria-disabled={Boolean(denied)} title={denied} onClick={() => (denied ? (toast.value = { text: denied }) : confirmToggle(editor))} />
+      <div>
+        <h2 id="targeting">Targeting is {enabled ? "on" : "off"}</h2>
+        <p>{status}</p>
+      </div>
+      <label class="inline small muted">
+        Off variant
+        <select disabled={Boolean(readOnly)} value={flag.off ?? ""} onChange={(e) => change({ off: e.currentTarget.value || undefined })}>
+          {flag.variants?.map((v) => (
+            <option key={v.key}>{v.key}</option>
+          ))}
+          <option value="">default in code</option>
+        </select>
+      </label>
+      <p class="small muted">In an emergency, use Kill: it serves the off variant at once, without approval, and also stops rollouts and schedules.</p>
+    </section>
+  );
+}

@@ -1,0 +1,27 @@
+// The Targeting tab, in the order of evaluation: the toggle, prerequisites, individual targets, rules and the default.
+import type { ExplainStepJson } from "../api/hoist/v1/evaluation_pb";
+import type { FlagEditor } from "../flag-editor";
+import { Prerequisites } from "./prerequisites";
+import { Rules } from "./rule-list";
+import { TargetingToggle } from "./targeting-toggle";
+import { Targets } from "./targets";
+
+/** Targeting marks the steps of an explained evaluation. Enter in any of its fields calls save. */
+export function Targeting({ editor, steps, save }: { editor: FlagEditor; steps: ExplainStepJson[]; save: () => void }) {
+  return (
+    <form
+      class="targeting"
+      aria-label="Targeting rules"
+      onSubmit={(e) => {
+        e.preventDefault();
+        save();
+      }}
+    >
+      <TargetingToggle editor={editor} />
+      <Prerequisites editor={editor} steps={steps} />
+      <Targets editor={editor} steps={steps} />
+      <Rules editor={editor} steps={steps} />
+      <button class="hide" tabIndex={-1} aria-hidden="true" />
+    </form>
+  );
+}

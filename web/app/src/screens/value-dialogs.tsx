@@ -1,0 +1,121 @@
+// The dialogs that edit a variant, a config's value and a schema. The server validates each edit in a dry run before it enters the draft.
+import { signal } from "@preact/signals";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { FlagJson, VariantJson } from "../api/hoist/v1/flag_pb";
+import { type FlagEditor, validateFlag } from "../flag-editor";
+import { renameVariant } from "../flag-edits";
+import { errorText, openDialog } from "../parts/dialog";
+import { TextField } from "../parts/fields";
+import { describeProblem, fieldPath, problemsAt } from "../problems";
+import { valueText } from "../served";
+import { checkKey, parseValue } from "../values";
+
+export const formatValue = (value: unknown): string => (value === undefined ? "" : typeof value === "object" ? JSON.stringify(value, null, 2) : valueText(value));
+
+/** valueProblems validates only the values and the schema, because other parts of the draft may be incomplete. */
+function valueProblems({ env, state }: FlagEditor, { key, kind, type, owner, schema, value, variants }: FlagJson): Promise<ProblemJson[]> {
+  const values = kind === "config" ? { value } : { variants, default: { variant: variants?.[0]?.key } };
+  return validateFlag(env, { key, kind, type, owner: state.flag?.owner ?? owner, schema, ...values });
+}
+
+/** textInput holds the text and the error of a dialog's field. */
+function textInput(initial: string) {
+  const [text, error] = [signal(initial), signal("")];
+  return {
+    props: () => ({ value: text.value, error: error.value, change: (typed: string) => ([text.value, error.value] = [typed, ""]) }),
+    /** read returns the result of parse. If parse throws, the error is shown at the field and the dialog stays open. */
+    read: async <T,>(parse: (text: string) => T | Promise<T>): Promise<T> => {
+      try {
+        return await parse(text.value);
+      } catch (cause) {
+        error.value = errorText(cause);
+        throw new Error("", { cause });
+      }
+    },
+  };
+}
+
+function rejectAny(messages: (string | undefined)[]): void {
+  if (messages.length > 0) {
+    throw new Error(messages.join("; "));
+  }
+}
+
+/** editValue opens the dialog for a config's value or a variant. For a flag without a given variant, it adds a variant. */
+export function editValue(editor: FlagEditor, variant?: VariantJson): void {
+  const { flag } = editor;
+  const config = flag.kind === "config";
+  const variants = flag.variants ?? [];
+  const index = variant ? variants.indexOf(variant) : variants.length;
+  const before = config ? flag.value : variant?.value;
+  const escaped = typeof before === "string" && before.includes("\r"); // browsers drop carriage returns from text fields
+  const initial = escaped ? JSON.stringify(before) : formatValue(before);
+  const [keyInput, valueInput] = [textInput(variant?.key ?? ""), textInput(initial)];
+  const rows = flag.type === "object" || initial.includes("\n") ? 16 : undefined; // a single-line input would drop line breaks
+  const parseKey = (text: string) => {
+    const key = text.trim();
+    checkKey(key);
+    if (variants.some((v) => v !== variant && v.key === key)) {
+      throw new Error(`Variant ${key} already exists in ${flag.key}. Choose another key.`);
+    }
+    return key;
+  };
+  const withVariant = (key: string, value: VariantJson["value"]): FlagJson =>
+    variant ? renameVariant({ ...flag, variants: variants.map((v) => (v === variant ? { ...v, value } : v)) }, variant.key ?? "", key) : { ...flag, variants: [...variants, { key, value }] };
+  openDialog({
+    title: config ? `Value of ${flag.key}` : variant ? `Variant ${variant.key}` : `New variant of ${flag.key}`,
+    text: config ? "You can preview the affected users before you save." : variant ? "A new key also applies to the rules, the default and the off variant. Users keep their values." : "The variant is not served until a rule or a split uses it.",
+    wide: rows !== undefined,
+    more: () => (
+      <div class="stack code-field">
+        {!config && <TextField id="variant-key" label="Key" focus spellcheck={false} {...keyInput.props()} />}
+        <TextField id="flag-value" label={escaped ? "Value, as a JSON string" : "Value"} rows={rows} focus={config} spellcheck={false} {...valueInput.props()} />
+        {flag.schema && (
+          <details>
+            <summary>Schema</summary>
+            <pre class="folded" tabIndex={0} role="region" aria-label="Schema">
+              {formatValue(flag.schema)}
+            </pre>
+          </details>
+        )}
+      </div>
+    ),
+    action: "Done",
+    act: async () => {
+      const key = config ? "" : await keyInput.read(parseKey);
+      const next = await valueInput.read(async (text) => {
+        const value = (variant || config) && text === initial ? before : parseValue(escaped ? "object" : flag.type, text);
+        const edited = config ? { ...flag, value } : withVariant(key, value);
+        rejectAny(problemsAt(await valueProblems(editor, edited), config ? "/value" : `/variants/${index}`).map((p) => p.message));
+        return edited;
+      });
+      editor.change(next);
+    },
+  });
+}
+
+export function editSchema(editor: FlagEditor): void {
+  const { flag } = editor;
+  const input = textInput(formatValue(flag.schema));
+  const example = '{"type": "object", "required": ["columns"]}';
+  openDialog({
+    title: `Schema of ${flag.key}`,
+    text: "A JSON Schema that every value must match. Leave it empty to remove the schema.",
+    wide: true,
+    more: () => (
+      <div class="code-field">
+        <TextField id="flag-schema" label="JSON Schema" rows={16} focus spellcheck={false} placeholder={example} {...input.props()} />
+      </div>
+    ),
+    action: "Done",
+    act: async () => {
+      const schema = await input.read(async (text) => {
+        const parsed = text.trim() ? parseValue("object", text, example) : undefined;
+        const problems = await valueProblems(editor, { ...flag, schema: parsed });
+        rejectAny(problems.map((p) => (fieldPath(p).startsWith("/schema") ? describeProblem(p) : p.message)));
+        return parsed;
+      });
+      editor.change({ schema });
+    },
+  });
+}

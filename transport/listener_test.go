@@ -176,7 +176,7 @@ func TestListener_ClassifiesEveryProcedure(t *testing.T) {
 	_, server := apitest.Serve(t, n)
 	names := []string{"List", "ListMetrics", "ListMetricSources", "Get", "GetBudget", "History", "Stale", "Diff", "Export", "Status", "Members", "Compare", "Drift", "Verify",
 		"Evaluate", "EvaluateAll", "Explain", "Preview", "Watch", "Follow", "Self", "Record", "ListClients", "Wait",
-		"EvaluateAt", "Changes", "DiffRevert", "Health"}
+		"EvaluateAt", "Changes", "DiffRevert", "Health", "Plan"}
 	count := 0
 	for pattern, verb := range server.Verbs() {
 		if strings.HasPrefix(pattern, "/hoist.v1.") {

@@ -248,6 +248,20 @@ func (s experimentService) DeleteMetric(ctx context.Context, r *hoistv1.DeleteMe
 	return &hoistv1.MetricReceipt{Receipt: receipt}, err
 }
 
+// planner is the optional part of a Judge that computes sample sizes.
+type planner interface {
+	Plan(context.Context, *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error)
+}
+
+// Plan computes the sample size of an experiment.
+func (s experimentService) Plan(ctx context.Context, r *hoistv1.PlanExperimentRequest) (*hoistv1.PlanExperimentResponse, error) {
+	p, ok := s.analyzer.(planner)
+	if !ok {
+		return nil, &model.Error{Kind: model.KindIllegal, Op: "plan experiment", Detail: "this server does not analyze experiments; use hoist experiment plan"}
+	}
+	return p.Plan(ctx, r)
+}
+
 // ListMetrics returns the metrics of an environment, sorted by key.
 func (s experimentService) ListMetrics(ctx context.Context, r *hoistv1.ListMetricsRequest) (*hoistv1.ListMetricsResponse, error) {
 	state, env, err := s.readEnvironment(ctx, r.GetEnvironment(), r.GetRead())

@@ -40,7 +40,7 @@ func (s FlagService) List(ctx context.Context, r *hoistv1.ListFlagsRequest) (*ho
 			if err := budget.reserve(shownSize, record.Record); err != nil {
 				return nil, err
 			}
-			out.Flags = append(out.Flags, wire.EncodeFlagState(record, flag, exposures, now))
+			out.Flags = append(out.Flags, encodeFlagState(env, record, flag, exposures, now))
 		}
 	}
 	return out, nil
@@ -92,8 +92,20 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 		return nil, keyNotFound("get flag", r.GetKey(), env)
 	}
 	return &hoistv1.GetFlagResponse{
-		State: wire.EncodeFlagState(record, record.Flag(), env.Overrides(record.Key), leaderTime(state)), Position: s.position(state),
+		State: encodeFlagState(env, record, record.Flag(), env.Overrides(record.Key), leaderTime(state)), Position: s.position(state),
 	}, nil
+}
+
+// encodeFlagState encodes a flag together with the author of its definition.
+func encodeFlagState(env *fsm.Environment, record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override, now time.Time) *hoistv1.FlagState {
+	state := wire.EncodeFlagState(record, flag, overrides, now)
+	for _, version := range env.History(model.ObjectFlag, record.Key) {
+		if version.Revision == record.Revision {
+			state.UpdatedBy = wire.EncodeActor(version.Actor)
+			break
+		}
+	}
+	return state
 }
 
 // leaderTime returns the cluster's time, which determines whether a temporary flag has expired.
@@ -195,7 +207,7 @@ func (s FlagService) change(ctx context.Context, r itemWrite, key string, comman
 		return out, nil
 	}
 	if record, exposures, whole := env.At(model.ObjectFlag, key, receipt.GetRevision()); whole {
-		out.State = wire.EncodeFlagState(record, state.Decode(record), exposures, leaderTime(state))
+		out.State = encodeFlagState(env, record, state.Decode(record), exposures, leaderTime(state))
 	}
 	return out, nil
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -63,6 +64,57 @@ func (s FlagService) writeBulk(ctx context.Context, r selection, killed bool, co
 		out.Keys = nil // they were selected from the current state, not from that of the first attempt
 	}
 	return out, nil
+}
+
+// EditTags adds tags to and removes tags from several flags atomically. It fails with a conflict if one of them changes meanwhile.
+func (s FlagService) EditTags(ctx context.Context, r *hoistv1.EditTagsRequest) (*hoistv1.FlagReceipt, error) {
+	isRemoved := func(tag string) bool { return slices.Contains(r.GetRemove(), tag) }
+	switch {
+	case len(r.GetKeys()) == 0:
+		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "keys", Detail: "at least one flag is required"}
+	case len(r.GetAdd())+len(r.GetRemove()) == 0 || len(r.GetAdd())+len(r.GetRemove()) > maxEditedTags:
+		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "add", Detail: fmt.Sprintf("expected 1 to %d tags in add and remove", maxEditedTags)}
+	case slices.ContainsFunc(r.GetAdd(), isRemoved):
+		return nil, &model.Error{Kind: model.KindMalformed, Op: "read", Target: "remove", Detail: "a tag cannot be both added and removed"}
+	}
+	req, err := s.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	scope, keys := req.who.Scope(r.GetEnvironment()), slices.Compact(slices.Sorted(slices.Values(r.GetKeys())))
+	receipt, err := s.write(ctx, req, computed(func(state *fsm.State) (fsm.Command, error) {
+		env, err := source.FindEnvironment(state, scope)
+		if err != nil {
+			return nil, err
+		}
+		batch := fsm.Batch{Scope: scope, Since: state.Index()}
+		for _, key := range keys {
+			record, ok := env.Flag(key)
+			if !ok {
+				return nil, keyNotFound("edit flag", key, env)
+			}
+			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: scope, Flag: withEditedTags(record.Flag(), r)})
+		}
+		return batch, nil
+	}))
+	if err != nil {
+		return nil, err
+	}
+	return &hoistv1.FlagReceipt{Keys: keys, Receipt: receipt}, nil
+}
+
+// maxEditedTags bounds the work of EditTags per flag.
+const maxEditedTags = 100
+
+// withEditedTags applies the request to flag and returns it.
+func withEditedTags(flag *evaluator.Flag, r *hoistv1.EditTagsRequest) *evaluator.Flag {
+	flag.Tags = slices.DeleteFunc(flag.Tags, func(tag string) bool { return slices.Contains(r.GetRemove(), tag) })
+	for _, tag := range r.GetAdd() {
+		if !slices.Contains(flag.Tags, tag) {
+			flag.Tags = append(flag.Tags, tag)
+		}
+	}
+	return flag
 }
 
 // selectKeys returns the keys of all flags, or of those with the request's tag. It omits archived flags, configs without a rollout, and flags

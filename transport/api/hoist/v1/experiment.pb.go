@@ -2006,6 +2006,249 @@ func (x *WatchExperimentRequest) GetKey() string {
 	return ""
 }
 
+// PlanExperimentRequest describes a rate, or with mean a mean or count. It sets either change or days.
+type PlanExperimentRequest struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	// The percentage of users who have the event today. With mean, it is used only together with cap.
+	Rate float64 `protobuf:"fixed64,2,opt,name=rate,proto3" json:"rate,omitempty"`
+	// The current value per user and its standard deviation, including users without the event.
+	Mean   float64 `protobuf:"fixed64,3,opt,name=mean,proto3" json:"mean,omitempty"`
+	Stddev float64 `protobuf:"fixed64,4,opt,name=stddev,proto3" json:"stddev,omitempty"`
+	// The metric's cap; 0: none.
+	Cap float64 `protobuf:"fixed64,5,opt,name=cap,proto3" json:"cap,omitempty"`
+	// The correlation of the covariate with the metric; 0: no covariate.
+	Correlation float64 `protobuf:"fixed64,6,opt,name=correlation,proto3" json:"correlation,omitempty"`
+	// The minimum detectable effect, in percent of the rate or mean.
+	Change float64 `protobuf:"fixed64,7,opt,name=change,proto3" json:"change,omitempty"`
+	// The duration, for which the minimum detectable effect is computed. Requires users_per_day.
+	Days float64 `protobuf:"fixed64,8,opt,name=days,proto3" json:"days,omitempty"`
+	// New users per day in all variants together. 0 assumes that all users arrive at once.
+	UsersPerDay float64 `protobuf:"fixed64,9,opt,name=users_per_day,json=usersPerDay,proto3" json:"users_per_day,omitempty"`
+	// The number of variants in addition to the control, from 1 to 9.
+	Treatments    int32 `protobuf:"varint,10,opt,name=treatments,proto3" json:"treatments,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanExperimentRequest) Reset() {
+	*x = PlanExperimentRequest{}
+	mi := &file_hoist_v1_experiment_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanExperimentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanExperimentRequest) ProtoMessage() {}
+
+func (x *PlanExperimentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_experiment_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanExperimentRequest.ProtoReflect.Descriptor instead.
+func (*PlanExperimentRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *PlanExperimentRequest) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+func (x *PlanExperimentRequest) GetRate() float64 {
+	if x != nil {
+		return x.Rate
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetMean() float64 {
+	if x != nil {
+		return x.Mean
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetStddev() float64 {
+	if x != nil {
+		return x.Stddev
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetCap() float64 {
+	if x != nil {
+		return x.Cap
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetCorrelation() float64 {
+	if x != nil {
+		return x.Correlation
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetChange() float64 {
+	if x != nil {
+		return x.Change
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetDays() float64 {
+	if x != nil {
+		return x.Days
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetUsersPerDay() float64 {
+	if x != nil {
+		return x.UsersPerDay
+	}
+	return 0
+}
+
+func (x *PlanExperimentRequest) GetTreatments() int32 {
+	if x != nil {
+		return x.Treatments
+	}
+	return 0
+}
+
+type PlanExperimentResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// For an experiment without planned_users.
+	Sequential *ExperimentSize `protobuf:"bytes,1,opt,name=sequential,proto3" json:"sequential,omitempty"`
+	// For an experiment whose planned_users is this size.
+	Tuned *ExperimentSize `protobuf:"bytes,2,opt,name=tuned,proto3" json:"tuned,omitempty"`
+	// For an experiment that also sets planned_end.
+	PlannedEnd    *ExperimentSize `protobuf:"bytes,3,opt,name=planned_end,json=plannedEnd,proto3" json:"planned_end,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanExperimentResponse) Reset() {
+	*x = PlanExperimentResponse{}
+	mi := &file_hoist_v1_experiment_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanExperimentResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanExperimentResponse) ProtoMessage() {}
+
+func (x *PlanExperimentResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_experiment_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanExperimentResponse.ProtoReflect.Descriptor instead.
+func (*PlanExperimentResponse) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *PlanExperimentResponse) GetSequential() *ExperimentSize {
+	if x != nil {
+		return x.Sequential
+	}
+	return nil
+}
+
+func (x *PlanExperimentResponse) GetTuned() *ExperimentSize {
+	if x != nil {
+		return x.Tuned
+	}
+	return nil
+}
+
+func (x *PlanExperimentResponse) GetPlannedEnd() *ExperimentSize {
+	if x != nil {
+		return x.PlannedEnd
+	}
+	return nil
+}
+
+// ExperimentSize is a sample size and the effect that it detects.
+type ExperimentSize struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The users of all variants together.
+	Users uint32 `protobuf:"varint,1,opt,name=users,proto3" json:"users,omitempty"`
+	// The minimum detectable effect, in percent of the rate or mean.
+	Change        float64 `protobuf:"fixed64,2,opt,name=change,proto3" json:"change,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ExperimentSize) Reset() {
+	*x = ExperimentSize{}
+	mi := &file_hoist_v1_experiment_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ExperimentSize) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ExperimentSize) ProtoMessage() {}
+
+func (x *ExperimentSize) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_experiment_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ExperimentSize.ProtoReflect.Descriptor instead.
+func (*ExperimentSize) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *ExperimentSize) GetUsers() uint32 {
+	if x != nil {
+		return x.Users
+	}
+	return 0
+}
+
+func (x *ExperimentSize) GetChange() float64 {
+	if x != nil {
+		return x.Change
+	}
+	return 0
+}
+
 type PutMetricRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -2017,7 +2260,7 @@ type PutMetricRequest struct {
 
 func (x *PutMetricRequest) Reset() {
 	*x = PutMetricRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[23]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2272,7 @@ func (x *PutMetricRequest) String() string {
 func (*PutMetricRequest) ProtoMessage() {}
 
 func (x *PutMetricRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[23]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2285,7 @@ func (x *PutMetricRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutMetricRequest.ProtoReflect.Descriptor instead.
 func (*PutMetricRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *PutMetricRequest) GetEnvironment() string {
@@ -2076,7 +2319,7 @@ type MetricReceipt struct {
 
 func (x *MetricReceipt) Reset() {
 	*x = MetricReceipt{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[24]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2088,7 +2331,7 @@ func (x *MetricReceipt) String() string {
 func (*MetricReceipt) ProtoMessage() {}
 
 func (x *MetricReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[24]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2101,7 +2344,7 @@ func (x *MetricReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricReceipt.ProtoReflect.Descriptor instead.
 func (*MetricReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MetricReceipt) GetMetric() *Metric {
@@ -2128,7 +2371,7 @@ type ListMetricsRequest struct {
 
 func (x *ListMetricsRequest) Reset() {
 	*x = ListMetricsRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[25]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2140,7 +2383,7 @@ func (x *ListMetricsRequest) String() string {
 func (*ListMetricsRequest) ProtoMessage() {}
 
 func (x *ListMetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[25]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2153,7 +2396,7 @@ func (x *ListMetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricsRequest.ProtoReflect.Descriptor instead.
 func (*ListMetricsRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListMetricsRequest) GetEnvironment() string {
@@ -2180,7 +2423,7 @@ type ListMetricsResponse struct {
 
 func (x *ListMetricsResponse) Reset() {
 	*x = ListMetricsResponse{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[26]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2192,7 +2435,7 @@ func (x *ListMetricsResponse) String() string {
 func (*ListMetricsResponse) ProtoMessage() {}
 
 func (x *ListMetricsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[26]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2205,7 +2448,7 @@ func (x *ListMetricsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListMetricsResponse.ProtoReflect.Descriptor instead.
 func (*ListMetricsResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListMetricsResponse) GetMetrics() []*Metric {
@@ -2233,7 +2476,7 @@ type DeleteMetricRequest struct {
 
 func (x *DeleteMetricRequest) Reset() {
 	*x = DeleteMetricRequest{}
-	mi := &file_hoist_v1_experiment_proto_msgTypes[27]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2245,7 +2488,7 @@ func (x *DeleteMetricRequest) String() string {
 func (*DeleteMetricRequest) ProtoMessage() {}
 
 func (x *DeleteMetricRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_experiment_proto_msgTypes[27]
+	mi := &file_hoist_v1_experiment_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2258,7 +2501,7 @@ func (x *DeleteMetricRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteMetricRequest.ProtoReflect.Descriptor instead.
 func (*DeleteMetricRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_experiment_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DeleteMetricRequest) GetEnvironment() string {
@@ -2468,7 +2711,31 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"L\n" +
 	"\x16WatchExperimentRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
-	"\x03key\x18\x02 \x01(\tR\x03key\"\x8c\x01\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\"\x9d\x02\n" +
+	"\x15PlanExperimentRequest\x12 \n" +
+	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
+	"\x04rate\x18\x02 \x01(\x01R\x04rate\x12\x12\n" +
+	"\x04mean\x18\x03 \x01(\x01R\x04mean\x12\x16\n" +
+	"\x06stddev\x18\x04 \x01(\x01R\x06stddev\x12\x10\n" +
+	"\x03cap\x18\x05 \x01(\x01R\x03cap\x12 \n" +
+	"\vcorrelation\x18\x06 \x01(\x01R\vcorrelation\x12\x16\n" +
+	"\x06change\x18\a \x01(\x01R\x06change\x12\x12\n" +
+	"\x04days\x18\b \x01(\x01R\x04days\x12\"\n" +
+	"\rusers_per_day\x18\t \x01(\x01R\vusersPerDay\x12\x1e\n" +
+	"\n" +
+	"treatments\x18\n" +
+	" \x01(\x05R\n" +
+	"treatments\"\xbd\x01\n" +
+	"\x16PlanExperimentResponse\x128\n" +
+	"\n" +
+	"sequential\x18\x01 \x01(\v2\x18.hoist.v1.ExperimentSizeR\n" +
+	"sequential\x12.\n" +
+	"\x05tuned\x18\x02 \x01(\v2\x18.hoist.v1.ExperimentSizeR\x05tuned\x129\n" +
+	"\vplanned_end\x18\x03 \x01(\v2\x18.hoist.v1.ExperimentSizeR\n" +
+	"plannedEnd\">\n" +
+	"\x0eExperimentSize\x12\x14\n" +
+	"\x05users\x18\x01 \x01(\rR\x05users\x12\x16\n" +
+	"\x06change\x18\x02 \x01(\x01R\x06change\"\x8c\x01\n" +
 	"\x10PutMetricRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12(\n" +
 	"\x06metric\x18\x02 \x01(\v2\x10.hoist.v1.MetricR\x06metric\x12,\n" +
@@ -2485,14 +2752,15 @@ const file_hoist_v1_experiment_proto_rawDesc = "" +
 	"\x13DeleteMetricRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xa0\x05\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xeb\x05\n" +
 	"\x11ExperimentService\x12B\n" +
 	"\x03Put\x12\x1e.hoist.v1.PutExperimentRequest\x1a\x1b.hoist.v1.ExperimentReceipt\x12F\n" +
 	"\x03Get\x12\x1e.hoist.v1.GetExperimentRequest\x1a\x1f.hoist.v1.GetExperimentResponse\x12K\n" +
 	"\x04List\x12 .hoist.v1.ListExperimentsRequest\x1a!.hoist.v1.ListExperimentsResponse\x12D\n" +
 	"\x04Move\x12\x1f.hoist.v1.MoveExperimentRequest\x1a\x1b.hoist.v1.ExperimentReceipt\x12H\n" +
 	"\x06Delete\x12!.hoist.v1.DeleteExperimentRequest\x1a\x1b.hoist.v1.ExperimentReceipt\x12L\n" +
-	"\x05Watch\x12 .hoist.v1.WatchExperimentRequest\x1a\x1f.hoist.v1.GetExperimentResponse0\x01\x12@\n" +
+	"\x05Watch\x12 .hoist.v1.WatchExperimentRequest\x1a\x1f.hoist.v1.GetExperimentResponse0\x01\x12I\n" +
+	"\x04Plan\x12\x1f.hoist.v1.PlanExperimentRequest\x1a .hoist.v1.PlanExperimentResponse\x12@\n" +
 	"\tPutMetric\x12\x1a.hoist.v1.PutMetricRequest\x1a\x17.hoist.v1.MetricReceipt\x12J\n" +
 	"\vListMetrics\x12\x1c.hoist.v1.ListMetricsRequest\x1a\x1d.hoist.v1.ListMetricsResponse\x12F\n" +
 	"\fDeleteMetric\x12\x1d.hoist.v1.DeleteMetricRequest\x1a\x17.hoist.v1.MetricReceiptB<Z:github.com/hoistflags/hoist/transport/api/hoist/v1;hoistv1b\x06proto3"
@@ -2509,7 +2777,7 @@ func file_hoist_v1_experiment_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_experiment_proto_rawDescData
 }
 
-var file_hoist_v1_experiment_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_hoist_v1_experiment_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_hoist_v1_experiment_proto_goTypes = []any{
 	(*Experiment)(nil),              // 0: hoist.v1.Experiment
 	(*ExperimentArm)(nil),           // 1: hoist.v1.ExperimentArm
@@ -2534,86 +2802,94 @@ var file_hoist_v1_experiment_proto_goTypes = []any{
 	(*MoveExperimentRequest)(nil),   // 20: hoist.v1.MoveExperimentRequest
 	(*DeleteExperimentRequest)(nil), // 21: hoist.v1.DeleteExperimentRequest
 	(*WatchExperimentRequest)(nil),  // 22: hoist.v1.WatchExperimentRequest
-	(*PutMetricRequest)(nil),        // 23: hoist.v1.PutMetricRequest
-	(*MetricReceipt)(nil),           // 24: hoist.v1.MetricReceipt
-	(*ListMetricsRequest)(nil),      // 25: hoist.v1.ListMetricsRequest
-	(*ListMetricsResponse)(nil),     // 26: hoist.v1.ListMetricsResponse
-	(*DeleteMetricRequest)(nil),     // 27: hoist.v1.DeleteMetricRequest
-	(*Actor)(nil),                   // 28: hoist.v1.Actor
-	(*timestamppb.Timestamp)(nil),   // 29: google.protobuf.Timestamp
-	(*WriteOptions)(nil),            // 30: hoist.v1.WriteOptions
-	(*Receipt)(nil),                 // 31: hoist.v1.Receipt
-	(*ReadOptions)(nil),             // 32: hoist.v1.ReadOptions
-	(*Position)(nil),                // 33: hoist.v1.Position
+	(*PlanExperimentRequest)(nil),   // 23: hoist.v1.PlanExperimentRequest
+	(*PlanExperimentResponse)(nil),  // 24: hoist.v1.PlanExperimentResponse
+	(*ExperimentSize)(nil),          // 25: hoist.v1.ExperimentSize
+	(*PutMetricRequest)(nil),        // 26: hoist.v1.PutMetricRequest
+	(*MetricReceipt)(nil),           // 27: hoist.v1.MetricReceipt
+	(*ListMetricsRequest)(nil),      // 28: hoist.v1.ListMetricsRequest
+	(*ListMetricsResponse)(nil),     // 29: hoist.v1.ListMetricsResponse
+	(*DeleteMetricRequest)(nil),     // 30: hoist.v1.DeleteMetricRequest
+	(*Actor)(nil),                   // 31: hoist.v1.Actor
+	(*timestamppb.Timestamp)(nil),   // 32: google.protobuf.Timestamp
+	(*WriteOptions)(nil),            // 33: hoist.v1.WriteOptions
+	(*Receipt)(nil),                 // 34: hoist.v1.Receipt
+	(*ReadOptions)(nil),             // 35: hoist.v1.ReadOptions
+	(*Position)(nil),                // 36: hoist.v1.Position
 }
 var file_hoist_v1_experiment_proto_depIdxs = []int32{
 	1,  // 0: hoist.v1.Experiment.arms:type_name -> hoist.v1.ExperimentArm
-	28, // 1: hoist.v1.Experiment.created_by:type_name -> hoist.v1.Actor
-	29, // 2: hoist.v1.Experiment.created_at:type_name -> google.protobuf.Timestamp
-	29, // 3: hoist.v1.Experiment.started_at:type_name -> google.protobuf.Timestamp
-	29, // 4: hoist.v1.Experiment.since:type_name -> google.protobuf.Timestamp
+	31, // 1: hoist.v1.Experiment.created_by:type_name -> hoist.v1.Actor
+	32, // 2: hoist.v1.Experiment.created_at:type_name -> google.protobuf.Timestamp
+	32, // 3: hoist.v1.Experiment.started_at:type_name -> google.protobuf.Timestamp
+	32, // 4: hoist.v1.Experiment.since:type_name -> google.protobuf.Timestamp
 	2,  // 5: hoist.v1.Experiment.results:type_name -> hoist.v1.ExperimentResults
 	6,  // 6: hoist.v1.ExperimentResults.split:type_name -> hoist.v1.ExperimentSplit
 	7,  // 7: hoist.v1.ExperimentResults.metrics:type_name -> hoist.v1.ExperimentMetric
 	3,  // 8: hoist.v1.ExperimentResults.intake:type_name -> hoist.v1.ExperimentIntake
-	29, // 9: hoist.v1.ExperimentResults.planned_end_at:type_name -> google.protobuf.Timestamp
+	32, // 9: hoist.v1.ExperimentResults.planned_end_at:type_name -> google.protobuf.Timestamp
 	4,  // 10: hoist.v1.ExperimentIntake.metrics:type_name -> hoist.v1.MetricIntake
 	5,  // 11: hoist.v1.ExperimentIntake.rejected:type_name -> hoist.v1.RejectedEvents
-	29, // 12: hoist.v1.ExperimentIntake.users_lost_at:type_name -> google.protobuf.Timestamp
+	32, // 12: hoist.v1.ExperimentIntake.users_lost_at:type_name -> google.protobuf.Timestamp
 	12, // 13: hoist.v1.ExperimentMetric.metric:type_name -> hoist.v1.Metric
 	10, // 14: hoist.v1.ExperimentMetric.arms:type_name -> hoist.v1.ExperimentMeasured
 	9,  // 15: hoist.v1.ExperimentMetric.history:type_name -> hoist.v1.ExperimentPoint
 	8,  // 16: hoist.v1.ExperimentMetric.breakdown:type_name -> hoist.v1.ExperimentBreakdown
 	10, // 17: hoist.v1.ExperimentBreakdown.arms:type_name -> hoist.v1.ExperimentMeasured
-	29, // 18: hoist.v1.ExperimentPoint.at:type_name -> google.protobuf.Timestamp
+	32, // 18: hoist.v1.ExperimentPoint.at:type_name -> google.protobuf.Timestamp
 	10, // 19: hoist.v1.ExperimentPoint.arms:type_name -> hoist.v1.ExperimentMeasured
 	11, // 20: hoist.v1.ExperimentMeasured.difference:type_name -> hoist.v1.ExperimentDifference
-	29, // 21: hoist.v1.ExperimentDifference.decided_at:type_name -> google.protobuf.Timestamp
+	32, // 21: hoist.v1.ExperimentDifference.decided_at:type_name -> google.protobuf.Timestamp
 	11, // 22: hoist.v1.ExperimentDifference.latest:type_name -> hoist.v1.ExperimentDifference
 	13, // 23: hoist.v1.Metric.prometheus:type_name -> hoist.v1.MetricCounters
 	0,  // 24: hoist.v1.PutExperimentRequest.experiment:type_name -> hoist.v1.Experiment
-	30, // 25: hoist.v1.PutExperimentRequest.write:type_name -> hoist.v1.WriteOptions
+	33, // 25: hoist.v1.PutExperimentRequest.write:type_name -> hoist.v1.WriteOptions
 	0,  // 26: hoist.v1.ExperimentReceipt.experiment:type_name -> hoist.v1.Experiment
-	31, // 27: hoist.v1.ExperimentReceipt.receipt:type_name -> hoist.v1.Receipt
-	32, // 28: hoist.v1.GetExperimentRequest.read:type_name -> hoist.v1.ReadOptions
+	34, // 27: hoist.v1.ExperimentReceipt.receipt:type_name -> hoist.v1.Receipt
+	35, // 28: hoist.v1.GetExperimentRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 29: hoist.v1.GetExperimentResponse.experiment:type_name -> hoist.v1.Experiment
-	33, // 30: hoist.v1.GetExperimentResponse.position:type_name -> hoist.v1.Position
-	32, // 31: hoist.v1.ListExperimentsRequest.read:type_name -> hoist.v1.ReadOptions
+	36, // 30: hoist.v1.GetExperimentResponse.position:type_name -> hoist.v1.Position
+	35, // 31: hoist.v1.ListExperimentsRequest.read:type_name -> hoist.v1.ReadOptions
 	0,  // 32: hoist.v1.ListExperimentsResponse.experiments:type_name -> hoist.v1.Experiment
-	33, // 33: hoist.v1.ListExperimentsResponse.position:type_name -> hoist.v1.Position
-	30, // 34: hoist.v1.MoveExperimentRequest.write:type_name -> hoist.v1.WriteOptions
-	30, // 35: hoist.v1.DeleteExperimentRequest.write:type_name -> hoist.v1.WriteOptions
-	12, // 36: hoist.v1.PutMetricRequest.metric:type_name -> hoist.v1.Metric
-	30, // 37: hoist.v1.PutMetricRequest.write:type_name -> hoist.v1.WriteOptions
-	12, // 38: hoist.v1.MetricReceipt.metric:type_name -> hoist.v1.Metric
-	31, // 39: hoist.v1.MetricReceipt.receipt:type_name -> hoist.v1.Receipt
-	32, // 40: hoist.v1.ListMetricsRequest.read:type_name -> hoist.v1.ReadOptions
-	12, // 41: hoist.v1.ListMetricsResponse.metrics:type_name -> hoist.v1.Metric
-	33, // 42: hoist.v1.ListMetricsResponse.position:type_name -> hoist.v1.Position
-	30, // 43: hoist.v1.DeleteMetricRequest.write:type_name -> hoist.v1.WriteOptions
-	14, // 44: hoist.v1.ExperimentService.Put:input_type -> hoist.v1.PutExperimentRequest
-	16, // 45: hoist.v1.ExperimentService.Get:input_type -> hoist.v1.GetExperimentRequest
-	18, // 46: hoist.v1.ExperimentService.List:input_type -> hoist.v1.ListExperimentsRequest
-	20, // 47: hoist.v1.ExperimentService.Move:input_type -> hoist.v1.MoveExperimentRequest
-	21, // 48: hoist.v1.ExperimentService.Delete:input_type -> hoist.v1.DeleteExperimentRequest
-	22, // 49: hoist.v1.ExperimentService.Watch:input_type -> hoist.v1.WatchExperimentRequest
-	23, // 50: hoist.v1.ExperimentService.PutMetric:input_type -> hoist.v1.PutMetricRequest
-	25, // 51: hoist.v1.ExperimentService.ListMetrics:input_type -> hoist.v1.ListMetricsRequest
-	27, // 52: hoist.v1.ExperimentService.DeleteMetric:input_type -> hoist.v1.DeleteMetricRequest
-	15, // 53: hoist.v1.ExperimentService.Put:output_type -> hoist.v1.ExperimentReceipt
-	17, // 54: hoist.v1.ExperimentService.Get:output_type -> hoist.v1.GetExperimentResponse
-	19, // 55: hoist.v1.ExperimentService.List:output_type -> hoist.v1.ListExperimentsResponse
-	15, // 56: hoist.v1.ExperimentService.Move:output_type -> hoist.v1.ExperimentReceipt
-	15, // 57: hoist.v1.ExperimentService.Delete:output_type -> hoist.v1.ExperimentReceipt
-	17, // 58: hoist.v1.ExperimentService.Watch:output_type -> hoist.v1.GetExperimentResponse
-	24, // 59: hoist.v1.ExperimentService.PutMetric:output_type -> hoist.v1.MetricReceipt
-	26, // 60: hoist.v1.ExperimentService.ListMetrics:output_type -> hoist.v1.ListMetricsResponse
-	24, // 61: hoist.v1.ExperimentService.DeleteMetric:output_type -> hoist.v1.MetricReceipt
-	53, // [53:62] is the sub-list for method output_type
-	44, // [44:53] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	36, // 33: hoist.v1.ListExperimentsResponse.position:type_name -> hoist.v1.Position
+	33, // 34: hoist.v1.MoveExperimentRequest.write:type_name -> hoist.v1.WriteOptions
+	33, // 35: hoist.v1.DeleteExperimentRequest.write:type_name -> hoist.v1.WriteOptions
+	25, // 36: hoist.v1.PlanExperimentResponse.sequential:type_name -> hoist.v1.ExperimentSize
+	25, // 37: hoist.v1.PlanExperimentResponse.tuned:type_name -> hoist.v1.ExperimentSize
+	25, // 38: hoist.v1.PlanExperimentResponse.planned_end:type_name -> hoist.v1.ExperimentSize
+	12, // 39: hoist.v1.PutMetricRequest.metric:type_name -> hoist.v1.Metric
+	33, // 40: hoist.v1.PutMetricRequest.write:type_name -> hoist.v1.WriteOptions
+	12, // 41: hoist.v1.MetricReceipt.metric:type_name -> hoist.v1.Metric
+	34, // 42: hoist.v1.MetricReceipt.receipt:type_name -> hoist.v1.Receipt
+	35, // 43: hoist.v1.ListMetricsRequest.read:type_name -> hoist.v1.ReadOptions
+	12, // 44: hoist.v1.ListMetricsResponse.metrics:type_name -> hoist.v1.Metric
+	36, // 45: hoist.v1.ListMetricsResponse.position:type_name -> hoist.v1.Position
+	33, // 46: hoist.v1.DeleteMetricRequest.write:type_name -> hoist.v1.WriteOptions
+	14, // 47: hoist.v1.ExperimentService.Put:input_type -> hoist.v1.PutExperimentRequest
+	16, // 48: hoist.v1.ExperimentService.Get:input_type -> hoist.v1.GetExperimentRequest
+	18, // 49: hoist.v1.ExperimentService.List:input_type -> hoist.v1.ListExperimentsRequest
+	20, // 50: hoist.v1.ExperimentService.Move:input_type -> hoist.v1.MoveExperimentRequest
+	21, // 51: hoist.v1.ExperimentService.Delete:input_type -> hoist.v1.DeleteExperimentRequest
+	22, // 52: hoist.v1.ExperimentService.Watch:input_type -> hoist.v1.WatchExperimentRequest
+	23, // 53: hoist.v1.ExperimentService.Plan:input_type -> hoist.v1.PlanExperimentRequest
+	26, // 54: hoist.v1.ExperimentService.PutMetric:input_type -> hoist.v1.PutMetricRequest
+	28, // 55: hoist.v1.ExperimentService.ListMetrics:input_type -> hoist.v1.ListMetricsRequest
+	30, // 56: hoist.v1.ExperimentService.DeleteMetric:input_type -> hoist.v1.DeleteMetricRequest
+	15, // 57: hoist.v1.ExperimentService.Put:output_type -> hoist.v1.ExperimentReceipt
+	17, // 58: hoist.v1.ExperimentService.Get:output_type -> hoist.v1.GetExperimentResponse
+	19, // 59: hoist.v1.ExperimentService.List:output_type -> hoist.v1.ListExperimentsResponse
+	15, // 60: hoist.v1.ExperimentService.Move:output_type -> hoist.v1.ExperimentReceipt
+	15, // 61: hoist.v1.ExperimentService.Delete:output_type -> hoist.v1.ExperimentReceipt
+	17, // 62: hoist.v1.ExperimentService.Watch:output_type -> hoist.v1.GetExperimentResponse
+	24, // 63: hoist.v1.ExperimentService.Plan:output_type -> hoist.v1.PlanExperimentResponse
+	27, // 64: hoist.v1.ExperimentService.PutMetric:output_type -> hoist.v1.MetricReceipt
+	29, // 65: hoist.v1.ExperimentService.ListMetrics:output_type -> hoist.v1.ListMetricsResponse
+	27, // 66: hoist.v1.ExperimentService.DeleteMetric:output_type -> hoist.v1.MetricReceipt
+	57, // [57:67] is the sub-list for method output_type
+	47, // [47:57] is the sub-list for method input_type
+	47, // [47:47] is the sub-list for extension type_name
+	47, // [47:47] is the sub-list for extension extendee
+	0,  // [0:47] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_experiment_proto_init() }
@@ -2628,7 +2904,7 @@ func file_hoist_v1_experiment_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_experiment_proto_rawDesc), len(file_hoist_v1_experiment_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -843,7 +843,9 @@ type FlagState struct {
 	// True if the flag is killed.
 	Killed bool `protobuf:"varint,6,opt,name=killed,proto3" json:"killed,omitempty"`
 	// Lint warnings. They never cause a write to be rejected.
-	Findings      []*Problem `protobuf:"bytes,7,rep,name=findings,proto3" json:"findings,omitempty"`
+	Findings []*Problem `protobuf:"bytes,7,rep,name=findings,proto3" json:"findings,omitempty"`
+	// The author of the last change to the definition.
+	UpdatedBy     *Actor `protobuf:"bytes,8,opt,name=updated_by,json=updatedBy,proto3" json:"updated_by,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -923,6 +925,13 @@ func (x *FlagState) GetKilled() bool {
 func (x *FlagState) GetFindings() []*Problem {
 	if x != nil {
 		return x.Findings
+	}
+	return nil
+}
+
+func (x *FlagState) GetUpdatedBy() *Actor {
+	if x != nil {
+		return x.UpdatedBy
 	}
 	return nil
 }
@@ -1597,6 +1606,82 @@ func (x *SetArchivedRequest) GetWrite() *WriteOptions {
 	return nil
 }
 
+type EditTagsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Environment   string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
+	Keys          []string               `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
+	Add           []string               `protobuf:"bytes,3,rep,name=add,proto3" json:"add,omitempty"`
+	Remove        []string               `protobuf:"bytes,4,rep,name=remove,proto3" json:"remove,omitempty"`
+	Write         *WriteOptions          `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *EditTagsRequest) Reset() {
+	*x = EditTagsRequest{}
+	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EditTagsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EditTagsRequest) ProtoMessage() {}
+
+func (x *EditTagsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EditTagsRequest.ProtoReflect.Descriptor instead.
+func (*EditTagsRequest) Descriptor() ([]byte, []int) {
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *EditTagsRequest) GetEnvironment() string {
+	if x != nil {
+		return x.Environment
+	}
+	return ""
+}
+
+func (x *EditTagsRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *EditTagsRequest) GetAdd() []string {
+	if x != nil {
+		return x.Add
+	}
+	return nil
+}
+
+func (x *EditTagsRequest) GetRemove() []string {
+	if x != nil {
+		return x.Remove
+	}
+	return nil
+}
+
+func (x *EditTagsRequest) GetWrite() *WriteOptions {
+	if x != nil {
+		return x.Write
+	}
+	return nil
+}
+
 type KillRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
@@ -1614,7 +1699,7 @@ type KillRequest struct {
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	mi := &file_hoist_v1_flag_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1626,7 +1711,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[19]
+	mi := &file_hoist_v1_flag_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1639,7 +1724,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{19}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *KillRequest) GetEnvironment() string {
@@ -1706,7 +1791,7 @@ type UnkillRequest struct {
 
 func (x *UnkillRequest) Reset() {
 	*x = UnkillRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[20]
+	mi := &file_hoist_v1_flag_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1718,7 +1803,7 @@ func (x *UnkillRequest) String() string {
 func (*UnkillRequest) ProtoMessage() {}
 
 func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[20]
+	mi := &file_hoist_v1_flag_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1731,7 +1816,7 @@ func (x *UnkillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnkillRequest.ProtoReflect.Descriptor instead.
 func (*UnkillRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{20}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UnkillRequest) GetEnvironment() string {
@@ -1787,7 +1872,7 @@ type DeleteFlagRequest struct {
 
 func (x *DeleteFlagRequest) Reset() {
 	*x = DeleteFlagRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[21]
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1799,7 +1884,7 @@ func (x *DeleteFlagRequest) String() string {
 func (*DeleteFlagRequest) ProtoMessage() {}
 
 func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[21]
+	mi := &file_hoist_v1_flag_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1812,7 +1897,7 @@ func (x *DeleteFlagRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteFlagRequest.ProtoReflect.Descriptor instead.
 func (*DeleteFlagRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{21}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DeleteFlagRequest) GetEnvironment() string {
@@ -1850,7 +1935,7 @@ type FlagReceipt struct {
 
 func (x *FlagReceipt) Reset() {
 	*x = FlagReceipt{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1862,7 +1947,7 @@ func (x *FlagReceipt) String() string {
 func (*FlagReceipt) ProtoMessage() {}
 
 func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[22]
+	mi := &file_hoist_v1_flag_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1875,7 +1960,7 @@ func (x *FlagReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlagReceipt.ProtoReflect.Descriptor instead.
 func (*FlagReceipt) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{22}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FlagReceipt) GetState() *FlagState {
@@ -1911,7 +1996,7 @@ type StaleRequest struct {
 
 func (x *StaleRequest) Reset() {
 	*x = StaleRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2008,7 @@ func (x *StaleRequest) String() string {
 func (*StaleRequest) ProtoMessage() {}
 
 func (x *StaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[23]
+	mi := &file_hoist_v1_flag_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2021,7 @@ func (x *StaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleRequest.ProtoReflect.Descriptor instead.
 func (*StaleRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{23}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StaleRequest) GetEnvironment() string {
@@ -1974,7 +2059,7 @@ type StaleResponse struct {
 
 func (x *StaleResponse) Reset() {
 	*x = StaleResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2071,7 @@ func (x *StaleResponse) String() string {
 func (*StaleResponse) ProtoMessage() {}
 
 func (x *StaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[24]
+	mi := &file_hoist_v1_flag_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2084,7 @@ func (x *StaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleResponse.ProtoReflect.Descriptor instead.
 func (*StaleResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{24}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StaleResponse) GetFlags() []*StaleFlag {
@@ -2039,7 +2124,7 @@ type StaleFlag struct {
 
 func (x *StaleFlag) Reset() {
 	*x = StaleFlag{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2051,7 +2136,7 @@ func (x *StaleFlag) String() string {
 func (*StaleFlag) ProtoMessage() {}
 
 func (x *StaleFlag) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[25]
+	mi := &file_hoist_v1_flag_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2064,7 +2149,7 @@ func (x *StaleFlag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StaleFlag.ProtoReflect.Descriptor instead.
 func (*StaleFlag) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{25}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StaleFlag) GetKey() string {
@@ -2125,7 +2210,7 @@ type HistoryRequest struct {
 
 func (x *HistoryRequest) Reset() {
 	*x = HistoryRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2137,7 +2222,7 @@ func (x *HistoryRequest) String() string {
 func (*HistoryRequest) ProtoMessage() {}
 
 func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[26]
+	mi := &file_hoist_v1_flag_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2150,7 +2235,7 @@ func (x *HistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryRequest.ProtoReflect.Descriptor instead.
 func (*HistoryRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{26}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *HistoryRequest) GetEnvironment() string {
@@ -2198,7 +2283,7 @@ type HistoryResponse struct {
 
 func (x *HistoryResponse) Reset() {
 	*x = HistoryResponse{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2210,7 +2295,7 @@ func (x *HistoryResponse) String() string {
 func (*HistoryResponse) ProtoMessage() {}
 
 func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[27]
+	mi := &file_hoist_v1_flag_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2223,7 +2308,7 @@ func (x *HistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryResponse.ProtoReflect.Descriptor instead.
 func (*HistoryResponse) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{27}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *HistoryResponse) GetVersions() []*Version {
@@ -2253,7 +2338,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2265,7 +2350,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_hoist_v1_flag_proto_msgTypes[28]
+	mi := &file_hoist_v1_flag_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2278,7 +2363,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{28}
+	return file_hoist_v1_flag_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RestoreRequest) GetEnvironment() string {
@@ -2388,7 +2473,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x02as\x18\n" +
 	" \x01(\tR\x02as\x12\x16\n" +
 	"\x06scalar\x18\v \x01(\bR\x06scalar\x12*\n" +
-	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xaa\x02\n" +
+	"\aclauses\x18\f \x03(\v2\x10.hoist.v1.ClauseR\aclauses\"\xda\x02\n" +
 	"\tFlagState\x12\"\n" +
 	"\x04flag\x18\x01 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12)\n" +
@@ -2397,7 +2482,9 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"updated_at\x18\x04 \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x120\n" +
 	"\texposures\x18\x05 \x03(\v2\x12.hoist.v1.ExposureR\texposures\x12\x16\n" +
 	"\x06killed\x18\x06 \x01(\bR\x06killed\x12-\n" +
-	"\bfindings\x18\a \x03(\v2\x11.hoist.v1.ProblemR\bfindings\"\xa1\x01\n" +
+	"\bfindings\x18\a \x03(\v2\x11.hoist.v1.ProblemR\bfindings\x12.\n" +
+	"\n" +
+	"updated_by\x18\b \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\"\xa1\x01\n" +
 	"\bExposure\x12\x14\n" +
 	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12*\n" +
@@ -2453,6 +2540,12 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
 	"\barchived\x18\x03 \x01(\bR\barchived\x12,\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\x9f\x01\n" +
+	"\x0fEditTagsRequest\x12 \n" +
+	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
+	"\x04keys\x18\x02 \x03(\tR\x04keys\x12\x10\n" +
+	"\x03add\x18\x03 \x03(\tR\x03add\x12\x16\n" +
+	"\x06remove\x18\x04 \x03(\tR\x06remove\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xbf\x01\n" +
 	"\vKillRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
@@ -2506,7 +2599,7 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1a\n" +
 	"\brevision\x18\x03 \x01(\x04R\brevision\x12,\n" +
-	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xac\x05\n" +
+	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write2\xea\x05\n" +
 	"\vFlagService\x128\n" +
 	"\x05Stale\x12\x16.hoist.v1.StaleRequest\x1a\x17.hoist.v1.StaleResponse\x12?\n" +
 	"\x04List\x12\x1a.hoist.v1.ListFlagsRequest\x1a\x1b.hoist.v1.ListFlagsResponse\x12:\n" +
@@ -2514,7 +2607,8 @@ const file_hoist_v1_flag_proto_rawDesc = "" +
 	"\x03Put\x12\x18.hoist.v1.PutFlagRequest\x1a\x15.hoist.v1.FlagReceipt\x12@\n" +
 	"\n" +
 	"SetEnabled\x12\x1b.hoist.v1.SetEnabledRequest\x1a\x15.hoist.v1.FlagReceipt\x12B\n" +
-	"\vSetArchived\x12\x1c.hoist.v1.SetArchivedRequest\x1a\x15.hoist.v1.FlagReceipt\x124\n" +
+	"\vSetArchived\x12\x1c.hoist.v1.SetArchivedRequest\x1a\x15.hoist.v1.FlagReceipt\x12<\n" +
+	"\bEditTags\x12\x19.hoist.v1.EditTagsRequest\x1a\x15.hoist.v1.FlagReceipt\x124\n" +
 	"\x04Kill\x12\x15.hoist.v1.KillRequest\x1a\x15.hoist.v1.FlagReceipt\x128\n" +
 	"\x06Unkill\x12\x17.hoist.v1.UnkillRequest\x1a\x15.hoist.v1.FlagReceipt\x12<\n" +
 	"\x06Delete\x12\x1b.hoist.v1.DeleteFlagRequest\x1a\x15.hoist.v1.FlagReceipt\x12>\n" +
@@ -2533,7 +2627,7 @@ func file_hoist_v1_flag_proto_rawDescGZIP() []byte {
 	return file_hoist_v1_flag_proto_rawDescData
 }
 
-var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_hoist_v1_flag_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_hoist_v1_flag_proto_goTypes = []any{
 	(*Flag)(nil),                  // 0: hoist.v1.Flag
 	(*Variant)(nil),               // 1: hoist.v1.Variant
@@ -2554,103 +2648,108 @@ var file_hoist_v1_flag_proto_goTypes = []any{
 	(*PutFlagRequest)(nil),        // 16: hoist.v1.PutFlagRequest
 	(*SetEnabledRequest)(nil),     // 17: hoist.v1.SetEnabledRequest
 	(*SetArchivedRequest)(nil),    // 18: hoist.v1.SetArchivedRequest
-	(*KillRequest)(nil),           // 19: hoist.v1.KillRequest
-	(*UnkillRequest)(nil),         // 20: hoist.v1.UnkillRequest
-	(*DeleteFlagRequest)(nil),     // 21: hoist.v1.DeleteFlagRequest
-	(*FlagReceipt)(nil),           // 22: hoist.v1.FlagReceipt
-	(*StaleRequest)(nil),          // 23: hoist.v1.StaleRequest
-	(*StaleResponse)(nil),         // 24: hoist.v1.StaleResponse
-	(*StaleFlag)(nil),             // 25: hoist.v1.StaleFlag
-	(*HistoryRequest)(nil),        // 26: hoist.v1.HistoryRequest
-	(*HistoryResponse)(nil),       // 27: hoist.v1.HistoryResponse
-	(*RestoreRequest)(nil),        // 28: hoist.v1.RestoreRequest
-	nil,                           // 29: hoist.v1.Flag.AnnotationsEntry
-	nil,                           // 30: hoist.v1.Flag.MetadataEntry
-	(*structpb.Value)(nil),        // 31: google.protobuf.Value
-	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
-	(*Problem)(nil),               // 33: hoist.v1.Problem
-	(*Actor)(nil),                 // 34: hoist.v1.Actor
-	(*ReadOptions)(nil),           // 35: hoist.v1.ReadOptions
-	(*Position)(nil),              // 36: hoist.v1.Position
-	(*WriteOptions)(nil),          // 37: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 38: hoist.v1.Receipt
+	(*EditTagsRequest)(nil),       // 19: hoist.v1.EditTagsRequest
+	(*KillRequest)(nil),           // 20: hoist.v1.KillRequest
+	(*UnkillRequest)(nil),         // 21: hoist.v1.UnkillRequest
+	(*DeleteFlagRequest)(nil),     // 22: hoist.v1.DeleteFlagRequest
+	(*FlagReceipt)(nil),           // 23: hoist.v1.FlagReceipt
+	(*StaleRequest)(nil),          // 24: hoist.v1.StaleRequest
+	(*StaleResponse)(nil),         // 25: hoist.v1.StaleResponse
+	(*StaleFlag)(nil),             // 26: hoist.v1.StaleFlag
+	(*HistoryRequest)(nil),        // 27: hoist.v1.HistoryRequest
+	(*HistoryResponse)(nil),       // 28: hoist.v1.HistoryResponse
+	(*RestoreRequest)(nil),        // 29: hoist.v1.RestoreRequest
+	nil,                           // 30: hoist.v1.Flag.AnnotationsEntry
+	nil,                           // 31: hoist.v1.Flag.MetadataEntry
+	(*structpb.Value)(nil),        // 32: google.protobuf.Value
+	(*timestamppb.Timestamp)(nil), // 33: google.protobuf.Timestamp
+	(*Problem)(nil),               // 34: hoist.v1.Problem
+	(*Actor)(nil),                 // 35: hoist.v1.Actor
+	(*ReadOptions)(nil),           // 36: hoist.v1.ReadOptions
+	(*Position)(nil),              // 37: hoist.v1.Position
+	(*WriteOptions)(nil),          // 38: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 39: hoist.v1.Receipt
 }
 var file_hoist_v1_flag_proto_depIdxs = []int32{
-	29, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
-	30, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
-	31, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
+	30, // 0: hoist.v1.Flag.annotations:type_name -> hoist.v1.Flag.AnnotationsEntry
+	31, // 1: hoist.v1.Flag.metadata:type_name -> hoist.v1.Flag.MetadataEntry
+	32, // 2: hoist.v1.Flag.value:type_name -> google.protobuf.Value
 	1,  // 3: hoist.v1.Flag.variants:type_name -> hoist.v1.Variant
 	2,  // 4: hoist.v1.Flag.prerequisites:type_name -> hoist.v1.Prerequisite
 	3,  // 5: hoist.v1.Flag.rules:type_name -> hoist.v1.Rule
 	4,  // 6: hoist.v1.Flag.default:type_name -> hoist.v1.Serve
-	31, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
-	31, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
+	32, // 7: hoist.v1.Flag.schema:type_name -> google.protobuf.Value
+	32, // 8: hoist.v1.Variant.value:type_name -> google.protobuf.Value
 	8,  // 9: hoist.v1.Rule.if:type_name -> hoist.v1.Clause
 	4,  // 10: hoist.v1.Rule.then:type_name -> hoist.v1.Serve
 	5,  // 11: hoist.v1.Serve.split:type_name -> hoist.v1.Split
 	6,  // 12: hoist.v1.Split.weights:type_name -> hoist.v1.Weight
 	7,  // 13: hoist.v1.Split.ranges:type_name -> hoist.v1.Range
-	31, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
+	32, // 14: hoist.v1.Clause.values:type_name -> google.protobuf.Value
 	8,  // 15: hoist.v1.Clause.clauses:type_name -> hoist.v1.Clause
 	0,  // 16: hoist.v1.FlagState.flag:type_name -> hoist.v1.Flag
-	32, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
+	33, // 17: hoist.v1.FlagState.updated_at:type_name -> google.protobuf.Timestamp
 	10, // 18: hoist.v1.FlagState.exposures:type_name -> hoist.v1.Exposure
-	33, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
-	32, // 20: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
-	34, // 21: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
-	32, // 22: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
-	34, // 23: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
-	35, // 24: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 25: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
-	36, // 26: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
-	35, // 27: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
-	9,  // 28: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
-	36, // 29: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
-	0,  // 30: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
-	37, // 31: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 32: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 33: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 34: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 35: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
-	37, // 36: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
-	9,  // 37: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
-	38, // 38: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
-	35, // 39: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
-	25, // 40: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
-	36, // 41: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
-	32, // 42: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
-	35, // 43: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 44: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
-	36, // 45: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
-	37, // 46: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
-	31, // 47: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
-	23, // 48: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
-	12, // 49: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
-	14, // 50: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
-	16, // 51: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
-	17, // 52: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
-	18, // 53: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
-	19, // 54: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
-	20, // 55: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
-	21, // 56: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
-	26, // 57: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
-	28, // 58: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
-	24, // 59: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
-	13, // 60: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
-	15, // 61: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
-	22, // 62: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
-	22, // 63: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
-	22, // 64: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
-	22, // 65: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
-	22, // 66: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
-	22, // 67: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
-	27, // 68: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
-	22, // 69: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
-	59, // [59:70] is the sub-list for method output_type
-	48, // [48:59] is the sub-list for method input_type
-	48, // [48:48] is the sub-list for extension type_name
-	48, // [48:48] is the sub-list for extension extendee
-	0,  // [0:48] is the sub-list for field type_name
+	34, // 19: hoist.v1.FlagState.findings:type_name -> hoist.v1.Problem
+	35, // 20: hoist.v1.FlagState.updated_by:type_name -> hoist.v1.Actor
+	33, // 21: hoist.v1.Exposure.at:type_name -> google.protobuf.Timestamp
+	35, // 22: hoist.v1.Exposure.by:type_name -> hoist.v1.Actor
+	33, // 23: hoist.v1.Version.at:type_name -> google.protobuf.Timestamp
+	35, // 24: hoist.v1.Version.actor:type_name -> hoist.v1.Actor
+	36, // 25: hoist.v1.ListFlagsRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 26: hoist.v1.ListFlagsResponse.flags:type_name -> hoist.v1.FlagState
+	37, // 27: hoist.v1.ListFlagsResponse.position:type_name -> hoist.v1.Position
+	36, // 28: hoist.v1.GetFlagRequest.read:type_name -> hoist.v1.ReadOptions
+	9,  // 29: hoist.v1.GetFlagResponse.state:type_name -> hoist.v1.FlagState
+	37, // 30: hoist.v1.GetFlagResponse.position:type_name -> hoist.v1.Position
+	0,  // 31: hoist.v1.PutFlagRequest.flag:type_name -> hoist.v1.Flag
+	38, // 32: hoist.v1.PutFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 33: hoist.v1.SetEnabledRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 34: hoist.v1.SetArchivedRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 35: hoist.v1.EditTagsRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 36: hoist.v1.KillRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 37: hoist.v1.UnkillRequest.write:type_name -> hoist.v1.WriteOptions
+	38, // 38: hoist.v1.DeleteFlagRequest.write:type_name -> hoist.v1.WriteOptions
+	9,  // 39: hoist.v1.FlagReceipt.state:type_name -> hoist.v1.FlagState
+	39, // 40: hoist.v1.FlagReceipt.receipt:type_name -> hoist.v1.Receipt
+	36, // 41: hoist.v1.StaleRequest.read:type_name -> hoist.v1.ReadOptions
+	26, // 42: hoist.v1.StaleResponse.flags:type_name -> hoist.v1.StaleFlag
+	37, // 43: hoist.v1.StaleResponse.position:type_name -> hoist.v1.Position
+	33, // 44: hoist.v1.StaleFlag.since:type_name -> google.protobuf.Timestamp
+	36, // 45: hoist.v1.HistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 46: hoist.v1.HistoryResponse.versions:type_name -> hoist.v1.Version
+	37, // 47: hoist.v1.HistoryResponse.position:type_name -> hoist.v1.Position
+	38, // 48: hoist.v1.RestoreRequest.write:type_name -> hoist.v1.WriteOptions
+	32, // 49: hoist.v1.Flag.MetadataEntry.value:type_name -> google.protobuf.Value
+	24, // 50: hoist.v1.FlagService.Stale:input_type -> hoist.v1.StaleRequest
+	12, // 51: hoist.v1.FlagService.List:input_type -> hoist.v1.ListFlagsRequest
+	14, // 52: hoist.v1.FlagService.Get:input_type -> hoist.v1.GetFlagRequest
+	16, // 53: hoist.v1.FlagService.Put:input_type -> hoist.v1.PutFlagRequest
+	17, // 54: hoist.v1.FlagService.SetEnabled:input_type -> hoist.v1.SetEnabledRequest
+	18, // 55: hoist.v1.FlagService.SetArchived:input_type -> hoist.v1.SetArchivedRequest
+	19, // 56: hoist.v1.FlagService.EditTags:input_type -> hoist.v1.EditTagsRequest
+	20, // 57: hoist.v1.FlagService.Kill:input_type -> hoist.v1.KillRequest
+	21, // 58: hoist.v1.FlagService.Unkill:input_type -> hoist.v1.UnkillRequest
+	22, // 59: hoist.v1.FlagService.Delete:input_type -> hoist.v1.DeleteFlagRequest
+	27, // 60: hoist.v1.FlagService.History:input_type -> hoist.v1.HistoryRequest
+	29, // 61: hoist.v1.FlagService.Restore:input_type -> hoist.v1.RestoreRequest
+	25, // 62: hoist.v1.FlagService.Stale:output_type -> hoist.v1.StaleResponse
+	13, // 63: hoist.v1.FlagService.List:output_type -> hoist.v1.ListFlagsResponse
+	15, // 64: hoist.v1.FlagService.Get:output_type -> hoist.v1.GetFlagResponse
+	23, // 65: hoist.v1.FlagService.Put:output_type -> hoist.v1.FlagReceipt
+	23, // 66: hoist.v1.FlagService.SetEnabled:output_type -> hoist.v1.FlagReceipt
+	23, // 67: hoist.v1.FlagService.SetArchived:output_type -> hoist.v1.FlagReceipt
+	23, // 68: hoist.v1.FlagService.EditTags:output_type -> hoist.v1.FlagReceipt
+	23, // 69: hoist.v1.FlagService.Kill:output_type -> hoist.v1.FlagReceipt
+	23, // 70: hoist.v1.FlagService.Unkill:output_type -> hoist.v1.FlagReceipt
+	23, // 71: hoist.v1.FlagService.Delete:output_type -> hoist.v1.FlagReceipt
+	28, // 72: hoist.v1.FlagService.History:output_type -> hoist.v1.HistoryResponse
+	23, // 73: hoist.v1.FlagService.Restore:output_type -> hoist.v1.FlagReceipt
+	62, // [62:74] is the sub-list for method output_type
+	50, // [50:62] is the sub-list for method input_type
+	50, // [50:50] is the sub-list for extension type_name
+	50, // [50:50] is the sub-list for extension extendee
+	0,  // [0:50] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_flag_proto_init() }
@@ -2666,7 +2765,7 @@ func file_hoist_v1_flag_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hoist_v1_flag_proto_rawDesc), len(file_hoist_v1_flag_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

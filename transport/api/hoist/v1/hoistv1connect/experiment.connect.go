@@ -46,6 +46,8 @@ const (
 	ExperimentServiceDeleteProcedure = "/hoist.v1.ExperimentService/Delete"
 	// ExperimentServiceWatchProcedure is the fully-qualified name of the ExperimentService's Watch RPC.
 	ExperimentServiceWatchProcedure = "/hoist.v1.ExperimentService/Watch"
+	// ExperimentServicePlanProcedure is the fully-qualified name of the ExperimentService's Plan RPC.
+	ExperimentServicePlanProcedure = "/hoist.v1.ExperimentService/Plan"
 	// ExperimentServicePutMetricProcedure is the fully-qualified name of the ExperimentService's
 	// PutMetric RPC.
 	ExperimentServicePutMetricProcedure = "/hoist.v1.ExperimentService/PutMetric"
@@ -71,6 +73,9 @@ type ExperimentServiceClient interface {
 	// Streams the experiment's current state and every update, including new results, until it is
 	// completed.
 	Watch(context.Context, *v1.WatchExperimentRequest) (*connect.ServerStreamForClient[v1.GetExperimentResponse], error)
+	// Computes the sample size for 80 % power with equal weights, like `hoist experiment plan`. The
+	// simulation takes about a second, and a server runs one at a time.
+	Plan(context.Context, *v1.PlanExperimentRequest) (*v1.PlanExperimentResponse, error)
 	// Creates or updates a metric. Started experiments keep the definition that they started with.
 	PutMetric(context.Context, *v1.PutMetricRequest) (*v1.MetricReceipt, error)
 	ListMetrics(context.Context, *v1.ListMetricsRequest) (*v1.ListMetricsResponse, error)
@@ -124,6 +129,12 @@ func NewExperimentServiceClient(httpClient connect.HTTPClient, baseURL string, o
 			connect.WithSchema(experimentServiceMethods.ByName("Watch")),
 			connect.WithClientOptions(opts...),
 		),
+		plan: connect.NewClient[v1.PlanExperimentRequest, v1.PlanExperimentResponse](
+			httpClient,
+			baseURL+ExperimentServicePlanProcedure,
+			connect.WithSchema(experimentServiceMethods.ByName("Plan")),
+			connect.WithClientOptions(opts...),
+		),
 		putMetric: connect.NewClient[v1.PutMetricRequest, v1.MetricReceipt](
 			httpClient,
 			baseURL+ExperimentServicePutMetricProcedure,
@@ -153,6 +164,7 @@ type experimentServiceClient struct {
 	move         *connect.Client[v1.MoveExperimentRequest, v1.ExperimentReceipt]
 	delete       *connect.Client[v1.DeleteExperimentRequest, v1.ExperimentReceipt]
 	watch        *connect.Client[v1.WatchExperimentRequest, v1.GetExperimentResponse]
+	plan         *connect.Client[v1.PlanExperimentRequest, v1.PlanExperimentResponse]
 	putMetric    *connect.Client[v1.PutMetricRequest, v1.MetricReceipt]
 	listMetrics  *connect.Client[v1.ListMetricsRequest, v1.ListMetricsResponse]
 	deleteMetric *connect.Client[v1.DeleteMetricRequest, v1.MetricReceipt]
@@ -208,6 +220,15 @@ func (c *experimentServiceClient) Watch(ctx context.Context, req *v1.WatchExperi
 	return c.watch.CallServerStream(ctx, connect.NewRequest(req))
 }
 
+// Plan calls hoist.v1.ExperimentService.Plan.
+func (c *experimentServiceClient) Plan(ctx context.Context, req *v1.PlanExperimentRequest) (*v1.PlanExperimentResponse, error) {
+	response, err := c.plan.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
 // PutMetric calls hoist.v1.ExperimentService.PutMetric.
 func (c *experimentServiceClient) PutMetric(ctx context.Context, req *v1.PutMetricRequest) (*v1.MetricReceipt, error) {
 	response, err := c.putMetric.CallUnary(ctx, connect.NewRequest(req))
@@ -249,6 +270,9 @@ type ExperimentServiceHandler interface {
 	// Streams the experiment's current state and every update, including new results, until it is
 	// completed.
 	Watch(context.Context, *v1.WatchExperimentRequest, *connect.ServerStream[v1.GetExperimentResponse]) error
+	// Computes the sample size for 80 % power with equal weights, like `hoist experiment plan`. The
+	// simulation takes about a second, and a server runs one at a time.
+	Plan(context.Context, *v1.PlanExperimentRequest) (*v1.PlanExperimentResponse, error)
 	// Creates or updates a metric. Started experiments keep the definition that they started with.
 	PutMetric(context.Context, *v1.PutMetricRequest) (*v1.MetricReceipt, error)
 	ListMetrics(context.Context, *v1.ListMetricsRequest) (*v1.ListMetricsResponse, error)
@@ -298,6 +322,12 @@ func NewExperimentServiceHandler(svc ExperimentServiceHandler, opts ...connect.H
 		connect.WithSchema(experimentServiceMethods.ByName("Watch")),
 		connect.WithHandlerOptions(opts...),
 	)
+	experimentServicePlanHandler := connect.NewUnaryHandlerSimple(
+		ExperimentServicePlanProcedure,
+		svc.Plan,
+		connect.WithSchema(experimentServiceMethods.ByName("Plan")),
+		connect.WithHandlerOptions(opts...),
+	)
 	experimentServicePutMetricHandler := connect.NewUnaryHandlerSimple(
 		ExperimentServicePutMetricProcedure,
 		svc.PutMetric,
@@ -330,6 +360,8 @@ func NewExperimentServiceHandler(svc ExperimentServiceHandler, opts ...connect.H
 			experimentServiceDeleteHandler.ServeHTTP(w, r)
 		case ExperimentServiceWatchProcedure:
 			experimentServiceWatchHandler.ServeHTTP(w, r)
+		case ExperimentServicePlanProcedure:
+			experimentServicePlanHandler.ServeHTTP(w, r)
 		case ExperimentServicePutMetricProcedure:
 			experimentServicePutMetricHandler.ServeHTTP(w, r)
 		case ExperimentServiceListMetricsProcedure:
@@ -367,6 +399,10 @@ func (UnimplementedExperimentServiceHandler) Delete(context.Context, *v1.DeleteE
 
 func (UnimplementedExperimentServiceHandler) Watch(context.Context, *v1.WatchExperimentRequest, *connect.ServerStream[v1.GetExperimentResponse]) error {
 	return connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.ExperimentService.Watch is not implemented"))
+}
+
+func (UnimplementedExperimentServiceHandler) Plan(context.Context, *v1.PlanExperimentRequest) (*v1.PlanExperimentResponse, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.ExperimentService.Plan is not implemented"))
 }
 
 func (UnimplementedExperimentServiceHandler) PutMetric(context.Context, *v1.PutMetricRequest) (*v1.MetricReceipt, error) {

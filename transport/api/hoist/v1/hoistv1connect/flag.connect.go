@@ -45,6 +45,8 @@ const (
 	FlagServiceSetEnabledProcedure = "/hoist.v1.FlagService/SetEnabled"
 	// FlagServiceSetArchivedProcedure is the fully-qualified name of the FlagService's SetArchived RPC.
 	FlagServiceSetArchivedProcedure = "/hoist.v1.FlagService/SetArchived"
+	// FlagServiceEditTagsProcedure is the fully-qualified name of the FlagService's EditTags RPC.
+	FlagServiceEditTagsProcedure = "/hoist.v1.FlagService/EditTags"
 	// FlagServiceKillProcedure is the fully-qualified name of the FlagService's Kill RPC.
 	FlagServiceKillProcedure = "/hoist.v1.FlagService/Kill"
 	// FlagServiceUnkillProcedure is the fully-qualified name of the FlagService's Unkill RPC.
@@ -68,6 +70,8 @@ type FlagServiceClient interface {
 	Put(context.Context, *v1.PutFlagRequest) (*v1.FlagReceipt, error)
 	SetEnabled(context.Context, *v1.SetEnabledRequest) (*v1.FlagReceipt, error)
 	SetArchived(context.Context, *v1.SetArchivedRequest) (*v1.FlagReceipt, error)
+	// EditTags adds tags to and removes tags from several flags atomically.
+	EditTags(context.Context, *v1.EditTagsRequest) (*v1.FlagReceipt, error)
 	// Kill immediately serves the off variant to all users, overriding any rollout or schedule. It
 	// does not change the definition.
 	Kill(context.Context, *v1.KillRequest) (*v1.FlagReceipt, error)
@@ -126,6 +130,12 @@ func NewFlagServiceClient(httpClient connect.HTTPClient, baseURL string, opts ..
 			connect.WithSchema(flagServiceMethods.ByName("SetArchived")),
 			connect.WithClientOptions(opts...),
 		),
+		editTags: connect.NewClient[v1.EditTagsRequest, v1.FlagReceipt](
+			httpClient,
+			baseURL+FlagServiceEditTagsProcedure,
+			connect.WithSchema(flagServiceMethods.ByName("EditTags")),
+			connect.WithClientOptions(opts...),
+		),
 		kill: connect.NewClient[v1.KillRequest, v1.FlagReceipt](
 			httpClient,
 			baseURL+FlagServiceKillProcedure,
@@ -167,6 +177,7 @@ type flagServiceClient struct {
 	put         *connect.Client[v1.PutFlagRequest, v1.FlagReceipt]
 	setEnabled  *connect.Client[v1.SetEnabledRequest, v1.FlagReceipt]
 	setArchived *connect.Client[v1.SetArchivedRequest, v1.FlagReceipt]
+	editTags    *connect.Client[v1.EditTagsRequest, v1.FlagReceipt]
 	kill        *connect.Client[v1.KillRequest, v1.FlagReceipt]
 	unkill      *connect.Client[v1.UnkillRequest, v1.FlagReceipt]
 	delete      *connect.Client[v1.DeleteFlagRequest, v1.FlagReceipt]
@@ -222,6 +233,15 @@ func (c *flagServiceClient) SetEnabled(ctx context.Context, req *v1.SetEnabledRe
 // SetArchived calls hoist.v1.FlagService.SetArchived.
 func (c *flagServiceClient) SetArchived(ctx context.Context, req *v1.SetArchivedRequest) (*v1.FlagReceipt, error) {
 	response, err := c.setArchived.CallUnary(ctx, connect.NewRequest(req))
+	if response != nil {
+		return response.Msg, err
+	}
+	return nil, err
+}
+
+// EditTags calls hoist.v1.FlagService.EditTags.
+func (c *flagServiceClient) EditTags(ctx context.Context, req *v1.EditTagsRequest) (*v1.FlagReceipt, error) {
+	response, err := c.editTags.CallUnary(ctx, connect.NewRequest(req))
 	if response != nil {
 		return response.Msg, err
 	}
@@ -284,6 +304,8 @@ type FlagServiceHandler interface {
 	Put(context.Context, *v1.PutFlagRequest) (*v1.FlagReceipt, error)
 	SetEnabled(context.Context, *v1.SetEnabledRequest) (*v1.FlagReceipt, error)
 	SetArchived(context.Context, *v1.SetArchivedRequest) (*v1.FlagReceipt, error)
+	// EditTags adds tags to and removes tags from several flags atomically.
+	EditTags(context.Context, *v1.EditTagsRequest) (*v1.FlagReceipt, error)
 	// Kill immediately serves the off variant to all users, overriding any rollout or schedule. It
 	// does not change the definition.
 	Kill(context.Context, *v1.KillRequest) (*v1.FlagReceipt, error)
@@ -338,6 +360,12 @@ func NewFlagServiceHandler(svc FlagServiceHandler, opts ...connect.HandlerOption
 		connect.WithSchema(flagServiceMethods.ByName("SetArchived")),
 		connect.WithHandlerOptions(opts...),
 	)
+	flagServiceEditTagsHandler := connect.NewUnaryHandlerSimple(
+		FlagServiceEditTagsProcedure,
+		svc.EditTags,
+		connect.WithSchema(flagServiceMethods.ByName("EditTags")),
+		connect.WithHandlerOptions(opts...),
+	)
 	flagServiceKillHandler := connect.NewUnaryHandlerSimple(
 		FlagServiceKillProcedure,
 		svc.Kill,
@@ -382,6 +410,8 @@ func NewFlagServiceHandler(svc FlagServiceHandler, opts ...connect.HandlerOption
 			flagServiceSetEnabledHandler.ServeHTTP(w, r)
 		case FlagServiceSetArchivedProcedure:
 			flagServiceSetArchivedHandler.ServeHTTP(w, r)
+		case FlagServiceEditTagsProcedure:
+			flagServiceEditTagsHandler.ServeHTTP(w, r)
 		case FlagServiceKillProcedure:
 			flagServiceKillHandler.ServeHTTP(w, r)
 		case FlagServiceUnkillProcedure:
@@ -423,6 +453,10 @@ func (UnimplementedFlagServiceHandler) SetEnabled(context.Context, *v1.SetEnable
 
 func (UnimplementedFlagServiceHandler) SetArchived(context.Context, *v1.SetArchivedRequest) (*v1.FlagReceipt, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.FlagService.SetArchived is not implemented"))
+}
+
+func (UnimplementedFlagServiceHandler) EditTags(context.Context, *v1.EditTagsRequest) (*v1.FlagReceipt, error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("hoist.v1.FlagService.EditTags is not implemented"))
 }
 
 func (UnimplementedFlagServiceHandler) Kill(context.Context, *v1.KillRequest) (*v1.FlagReceipt, error) {

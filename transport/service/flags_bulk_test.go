@@ -1,0 +1,56 @@
+package service_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
+	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/internal/apitest"
+)
+
+// serveTwoFlags serves the flags a and b. The returned function reads a flag.
+func serveTwoFlags(t *testing.T) (*client.Services, func(key string) *hoistv1.FlagState) {
+	t.Helper()
+	n := apitest.NewestNode(t)
+	n.Put(t, apitest.SimpleFlag("a", "on"))
+	n.Put(t, apitest.SimpleFlag("b", "on"))
+	web, _ := apitest.Serve(t, n)
+	api := apitest.ConnectTo(t, web.URL)
+	return api, func(key string) *hoistv1.FlagState {
+		got, err := api.Flags.Get(t.Context(), &hoistv1.GetFlagRequest{Key: key})
+		require.NoError(t, err)
+		return got.GetState()
+	}
+}
+
+func TestEditTags_EditsAllFlagsOrNone(t *testing.T) {
+	api, get := serveTwoFlags(t)
+	edit := func(keys, add, remove []string) error {
+		_, err := api.Flags.EditTags(t.Context(), &hoistv1.EditTagsRequest{Keys: keys, Add: add, Remove: remove})
+		return err
+	}
+	require.NoError(t, edit([]string{"a"}, []string{"q3", "old", "web"}, nil))
+	require.NoError(t, edit([]string{"b", "a", "b"}, []string{"web", "new"}, []string{"old"}))
+	require.ErrorContains(t, edit([]string{"a", "missing"}, []string{"lost"}, nil), "not found")
+	require.ErrorContains(t, edit([]string{"a"}, []string{"x"}, []string{"x"}), "both added and removed")
+	require.ErrorContains(t, edit([]string{"a"}, nil, nil), "1 to 100 tags")
+	require.ErrorContains(t, edit(nil, []string{"x"}, nil), "at least one flag")
+	require.Equal(t, []string{"new", "q3", "web"}, get("a").GetFlag().GetTags())
+	require.Equal(t, []string{"new", "web"}, get("b").GetFlag().GetTags())
+}
+
+func TestFlagState_NamesLastAuthor(t *testing.T) {
+	n := apitest.NewestNode(t)
+	n.Put(t, apitest.SimpleFlag("a", "on"))
+	n.Put(t, apitest.SimpleFlag("b", "on"))
+	web, _ := apitest.Serve(t, n)
+	done := apitest.Post(t, web.URL+hoistv1connect.FlagServiceSetEnabledProcedure, `{"key":"a"}`, "X-User-ID", "bob")
+	require.Equal(t, "bob", apitest.Field(t, done.Body, "state", "updatedBy", "id"))
+
+	list, err := apitest.ConnectTo(t, web.URL).Flags.List(t.Context(), &hoistv1.ListFlagsRequest{})
+	require.NoError(t, err)
+	require.Equal(t, []string{"bob", "ann"}, []string{list.GetFlags()[0].GetUpdatedBy().GetId(), list.GetFlags()[1].GetUpdatedBy().GetId()})
+}

@@ -72,7 +72,7 @@ test("experiment results: show the confidence level, latched and current numbers
   const { page } = await open(t, "?env=dev&experiment=sales");
   await page.route("**/hoist.v1.ExperimentService/Get", (r) => r.fulfill({ json: { experiment: { key: "sales", state: "RUNNING", arms: now.metrics[0].arms, results: now } } }));
   await page.getByText("Not enough data: errors").waitFor();
-  assert.match(await page.getByRole("row", { name: "Orders" }).innerText(), /\+2\.1 %[^]*97\.5\s% confidence\s+decided at Jan[^]*now \+1\.0 % \(−0\.2 to 2\.2\)/);
+  assert.match(await page.getByRole("row", { name: "Orders" }).innerText(), /\+2\.1 %[^]*97\.5\s% confidence interval\s+p-value 0\.01, e-value 44\s+decided at Jan[^]*now \+1\.0 % \(−0\.2 to 2\.2\)/);
   assert.doesNotMatch(await page.getByRole("main").innerText(), /no difference detected|No guardrail is known to be worse/);
 });
 
@@ -95,7 +95,7 @@ test("experiment results: reachable in 2 steps, and hidden after a sample ratio 
   await page.getByRole("heading", { name: "Results are not reliable" }).waitFor();
   assert.equal(await page.getByRole("table").count(), 0, "numbers of a wrong split mislead");
   await page.getByRole("button", { name: "Ship blue" }).click({ force: true });
-  await page.getByRole("status").getByText("not split as planned").waitFor();
+  await page.getByRole("status").getByText("The sample ratio check failed").waitFor();
   assert.equal(await page.getByRole("dialog").count(), 0);
 });
 
@@ -166,7 +166,7 @@ test("experiment draft: keeps its weights, and asks for a new audience if its ru
 
   await hoist.call("FlagService/Put", { environment: "dev", flag: flag([]) });
   await page.getByRole("link", { name: "Edit" }).click();
-  await page.getByRole("alert").getByText("price no longer serves a single variant to users who match rule beta").waitFor();
+  await page.getByRole("alert").getByText("price no longer has the rule beta").waitFor();
   assert.ok(await page.getByRole("button", { name: "Save as draft" }).isDisabled());
   assert.equal((await stored()).controls, "rule:beta");
   await page.getByLabel("Audience", { exact: true }).selectOption("All users");
@@ -219,7 +219,7 @@ test("metric editor: keeps the counters of a Prometheus metric", async (t) => {
 test("experiment screen: shows a viewer the role that each button needs", async (t) => {
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "viewer", owner: "vera", name: "vera" });
   const { page } = await open(t, "?env=dev&at=experiments", { token: secret });
-  await page.getByRole("button", { name: "New experiment needs editor" }).waitFor();
+  await page.getByRole("button", { name: "Create experiment needs editor" }).waitFor();
   await page.getByRole("link", { name: "Which" }).click();
   await page.getByRole("button", { name: "Archive needs editor" }).waitFor();
 });

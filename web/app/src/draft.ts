@@ -53,9 +53,13 @@ export const segmentDraftOf = (env: string, key: string): SegmentDraft | undefin
 
 /** keepSegment stores the draft of a segment, or drops it if it changes nothing. */
 export function keepSegment(env: string, key: string, draft: SegmentDraft | undefined): void {
-  const editable = (s: SegmentJson = {}) => [s.include ?? [], s.exclude ?? [], s.rules ?? []];
+  // The identity check avoids serializing a million unchanged keys on every keystroke.
+  const edited = (["include", "exclude", "rules"] as const).some((field) => {
+    const [mine, saved] = [draft?.segment[field], draft?.base.segment?.[field]];
+    return mine !== saved && !same(mine ?? [], saved ?? []);
+  });
   const all = new Map(segmentDrafts.value);
-  if (draft && !same(editable(draft.segment), editable(draft.base.segment))) {
+  if (draft && edited) {
     all.set(draftKey(env, key), draft);
   } else {
     all.delete(draftKey(env, key));

@@ -17,6 +17,7 @@ export const roles = {
   "flag.kill": "operator",
   "flag.unkill": "operator",
   "segment.put": "editor",
+  "segment.delete": "editor",
   "segment.restore": "editor",
   "schedule.put": "editor",
   "schedule.pause": "editor",

@@ -1,11 +1,20 @@
 // Formatting and derived values for experiment results.
 import type { ExperimentJson, ExperimentMetricJson, ExperimentMeasuredJson, MetricJson } from "./api/hoist/v1/experiment_pb";
 import { duration } from "./format";
+import { percent } from "./served";
 
 export const displayName = (x: { key?: string; name?: string } | undefined) => x?.name || x?.key || "";
 
 /** treatments returns all variants of an experiment except the control, which is the first. */
 export const treatments = (x: ExperimentJson) => (x.arms ?? []).slice(1).map((a) => a.variant ?? "");
+
+/** audience describes the users that the experiment splits, as a plural subject. */
+export const audience = (x: ExperimentJson) => (x.controls?.startsWith("rule:") ? `Users who match rule ${x.controls.slice(5)}` : "All users");
+
+export const control = (x: ExperimentJson) => x.arms?.[0]?.variant ?? "";
+
+/** describeWeights lists the variants with their percentages. */
+export const describeWeights = (x: ExperimentJson) => (x.arms ?? []).map((a) => `${percent(Number(a.weight ?? 0))} ${a.variant}`).join(", ");
 
 const headlines: Record<string, string> = { nobody: "No users counted yet", undecided: "Not decided yet", untrusted: "Results are not reliable" };
 
@@ -79,11 +88,23 @@ export function relativeMargin({ metric: m, arms }: ExperimentMetricJson): numbe
 export function axisRange(metrics: ExperimentMetricJson[]): number {
   const reach = (m: ExperimentMetricJson | undefined) => (m?.arms ?? []).flatMap(({ difference: d }) => (d?.relative ? [Math.abs(Number(d.low ?? 0)), Math.abs(Number(d.high ?? 0))] : []));
   const widest = Math.min(Math.max(...metrics.flatMap(reach), 0), 4 * Math.max(...reach(metrics[0]), 0) || Infinity);
-  return [0.01, 0.02, 0.04, 0.06, 0.1, 0.2, 0.4, 0.6].find((s) => s >= widest) ?? 1;
+  return [0.01, 0.02, 0.04, 0.06, 0.1, 0.2, 0.4, 0.6, 1, 2, 4].find((s) => s >= widest) ?? 10;
 }
 
 /** hasEvidence reports whether an arm has enough users and events to be compared with the control. */
 export const hasEvidence = ({ difference: d }: ExperimentMeasuredJson): boolean => d !== undefined && d.text !== "too few events";
+
+/** formatPValue treats a missing value as 0, because the API omits zeros. */
+export const formatPValue = (p: unknown): string => (Number(p ?? 0) < 0.0001 ? "p-value <\u00a00.0001" : `p-value ${+Number(p).toPrecision(2)}`);
+
+/** describeEvidence returns the p-value and e-value of an arm's difference. A final test has no e-value. */
+export function describeEvidence({ difference: d }: ExperimentMeasuredJson): string {
+  if (!d || !(d.pValue || d.eValue || d.final)) {
+    return "";
+  }
+  const e = Number(d.eValue ?? 0);
+  return d.final ? formatPValue(d.pValue) : `${formatPValue(d.pValue)}, e-value ${e > 1e6 ? ">\u00a01,000,000" : e.toLocaleString("en", { maximumSignificantDigits: 3 })}`;
+}
 
 /** describeVerdict returns the label and icon for an arm's difference. */
 export function describeVerdict(x: ExperimentJson, m: ExperimentMetricJson, arm: ExperimentMeasuredJson): { text: string; sign: "check" | "warn" | "minus" | "clock" } {

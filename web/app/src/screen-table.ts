@@ -55,7 +55,7 @@ const detailScreens: DetailScreen[] = [
   { parameter: "review", parent: "reviews", local: true, View: lazy(async () => (await import("./screens/reviews")).Review) },
   { parameter: "start", parent: "rollouts", View: lazy(async () => (await import("./screens/start")).Start) },
   { parameter: "connect", parent: "clients", View: lazy(async () => (await import("./screens/connect")).Connect) },
-  { parameter: "segment", parent: "segments", View: lazy(async () => (await import("./screens/segments")).Segment) },
+  { parameter: "segment", parent: "segments", View: lazy(async () => (await import("./screens/segment")).Segment) },
   { parameter: "experiment", parent: "experiments", local: true, View: lazy(async () => (await import("./screens/experiment")).Experiment) },
   { parameter: "compare", parent: "experiments", View: lazy(async () => (await import("./screens/compare")).Compare) },
 ];

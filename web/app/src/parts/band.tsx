@@ -46,6 +46,7 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
     {
       width: parent.clientWidth,
       height: 192,
+      padding: [null, 32, null, null], // room for the last label of the time axis
       legend: { show: false },
       cursor: { drag: { x: false, y: false }, y: false },
       scales: { y: { range: () => yRange(props.current.points) } },

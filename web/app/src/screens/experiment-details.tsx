@@ -1,6 +1,7 @@
-// The sections of the experiment screen that are not part of the verdict: incoming events and breakdowns.
+// The sections of the experiment screen that are not part of the verdict: incoming events, settings and breakdowns.
 import type { ExperimentBreakdownJson, ExperimentJson, RejectedEventsJson } from "../api/hoist/v1/experiment_pb";
 import { Fact } from "../parts/basics";
+import { percent } from "../served";
 import { displayName, unit, formatValue } from "../results";
 
 const count = (n: number | undefined) => (n ?? 0).toLocaleString("en");
@@ -28,7 +29,7 @@ function rejection({ reason = "", events, event, nearest }: RejectedEventsJson):
 /** Intake shows the events that have arrived, long before any user is counted. */
 export function Intake({ x }: { x: ExperimentJson }) {
   const intake = x.results?.intake;
-  if (!intake) {
+  if (!intake && x.state !== "RUNNING") {
     return null;
   }
   return (
@@ -37,20 +38,44 @@ export function Intake({ x }: { x: ExperimentJson }) {
         <h2 id="intake">Incoming events</h2>
         <span class="muted small">Approximate. Includes users whose window is still open</span>
       </div>
-      <ul class="facts">
-        <Fact icon={intake.exposed?.some(Boolean) ? "check" : "warn"}>Exposed users: {(x.arms ?? []).map((a, i) => `${a.variant} ${count(intake.exposed?.[i])}`).join(", ")}</Fact>
-        {Boolean(intake.twoVariants) && <Fact icon="warn">Users seen in two variants: {count(intake.twoVariants)}</Fact>}
-        {(intake.metrics ?? []).map((m) => (
-          <Fact key={m.metric} icon={m.matched || m.belowThreshold ? "check" : m.unmatched ? "warn" : "minus"}>
-            Outcomes of {m.metric}: {count(m.matched)} matched, {count(m.unmatched)} without an exposure{m.belowThreshold ? `, ${count(m.belowThreshold)} below the limit` : ""}
-          </Fact>
-        ))}
-        {(intake.rejected ?? []).map((r) => (
-          <Fact key={r.reason} icon="warn">
-            {rejection(r)}
-          </Fact>
-        ))}
-      </ul>
+      {intake ? (
+        <ul class="facts">
+          <Fact icon={intake.exposed?.some(Boolean) ? "check" : "warn"}>Exposed users: {(x.arms ?? []).map((a, i) => `${a.variant} ${count(intake.exposed?.[i])}`).join(", ")}</Fact>
+          {Boolean(intake.twoVariants) && <Fact icon="warn">Users seen in two variants: {count(intake.twoVariants)}</Fact>}
+          {(intake.metrics ?? []).map((m) => (
+            <Fact key={m.metric} icon={m.matched || m.belowThreshold ? "check" : m.unmatched ? "warn" : "minus"}>
+              Outcomes of {m.metric}: {count(m.matched)} matched, {count(m.unmatched)} without an exposure{m.belowThreshold ? `, ${count(m.belowThreshold)} below the limit` : ""}
+            </Fact>
+          ))}
+          {(intake.rejected ?? []).map((r) => (
+            <Fact key={r.reason} icon="warn">
+              {rejection(r)}
+            </Fact>
+          ))}
+        </ul>
+      ) : (
+        <p class="muted">Waiting for the first counts. They arrive about ten seconds after the start.</p>
+      )}
+    </section>
+  );
+}
+
+/** Setup lists the settings of an experiment that its title does not show. */
+export function Setup({ x }: { x: ExperimentJson }) {
+  const settings = Object.entries({
+    Key: x.key,
+    "Primary metric": x.metric,
+    "Guardrail metrics": x.guardrails?.length && `${x.guardrails.join(", ")}${x.pauseOnGuardrail ? "; pauses if one is proven worse" : ""}`,
+    Traffic: x.group ? `${percent(Number(x.groupShare ?? 0))} of the group ${x.group}` : percent(100),
+    "Randomization unit": x.splitBy || "targetingKey",
+    "Planned users": x.plannedUsers && `${count(x.plannedUsers)}${x.plannedEnd ? ", with a final test" : ""}`,
+    Covariate: x.covariate,
+    Breakdown: x.breakdown?.join(", "),
+  }).filter(([, value]) => value);
+  return (
+    <section class="stack" aria-labelledby="setup">
+      <h2 id="setup">Settings</h2>
+      <dl class="pairs">{settings.flatMap(([name, value]) => [<dt key={name}>{name}</dt>, <dd key={`${name} value`}>{value}</dd>])}</dl>
     </section>
   );
 }

@@ -1,11 +1,12 @@
 // The list of experiments and metrics.
-import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
 import type { ExperimentJson, MetricJson } from "../api/hoist/v1/experiment_pb";
 import { href, query, screen } from "../address";
+import { type Loaded, useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { Icon, When } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
+import { LoadState } from "../parts/load-state";
 import { splitVerdict, describeMetric, displayName } from "../results";
 import { environment, currentEnv } from "../store";
 import { State } from "./experiment";
@@ -17,20 +18,12 @@ export interface ExperimentData {
 }
 
 /** useExperiments loads the experiments and metrics of an environment, and reloads them when its revision changes. */
-export function useExperiments(env: string): { known: ExperimentData | undefined; again: () => void } {
-  const [known, setKnown] = useState<ExperimentData | undefined>();
-  const [asked, setAsked] = useState(0);
-  const revision = environment.value?.revision;
-  useEffect(() => {
-    let stale = false;
-    void Promise.all([api.read("ExperimentService/List", { environment: env }), api.read("ExperimentService/ListMetrics", { environment: env })])
-      .then(([{ experiments }, { metrics }]) => !stale && setKnown({ experiments: experiments ?? [], metrics: metrics ?? [] }))
-      .catch(() => undefined); // the banner reports connection errors
-    return () => {
-      stale = true;
-    };
-  }, [env, revision, asked]);
-  return { known, again: () => setAsked((n) => n + 1) };
+export function useExperiments(env: string): Loaded<ExperimentData> {
+  const load = async () => {
+    const [{ experiments = [] }, { metrics = [] }] = await Promise.all([api.read("ExperimentService/List", { environment: env }), api.read("ExperimentService/ListMetrics", { environment: env })]);
+    return { experiments, metrics };
+  };
+  return useLoaded(load, env, environment.value?.revision);
 }
 
 function dropMetric(env: string, m: MetricJson, then: () => void): void {
@@ -85,7 +78,7 @@ function Metrics({ env, known, again }: { env: string; known: ExperimentData; ag
                   {known.experiments
                     .filter((x) => x.metric === m.key || x.guardrails?.includes(m.key ?? ""))
                     .map(displayName)
-                    .join(", ") || <span class="muted">nothing</span>}
+                    .join(", ") || <span class="muted">unused</span>}
                 </td>
                 <td class="num">
                   <ActionButton verb="metric.put" env={env} class="btn quiet" label={`Edit ${displayName(m)}`} onClick={() => editMetric(env, known.metrics, m, again)}>
@@ -106,7 +99,8 @@ function Metrics({ env, known, again }: { env: string; known: ExperimentData; ag
 
 export function Experiments() {
   const env = currentEnv();
-  const { known, again } = useExperiments(env);
+  const loaded = useExperiments(env);
+  const { data: known, reload: again } = loaded;
   const archive = query.value.has("archived");
   const archived = known?.experiments.filter((x) => x.state === "ARCHIVED").length ?? 0;
   const list = known?.experiments.filter((x) => (x.state === "ARCHIVED") === archive) ?? [];
@@ -119,10 +113,11 @@ export function Experiments() {
         </div>
         <div class="btns">
           <ActionButton verb="experiment.put" env={env} class="btn primary" href={screen({ compare: "" })}>
-            New experiment
+            Create experiment
           </ActionButton>
         </div>
       </div>
+      <LoadState of={loaded} what="experiments" />
       {known && (
         <div class="stack wide">
           <section class="stack" aria-label="Experiments">

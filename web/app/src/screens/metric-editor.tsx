@@ -15,7 +15,7 @@ const kinds: [string, string][] = [
 ];
 
 const counterFields = [
-  ["address", "Prometheus address", "http://prometheus:9090"],
+  ["address", "Prometheus address or metric source", "http://prometheus:9090"],
   ["events", "Counter of requests with the event", "sum by (variant) (errors_total)"],
   ["total", "Counter of all requests", "sum by (variant) (requests_total)"],
 ] as const;
@@ -26,14 +26,14 @@ const isSum = (kind: string) => kind === "mean" || kind === "count";
 const marginLabel = (kind: string) => `Margin, in ${isSum(kind) ? "percent" : "percentage points"}`;
 
 export function editMetric(env: string, known: MetricJson[], old: MetricJson | undefined, then: (key: string) => void): void {
-  const fields = signal({ address: "", events: "", total: "", ...old?.prometheus, event: old?.event ?? "", kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"), threshold: String(old?.threshold ?? ""), good: old?.good ?? "up", window: old?.window || "24h", grace: old?.grace ?? "", margin: String(old?.margin ?? "") });
+  const fields = signal({ events: "", total: "", ...old?.prometheus, address: old?.prometheus?.source || old?.prometheus?.address || "", cap: String(old?.cap ?? ""), denominator: old?.denominator ?? "", event: old?.event ?? "", kind: old?.prometheus ? "prometheus" : (old?.kind ?? "rate"), threshold: String(old?.threshold ?? ""), good: old?.good ?? "up", window: old?.window || "24h", grace: old?.grace ?? "", margin: String(old?.margin ?? "") });
   const put = (name: keyof typeof fields.value) => (e: { currentTarget: { value: string } }) => (fields.value = { ...fields.value, [name]: e.currentTarget.value });
   openDialog({
     title: old ? `Edit ${displayName(old)}` : "New metric",
     text: old ? "Experiments that have started keep the previous definition." : "A metric counts an event that your application reports.",
     field: { label: "Name, such as Orders", value: displayName(old), required: true },
     more: () => {
-      const { event, kind, threshold, good, window, grace, margin } = fields.value;
+      const { event, kind, threshold, good, window, grace, margin, cap, denominator } = fields.value;
       return (
         <>
           {kind === "prometheus" ? (
@@ -85,6 +85,18 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
                 <input id="metric-grace" autocomplete="off" placeholder="105s" value={grace} onInput={put("grace")} />
               </div>
             )}
+            {isSum(kind) && (
+              <>
+                <div class="field">
+                  <label for="metric-cap">Cap per user, against outliers</label>
+                  <input id="metric-cap" inputMode="decimal" value={cap} onInput={put("cap")} />
+                </div>
+                <div class="field">
+                  <label for="metric-denominator">Denominator event, for a ratio</label>
+                  <input id="metric-denominator" autocomplete="off" value={denominator} onInput={put("denominator")} />
+                </div>
+              </>
+            )}
             <div class="field">
               <label for="metric-margin">{marginLabel(kind)}</label>
               <input id="metric-margin" inputMode="decimal" placeholder="0" value={margin} onInput={put("margin")} />
@@ -95,13 +107,12 @@ export function editMetric(env: string, known: MetricJson[], old: MetricJson | u
     },
     action: "Save",
     act: async (name) => {
-      const { event, kind, threshold, good, window, grace, margin, address, events, total } = fields.value;
+      const { event, kind, threshold, good, window, grace, margin, address, events, total, cap, denominator } = fields.value;
       const key = old?.key ?? freeKey(name, new Set(known.map((m) => m.key ?? "")), "metric");
       const limit = kind === "quantile" ? { threshold: numberIn("Limit", threshold) } : {};
-      const source = kind === "prometheus" ? { kind: "rate", prometheus: { address: address.trim(), events, total } } : { kind, event: event.trim(), window: window.replace(/\s/g, ""), grace: grace.replace(/\s/g, "") };
-      // Fields that this form does not show are kept, unless the new kind cannot have them.
-      const kept = { ...old, name: undefined, event: undefined, window: undefined, grace: undefined, threshold: undefined, prometheus: undefined, ...(isSum(kind) ? {} : { cap: undefined, denominator: undefined }) };
-      await api.write("ExperimentService/PutMetric", { environment: env, metric: { ...kept, key, ...(name === key ? {} : { name }), ...source, good, margin: numberIn(marginLabel(kind), margin.trim() || "0"), ...limit } });
+      const source = kind === "prometheus" ? { kind: "rate", prometheus: { [address.includes(":") ? "address" : "source"]: address.trim(), events, total } } : { kind, event: event.trim(), window: window.replace(/\s/g, ""), grace: grace.replace(/\s/g, "") };
+      const sums = isSum(kind) ? { cap: numberIn("Cap", cap.trim() || "0"), denominator: denominator.trim() } : {};
+      await api.write("ExperimentService/PutMetric", { environment: env, metric: { key, ...(name === key ? {} : { name }), ...source, good, margin: numberIn(marginLabel(kind), margin.trim() || "0"), ...limit, ...sums } });
       toast.value = { text: `Saved: ${name}` };
       then(key);
     },

@@ -1,0 +1,140 @@
+// Large segments, the experiment form and the flag list.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { after, before, test } from "node:test";
+import { assertAccessible } from "./accessibility.mjs";
+import { launch, serve, visit } from "./hoist.mjs";
+import { refresh, typeInto } from "./typing.mjs";
+
+const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
+const rules = [{ if: [{ attribute: "plan", operator: "in", values: ["team"] }] }];
+let hoist, browser;
+
+before(async () => {
+  hoist = await serve({
+    segments: [{ key: "customers", owner: "sales", exclude: ["000007"], rules }],
+    flags: [
+      flag("invoices", { owner: "pay ments", tags: ["billing"], rules: [{ id: "customers", if: [{ operator: "segment", values: ["customers"] }], then: { variant: "on" } }] }),
+      flag("refunds", { owner: "pay", tags: ["billing", "q3"] }),
+      flag("banner", { default: { split: { weights: [{ variant: "on", weight: 30_000 }, { variant: "off", weight: 70_000 }] } } }),
+    ],
+  });
+  browser = await launch();
+});
+
+after(async () => {
+  await browser?.close();
+  hoist?.stop();
+});
+
+const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, address)).page;
+
+const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+
+const storedSegment = async (key, environment = "dev") => (await hoist.call("SegmentService/Get", { environment, key })).state.segment;
+
+async function upload(page, text) {
+  await button(page, "Upload CSV").click();
+  await page.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from(text) });
+  return page.getByRole("dialog");
+}
+
+test("segment: uploads, searches, edits and replaces 100,000 keys", async (t) => {
+  const page = await open(t, "?env=dev&segment=customers");
+  const rows = Array.from({ length: 100_001 }, (_, i) => `"Shop; ${i}";${String(i).padStart(6, "0")}`);
+  const dialog = await upload(page, ["\ufeffName;Number", ...rows, "", "Again;000001"].join("\r\n"));
+  await button(dialog, "Add keys").click();
+  await dialog.getByText("Choose the column with the keys.").waitFor();
+  await dialog.getByLabel("Column with the keys").selectOption("Number");
+  assert.match(await dialog.getByRole("list", { name: "Summary" }).innerText(), /100,001 keys read[^]*without a key skipped: row 100003[^]*1 duplicate skipped: row 100004[^]*100,000 to add/);
+  await dialog.getByLabel("Also move 1 excluded key (000007)").waitFor();
+  await assertAccessible(page);
+  await button(dialog, "Add keys").click();
+  await page.getByText("1 to 20 of 100,001 keys").waitFor();
+  assert.deepEqual([await hoist.served("invoices", { targetingKey: "099999" }), await hoist.served("invoices", { targetingKey: "000007" })], ["on", "off"]);
+
+  await typeInto(page.getByLabel("Find a key"), "0999");
+  await page.getByText("0999 is in neither list.").waitFor();
+  await button(page, "Last").click();
+  await button(page, "Remove 099999").click();
+  await button(dialog, "Remove").click();
+  await page.getByText("99,999 keys included").waitFor();
+  await typeInto(page.getByLabel("Find a key"), "000007");
+  await page.getByText("000007 is not in the segment. It is excluded").waitFor();
+  await assertAccessible(page);
+
+  await button(page, "Add or remove keys").click();
+  await typeInto(dialog.getByLabel("Keys, one per line"), "a, b\nc");
+  await dialog.getByLabel("Action").selectOption("Replace all keys");
+  await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "customers", add: ["theirs"] });
+  await button(dialog, "Replace all keys").click();
+  await dialog.getByText("Another user changed customers").waitFor();
+  await dialog.getByText("2 to add, 100,000 to remove.").waitFor();
+  await button(dialog, "Replace all keys").click();
+  await page.getByLabel("Included, by targetingKey (2)").waitFor();
+  assert.deepEqual(await storedSegment("customers"), { key: "customers", owner: "sales", include: ["a, b", "c"], exclude: ["000007"], rules });
+});
+
+test("segment: proposes an upload in a protected environment, edits the owner, and deletes in all environments", async (t) => {
+  const protect = (on) => hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: on }, fields: ["protected"] });
+  await protect(false);
+  for (const environment of ["dev", "staging", "production"]) {
+    await hoist.call("SegmentService/Put", { environment, segment: { key: "trial", include: ["u1"] } });
+  }
+  await protect(true);
+  const page = await open(t, "?env=production&segment=trial");
+  const dialog = await upload(page, "id\nu2\n");
+  await dialog.getByText("1 to add").waitFor();
+  await button(dialog, "Propose").click();
+  await page.getByText("Change request opened.").waitFor();
+  assert.deepEqual((await storedSegment("trial", "production")).include, ["u1"]);
+
+  await page.goto(`${hoist.url}/ui/?env=dev&segment=trial`);
+  await button(page, "Edit details").click();
+  await typeInto(dialog.getByLabel("Owner"), "growth");
+  await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "trial", add: ["theirs"] });
+  await button(dialog, "Save").click();
+  await dialog.waitFor({ state: "detached" });
+  assert.deepEqual(await storedSegment("trial"), { key: "trial", owner: "growth", include: ["u1", "theirs"] });
+
+  await button(page, "Delete").click();
+  await dialog.getByLabel("All environments").check();
+  await assertAccessible(page);
+  await button(dialog, "Delete").click();
+  await page.getByText("Deleted trial in dev, staging. Change request opened for production").waitFor();
+  assert.equal((await hoist.call("SegmentService/List", { environment: "staging" })).segments, undefined);
+});
+
+test("experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet", async (t) => {
+  await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "24h" } });
+  const page = await open(t, "?env=dev&compare=banner");
+  await button(page, "Choose the control").click();
+  await button(page, "Replace split").click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  await typeInto(page.getByLabel("Percentage of off"), "80");
+  await page.getByRole("alert").getByText("add up to 130").waitFor();
+  await button(page, "Sample size calculator").click();
+  const fields = { "Percentage of on": "20", "Traffic, in": "40", "Mutual exclusion": "cart", "Randomization unit": "org", "Covariate (": "spend", "Breakdown attributes": "os, plan", "Experiment key": "b2", "Baseline rate": "4", "Minimum detectable": "10" };
+  for (const [label, text] of Object.entries(fields)) {
+    await typeInto(page.getByLabel(label), text);
+  }
+  await page.keyboard.press("Enter");
+  await button(page, "Use: With a final test").click();
+  await assertAccessible(page);
+  await button(page, "Start now").click();
+  await page.getByText("No users counted yet").waitFor();
+  const { experiment: x } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "b2" });
+  const { plannedEnd } = await hoist.call("ExperimentService/Plan", { environment: "dev", rate: 4, change: 10, treatments: 1 });
+  assert.deepEqual(
+    [x.state, x.arms, x.group, x.groupShare, x.splitBy, x.covariate, x.breakdown, x.plannedUsers, x.plannedEnd],
+    ["RUNNING", [{ variant: "off", weight: 80 }, { variant: "on", weight: 20 }], "cart", 40, "org", "spend", ["os", "plan"], plannedEnd.users, true],
+  );
+
+  await page.getByLabel("SDK", { exact: true }).selectOption("curl");
+  await refresh(page);
+  const snippet = await page.getByRole("region", { name: "Track events" }).locator("pre").innerText();
+  const response = execFileSync("sh", ["-c", snippet], { env: { ...process.env, HOIST_TOKEN: hoist.backend }, encoding: "utf8", stdio: "pipe" });
+  assert.match(response, /"result":"counted","events":1/);
+  await assertAccessible(page);
+});

@@ -1,0 +1,127 @@
+// The buttons of an experiment and their confirmations.
+import { signal } from "@preact/signals";
+import { api } from "../api";
+import type { ExperimentJson } from "../api/hoist/v1/experiment_pb";
+import { navigate, screen } from "../address";
+import { needsApproval, sendOrPropose } from "../approval";
+import { ActionButton } from "../parts/act";
+import { openDialog, toast } from "../parts/dialog";
+import { audience, control, describeWeights, displayName, treatments } from "../results";
+import { currentEnv } from "../store";
+import { receiptToast, changeRequestOptions } from "./schedules";
+
+type Move = "start" | "pause" | "resume" | "ship" | "keep" | "archive";
+
+/** The actions that change the flag permanently. In a protected environment they need a change request. */
+const finalMoves = new Set<Move>(["ship", "keep"]);
+
+function confirmMove(x: ExperimentJson, name: Move, then: (x: ExperimentJson | undefined) => void): void {
+  const env = x.environment || currentEnv();
+  const several = name === "ship" && treatments(x).length > 1;
+  const proven = x.results?.verdict === "better" ? x.results.variant : undefined; // for any other verdict, results.variant is the worse variant
+  const best = signal((several ? proven : treatments(x)[0]) ?? "");
+  const questions: Record<Move, { action: string; text: string; done: string; reason?: boolean }> = {
+    start: { action: "Start", text: `${audience(x)} are split: ${describeWeights(x)}. Each user keeps their variant.`, done: "Started." },
+    pause: { action: "Pause", text: `${audience(x)} get ${control(x)} until the experiment is resumed.`, done: "Paused.", reason: true },
+    resume: { action: "Resume", text: "Users get the same variants as before the pause.", done: "Resumed." },
+    ship: { action: several ? "Ship variant" : `Ship ${best.value}`, text: several ? "This ends the experiment and serves the chosen variant to its whole audience." : `This ends the experiment. ${audience(x)} get ${best.value}.`, done: "Shipped.", reason: true },
+    keep: { action: `Keep ${control(x)}`, text: `This ends the experiment. ${audience(x)} get ${control(x)}.`, done: "Ended.", reason: true },
+    archive: { action: "Archive", text: "The experiment moves to the archive. Its results are kept.", done: "Archived." },
+  };
+  const q = questions[name];
+  openDialog({
+    title: `${q.action}: ${displayName(x)}?`,
+    text: `${q.text}${needsApproval(env) && (name === "start" || name === "resume") ? " If this needs approval, a change request is opened instead." : ""}`,
+    field: q.reason ? { label: "Reason" } : undefined,
+    more: several
+      ? () => (
+          <div class="field">
+            <label for="winner">Winning variant</label>
+            <select id="winner" required value={best.value} onChange={(e) => (best.value = e.currentTarget.value)}>
+              <option value="" disabled>
+                Choose a variant
+              </option>
+              {treatments(x).map((v) => (
+                <option key={v}>{v}</option>
+              ))}
+            </select>
+          </div>
+        )
+      : undefined,
+    action: q.action,
+    act: async (reason) => {
+      const title = finalMoves.has(name) ? changeRequestOptions(env, reason || `${displayName(x)}: ${q.action.toLowerCase()}`).write : {};
+      const request = { environment: env, key: x.key, move: name, reason, ...(name === "ship" ? { variant: best.value } : {}) };
+      const moved = await sendOrPropose(env, `${q.action}: ${displayName(x)}`, (options) => api.write("ExperimentService/Move", { ...request, write: { comment: reason, ...title, ...options } }));
+      if (moved) {
+        then(moved.experiment);
+        toast.value = receiptToast(moved.receipt, `${displayName(x)}: ${q.done}`);
+      }
+    },
+  });
+}
+
+function confirmDelete(x: ExperimentJson): void {
+  openDialog({
+    title: `Delete ${displayName(x)}?`,
+    text: "The experiment has not started, so no users are affected.",
+    action: "Delete",
+    danger: true,
+    act: async () => {
+      await api.write("ExperimentService/Delete", { environment: x.environment || currentEnv(), key: x.key });
+      toast.value = { text: `Deleted: ${displayName(x)}` };
+      navigate(screen({ at: "experiments" }));
+    },
+  });
+}
+
+const buttons: [Move, string][] = [
+  ["archive", "Archive"],
+  ["pause", "Pause"],
+  ["resume", "Resume"],
+  ["keep", "Keep"],
+  ["ship", "Ship"],
+  ["start", "Start"],
+];
+
+export function Actions({ x, then }: { x: ExperimentJson; then: (x: ExperimentJson | undefined) => void }) {
+  const env = x.environment || currentEnv();
+  const untrusted = x.results?.verdict === "untrusted";
+  const proven = x.results?.verdict === "better";
+  const [only, ...others] = treatments(x);
+  const about = { keep: ` ${control(x)}`, ship: others.length === 0 ? ` ${only}` : " …" } as Partial<Record<Move, string>>;
+  const possible = buttons.filter(([name]) => x.moves?.includes(name));
+  if (possible.length === 0) {
+    return null;
+  }
+  return (
+    <div class="btns thumb">
+      {x.state === "DRAFT" && (
+        <>
+          <ActionButton verb="experiment.delete" env={env} onClick={() => confirmDelete(x)}>
+            Delete
+          </ActionButton>
+          <ActionButton verb="experiment.put" env={env} href={screen({ compare: x.flag, draft: x.key })}>
+            Edit
+          </ActionButton>
+        </>
+      )}
+      {possible.map(([name, words]) => {
+        const off = name === "ship" && untrusted;
+        return (
+          <ActionButton
+            key={name}
+            verb={`experiment.${name}`}
+            env={env}
+            class={name === "start" || (name === "ship" && proven) ? "btn primary" : "btn"}
+            disabled={off}
+            onClick={() => (off ? (toast.value = { text: "The sample ratio check failed, so the results cannot show which variant is better." }) : confirmMove(x, name, then))}
+          >
+            {words}
+            {about[name] && <span class="variant">{about[name]}</span>}
+          </ActionButton>
+        );
+      })}
+    </div>
+  );
+}

@@ -1,0 +1,167 @@
+// The results table of an experiment and its sample ratio check.
+import type { ExperimentJson, ExperimentMeasuredJson, ExperimentMetricJson } from "../api/hoist/v1/experiment_pb";
+import { Bar, Icon, When } from "../parts/basics";
+import { axisRange, control, describeEvidence, describeMetric, describeVerdict, displayName, formatPValue, formatValue, relativeMargin, treatments, unit } from "../results";
+import { percent } from "../served";
+
+/** Range draws the confidence interval of a difference, on an axis shared by all metrics. An arrow marks an end beyond the axis. */
+function Range({ metric, arm, reach }: { metric: ExperimentMetricJson; arm: ExperimentMeasuredJson; reach: number }) {
+  const d = arm.difference;
+  if (!d?.relative) {
+    return null;
+  }
+  const at = (v: unknown) => 50 + 50 * Math.max(-1, Math.min(1, Number(v ?? 0) / reach));
+  const bound = relativeMargin(metric);
+  const decided = d.verdict === "better" || d.verdict === "worse" || d.safe;
+  return (
+    <svg class="lane" role="img" aria-label={d.text}>
+      <line class="zero" x1="50%" x2="50%" y2="100%" />
+      {bound !== undefined && Math.abs(bound) <= reach && <line class="limit" x1={`${at(bound)}%`} x2={`${at(bound)}%`} y2="100%" />}
+      <rect class={decided ? "range" : "open"} x={`${at(d.low)}%`} width={`${at(d.high) - at(d.low)}%`} y="32%" height="36%" />
+      {Math.abs(Number(d.estimate ?? 0)) <= reach && <circle class="est" cx={`${at(d.estimate)}%`} cy="50%" r="4.5" />}
+      {Number(d.low) < -reach && <path class="clipped" d="M0 6v12l-7-6z" />}
+      {Number(d.high) > reach && (
+        <svg x="100%" overflow="visible">
+          <path class="clipped" d="M0 6v12l7-6z" />
+        </svg>
+      )}
+    </svg>
+  );
+}
+
+function Measured({ metric, arm }: { metric: ExperimentMetricJson; arm: ExperimentMeasuredJson | undefined }) {
+  return (
+    <td class="num who">
+      {formatValue(metric.metric, arm)}
+      <span class="muted counted">{(arm?.people ?? 0).toLocaleString("en")} {unit(metric.metric)}{arm?.capped ? `, ${arm.capped.toLocaleString("en")} capped` : ""}</span>
+    </td>
+  );
+}
+
+export function Numbers({ x }: { x: ExperimentJson }) {
+  const metrics = x.results?.metrics ?? [];
+  const several = treatments(x).length > 1;
+  const reach = axisRange(metrics);
+  const edge = percent(100 * reach);
+  return (
+    <section class="stack" aria-labelledby="all">
+      <div class="head">
+        <h2 id="all">Results</h2>
+        <span class="muted small">Each bar is the confidence interval of the difference. If it includes 0, there may be no effect{metrics.some((m) => m.metric?.margin) ? ". The red line is the margin" : ""}</span>
+      </div>
+      <table class="table trial">
+        <thead>
+          <tr>
+            <th scope="col">Metric</th>
+            <th scope="col" class="num who">
+              {control(x)}
+            </th>
+            <th scope="col" class="num who">
+              {several ? "Treatment" : treatments(x)[0]}
+            </th>
+            <th scope="col" class="c-range">
+              <span class="hide">Confidence interval</span>
+              <svg class="axis" aria-hidden="true">
+                <text x="0%" y="13">
+                  −{edge}
+                </text>
+                <text x="50%" y="13" text-anchor="middle">
+                  0
+                </text>
+                <text x="100%" y="13" text-anchor="end">
+                  +{edge}
+                </text>
+              </svg>
+            </th>
+            <th scope="col" class="num who">
+              Difference
+            </th>
+            <th scope="col" class="who">
+              Verdict
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {metrics.flatMap((m) =>
+            (m.arms ?? []).slice(1).map((arm) => {
+              const verdict = describeVerdict(x, m, arm);
+              const difference = arm.difference?.text?.replace(/-(?=\d)/g, "−") ?? "too few users";
+              const { confidence, decidedAt, latest, final, varianceReduction } = arm.difference ?? {};
+              const details = (
+                <span class="muted counted">
+                  {Number(confidence) > 0 && <span>{percent(+(100 * Number(confidence)).toFixed(2))} confidence interval</span>}
+                  {describeEvidence(arm) && <span>{describeEvidence(arm)}</span>}
+                  {final && <span>final test at the planned end</span>}
+                  {Number(varianceReduction) > 0 && <span>variance reduced by {percent(Math.round(100 * Number(varianceReduction)))}</span>}
+                  {decidedAt && (
+                    <span>
+                      decided at <When at={decidedAt} />
+                    </span>
+                  )}
+                  {latest && <span>now {latest.text?.replace(/-(?=\d)/g, "−")}</span>}
+                </span>
+              );
+              return (
+                <tr key={`${m.metric?.key} ${arm.variant}`}>
+                  <th scope="row" title={m.metric && describeMetric(m.metric)}>
+                    {m.guardrail ? displayName(m.metric) : <b>{displayName(m.metric)}</b>}
+                    {several && <span class="muted">, {arm.variant}</span>}
+                    <span class="by muted">
+                      {difference}, {verdict.text}
+                      {details}
+                    </span>
+                  </th>
+                  <Measured metric={m} arm={m.arms?.[0]} />
+                  <Measured metric={m} arm={arm} />
+                  <td>
+                    <Range metric={m} arm={arm} reach={reach} />
+                  </td>
+                  <td class="num who">
+                    {difference}
+                    {details}
+                  </td>
+                  <td class="who">
+                    <span class={verdict.sign === "warn" ? "verdict harm" : "verdict"}>
+                      <Icon name={verdict.sign} />
+                      {verdict.text}
+                    </span>
+                  </td>
+                </tr>
+              );
+            }),
+          )}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+/** SampleRatio compares the observed split with the planned one. A mismatch invalidates all other results. */
+export function SampleRatio({ x }: { x: ExperimentJson }) {
+  const { people = [], wrong, pValue } = x.results?.split ?? {};
+  const all = people.reduce((sum, n) => sum + n, 0);
+  if (all === 0) {
+    return null;
+  }
+  let from = 0;
+  const pieces = (x.arms ?? []).map((a, i) => {
+    const piece = { variant: a.variant ?? "", from, percent: Math.round((1000 * (people[i] ?? 0)) / all) / 10 };
+    from += piece.percent;
+    return piece;
+  });
+  const planned = (x.arms ?? []).map((a) => percent(Number(a.weight ?? 0))).join(" : ");
+  return (
+    <section class="stack" aria-labelledby="fair">
+      <h2 id="fair">Sample ratio check (SRM)</h2>
+      <Bar pieces={pieces} off={control(x)} at={pieces.length === 2 ? Number(x.arms?.[0]?.weight ?? 0) : undefined} />
+      <p class="small muted">
+        {wrong
+          ? `Sample ratio mismatch: the split should be ${planned}. This happens by chance in fewer than 1 in 1,000 experiments. Check whether one variant crashes or redirects users before the exposure is reported.`
+          : `Passed: the split of ${all.toLocaleString("en")} users is consistent with ${planned}.`}
+      </p>
+      <p class="small muted">
+        Users: {(x.arms ?? []).map((a, i) => `${a.variant} ${(people[i] ?? 0).toLocaleString("en")}`).join(", ")}. {formatPValue(pValue)}; the check fails below 0.001.
+      </p>
+    </section>
+  );
+}

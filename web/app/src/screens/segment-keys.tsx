@@ -1,0 +1,212 @@
+// The dialog that adds, removes or replaces the keys of a segment, from a CSV file or from pasted lines.
+import { computed, signal } from "@preact/signals";
+import { api, ApiError } from "../api";
+import type { SegmentStateJson } from "../api/hoist/v1/segment_pb";
+import { isProtected, writeOrPropose } from "../approval";
+import { counted } from "../format";
+import { decodeFile, type Delimiter, extractKeys, guessLayout, type KeyReport, parseTable, type Table } from "../key-file";
+import { tableRows } from "../lines";
+import { editMembers, listNames, type MemberAction, type MemberEdit, type MemberList, otherList } from "../member-edit";
+import { Fact } from "../parts/basics";
+import { errorText, openDialog, toast } from "../parts/dialog";
+import { ErrorMessage, TextField } from "../parts/fields";
+
+const maxFileBytes = 256 << 20;
+
+const delimiters: [Delimiter, string][] = [[",", "Comma"], [";", "Semicolon"], ["\t", "Tab"], ["none", "None: each line is one key"]];
+
+const actions: Record<MemberAction, string> = { add: "Add keys", remove: "Remove keys", replace: "Replace all keys" };
+
+const listed = (items: (string | number)[]) => `${items.slice(0, 3).join(", ")}${items.length > 3 ? ", …" : ""}`;
+
+const rowNumbers = (rows: number[]) => `${rows.length === 1 ? "row" : "rows"} ${listed(rows)}`;
+
+/** createSource returns the state of the dialog's input. The layout is guessed until the user overrides it. */
+function createSource(fromFile: boolean) {
+  const text = signal<string | undefined>(undefined);
+  const fileError = signal("");
+  const delimiter = signal<Delimiter | undefined>(fromFile ? undefined : "none");
+  const overrides = signal<{ header?: boolean; column?: number }>({});
+  const table = computed(() => (text.value === undefined ? undefined : parseTable(text.value, delimiter.value)));
+  const layout = computed(() => ({ ...(fromFile && table.value ? guessLayout(table.value) : { header: false, column: 0 }), ...overrides.value }));
+  const report = computed(() => (table.value && layout.value.column !== undefined ? extractKeys(table.value, layout.value.column, layout.value.header) : undefined));
+  return { text, fileError, delimiter, overrides, table, layout, report };
+}
+
+type Source = ReturnType<typeof createSource>;
+
+async function readFile(source: Source, input: HTMLInputElement): Promise<void> {
+  const file = input.files?.[0];
+  source.text.value = undefined;
+  source.delimiter.value = undefined;
+  source.overrides.value = {};
+  source.fileError.value = "";
+  try {
+    if (file && file.size > maxFileBytes) {
+      throw new Error("The file is larger than 256 MiB. Export only the column with the keys.");
+    }
+    const bytes = await file?.arrayBuffer();
+    if (bytes && input.files?.[0] === file) {
+      source.text.value = decodeFile(new Uint8Array(bytes));
+    }
+  } catch (e) {
+    source.fileError.value = errorText(e);
+  }
+}
+
+function FileLayout({ source, table }: { source: Source; table: Table }) {
+  const { header, column } = source.layout.value;
+  const head = table.rows[table.first] ?? [];
+  const names = head.map((cell, i) => (header && cell.trim()) || `Column ${i + 1}`);
+  const override = (change: { header?: boolean; column?: number }) => (source.overrides.value = { ...source.overrides.value, ...change });
+  const chooseDelimiter = (delimiter: string) => {
+    source.overrides.value = {};
+    source.delimiter.value = delimiter as Delimiter;
+  };
+  return (
+    <>
+      <div class="field-row">
+        <div class="field">
+          <label for="key-column">Column with the keys</label>
+          <select id="key-column" value={column ?? ""} onChange={(e) => override({ column: Number(e.currentTarget.value) })}>
+            <option value="" disabled>Choose a column</option>
+            {names.map((name, i) => <option key={i} value={i}>{name}</option>)}
+          </select>
+        </div>
+        <div class="field">
+          <label for="key-delimiter">Delimiter</label>
+          <select id="key-delimiter" value={table.delimiter} onChange={(e) => chooseDelimiter(e.currentTarget.value)}>
+            {delimiters.map(([value, name]) => <option key={value} value={value}>{name}</option>)}
+          </select>
+        </div>
+      </div>
+      <label class="inline">
+        <input type="checkbox" checked={header} onChange={() => override({ header: !header })} />
+        The first row is a header
+      </label>
+      <div class="scroll" role="region" tabIndex={0} aria-label="First rows">
+        <table class="table csv-preview">
+          <thead>
+            <tr>{names.map((name, i) => <th key={i} scope="col" class={i === column ? "chosen" : undefined}>{name}</th>)}</tr>
+          </thead>
+          <tbody>
+            {table.rows.slice(table.first + Number(header), table.first + Number(header) + 3).map((row, n) => (
+              <tr key={n}>{names.map((_, i) => <td key={i} class={i === column ? "chosen" : undefined}>{row[i]}</td>)}</tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </>
+  );
+}
+
+function Summary({ report, edit, list, action }: { report: KeyReport; edit: MemberEdit; list: MemberList; action: MemberAction }) {
+  const { keys, blank, duplicates, short } = report;
+  const unchanged = edit.keys.length - (action === "remove" ? edit.removed : edit.added);
+  const suspicious = tableRows(keys, []);
+  return (
+    <ul class="facts" aria-label="Summary" aria-live="polite">
+      <Fact icon="check">{counted(keys.length, "key")} read: {listed(keys)}</Fact>
+      {blank.length > 0 && <Fact icon="warn">{counted(blank.length, "row")} without a key skipped: {rowNumbers(blank)}</Fact>}
+      {duplicates.length > 0 && <Fact icon="warn">{counted(duplicates.length, "duplicate")} skipped: {rowNumbers(duplicates)}</Fact>}
+      {short.length > 0 && <Fact icon="warn">Fewer columns than in the first row: {rowNumbers(short)}. Check the delimiter.</Fact>}
+      {suspicious.length > 0 && <Fact icon="warn">{counted(suspicious.length, "key")} with separators or quotes, used exactly as written: {suspicious[0]}</Fact>}
+      {unchanged > 0 && <Fact icon={action === "remove" ? "warn" : "minus"}>{counted(unchanged, "key")} {action === "remove" ? "not found" : "already"} in the list</Fact>}
+      <Fact icon="people">
+        <b>{edit.added.toLocaleString("en")} to add, {edit.removed.toLocaleString("en")} to remove.</b> The segment will have {counted(edit.segment[list]?.length ?? 0, `${listNames[list]} key`)}.
+      </Fact>
+    </ul>
+  );
+}
+
+/** editKeys opens the dialog. reload returns the current segment; it is called after a write and after a conflict. */
+export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolean, reload: () => Promise<SegmentStateJson | undefined>): void {
+  const key = opened.segment?.key ?? "";
+  const state = signal(opened);
+  const source = createSource(fromFile);
+  const list = signal<MemberList>("include");
+  const action = signal<MemberAction>("add");
+  const move = signal(false);
+  const edit = computed(() => editMembers(state.value.segment ?? {}, list.value, action.value, source.report.value?.keys ?? [], move.value));
+  const inputError = () => source.fileError.value || source.table.value?.error || source.report.value?.error;
+
+  const send = () => {
+    const { segment, keys, overlap } = edit.value;
+    // EditMembers cannot conflict with a colleague's edit, but it changes only the include list.
+    const incremental = list.value === "include" && action.value !== "replace" && !(move.value && overlap.length > 0);
+    return writeOrPropose(env, `${actions[action.value]}: segment ${key}`, (write) =>
+      incremental
+        ? api.write("SegmentService/EditMembers", { environment: env, key, [action.value]: keys, write })
+        : api.write("SegmentService/Put", { environment: env, segment, write: { ...write, expectedRevision: state.value.revision } }),
+    );
+  };
+
+  openDialog({
+    title: fromFile ? `Upload CSV to ${key}` : `Add or remove keys of ${key}`,
+    text: `Keys are compared with ${opened.segment?.by || "the targeting key"}. Rules are kept.${isProtected(env) ? ` ${env} is protected, so this opens a change request.` : ""}`,
+    wide: true,
+    more: () => (
+      <>
+        {fromFile ? (
+          <div class="field">
+            <label for="key-file">CSV file</label>
+            <input id="key-file" type="file" accept=".csv,.tsv,.txt,text/csv,text/plain" autofocus onChange={(e) => void readFile(source, e.currentTarget)} />
+          </div>
+        ) : (
+          <TextField id="key-lines" label="Keys, one per line" rows={6} focus spellcheck={false} value={source.text.value ?? ""} change={(text) => (source.text.value = text)} />
+        )}
+        {fromFile && source.table.value && source.table.value.rows.length > 0 && <FileLayout source={source} table={source.table.value} />}
+        <div class="field-row">
+          <div class="field">
+            <label for="key-action">Action</label>
+            <select id="key-action" value={action.value} onChange={(e) => (action.value = e.currentTarget.value as MemberAction)}>
+              {Object.entries(actions).map(([value, name]) => <option key={value} value={value}>{name}</option>)}
+            </select>
+          </div>
+          <div class="field">
+            <label for="key-list">List</label>
+            <select id="key-list" value={list.value} onChange={(e) => (list.value = e.currentTarget.value as MemberList)}>
+              <option value="include">Included keys</option>
+              <option value="exclude">Excluded keys</option>
+            </select>
+          </div>
+        </div>
+        <ErrorMessage text={inputError()} />
+        {!inputError() && source.report.value && source.report.value.keys.length > 0 && <Summary report={source.report.value} edit={edit.value} list={list.value} action={action.value} />}
+        {!inputError() && edit.value.overlap.length > 0 && (
+          <label class="inline">
+            <input type="checkbox" checked={move.value} onChange={() => (move.value = !move.value)} />
+            Also move {counted(edit.value.overlap.length, `${listNames[otherList(list.value)]} key`)} ({listed(edit.value.overlap)}) to this list. Otherwise they are skipped.
+          </label>
+        )}
+      </>
+    ),
+    get action() {
+      return isProtected(env) ? "Propose" : actions[action.value];
+    },
+    act: async () => {
+      const { added, removed } = edit.value;
+      if (inputError()) {
+        throw new Error("Nothing was saved. Correct the problem above.");
+      } else if (source.table.value && !source.report.value) {
+        throw new Error("Choose the column with the keys.");
+      } else if (!source.report.value?.keys.length) {
+        throw new Error(!fromFile ? "Enter at least one key." : source.table.value ? "The file has no keys in this column." : "Choose a file.");
+      } else if (added + removed === 0) {
+        throw new Error("These keys would not change the segment.");
+      }
+      try {
+        const { receipt } = await send();
+        toast.value = { text: receipt?.changeId ? "Change request opened. It takes effect after approval; see Reviews." : `${key}: ${counted(added, "key")} added, ${removed.toLocaleString("en")} removed.` };
+      } catch (e) {
+        const current = e instanceof ApiError && e.code === "CONFLICT" ? await reload() : undefined;
+        if (!current || current.revision === state.value.revision) {
+          throw e;
+        }
+        state.value = current;
+        throw new Error(`Another user changed ${key}, so nothing was saved. Check the updated summary and submit again.`, { cause: e });
+      }
+      await reload();
+    },
+  });
+}

@@ -1,0 +1,62 @@
+// The rules of a segment.
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { SegmentRuleJson } from "../api/hoist/v1/segment_pb";
+import { Icon } from "../parts/basics";
+import { problemsAt } from "../problems";
+import { ClauseEditor } from "./rule-editor";
+
+interface Props {
+  rules: SegmentRuleJson[];
+  saved: SegmentRuleJson[];
+  problems: ProblemJson[];
+  setRules: (rules: SegmentRuleJson[]) => void;
+}
+
+export function SegmentRules({ rules, saved, problems, setRules }: Props) {
+  const clause = { attribute: "", operator: "in", values: [] };
+  return (
+    <section class="stack" aria-labelledby="rules">
+      <div class="head">
+        <h2 id="rules">Also include users who match any of these rules</h2>
+        <div class="btns">
+          <button class="btn" type="button" onClick={() => setRules([...rules, { if: [clause] }])}>
+            <Icon name="plus" />
+            Add a rule
+          </button>
+        </div>
+      </div>
+      {rules.length > 0 && (
+        <ol class="rules">
+          {rules.map((rule, i) => {
+            const clauses = rule.if ?? [];
+            const put = (next: typeof clauses) => setRules(next.length > 0 ? rules.map((r, j) => (j === i ? { ...r, if: next } : r)) : rules.filter((_, j) => j !== i));
+            return (
+              <li class="rule" key={i}>
+                <span class="n">{i + 1}</span>
+                <div class="body">
+                  {clauses.map((c, j) => (
+                    <ClauseEditor
+                      key={j}
+                      clause={c}
+                      word={j === 0 ? "If" : "and"}
+                      before={saved[i]?.if?.[j]}
+                      fresh={c.attribute === ""}
+                      problems={problemsAt(problems, `/rules/${i}/if/${j}`)}
+                      change={(next) => put(clauses.map((x, n) => (n === j ? next : x)))}
+                      remove={() => put(clauses.filter((_, n) => n !== j))}
+                    />
+                  ))}
+                </div>
+                <div class="btns">
+                  <button class="btn quiet" type="button" aria-label={`Add a clause to rule ${i + 1}`} onClick={() => put([...clauses, clause])}>
+                    Add a clause
+                  </button>
+                </div>
+              </li>
+            );
+          })}
+        </ol>
+      )}
+    </section>
+  );
+}

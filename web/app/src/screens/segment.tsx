@@ -1,0 +1,249 @@
+// The screen of one segment: its keys, its rules and the flags that use it.
+import { useEffect, useState } from "preact/hooks";
+import { api, ApiError } from "../api";
+import type { ProblemJson } from "../api/hoist/v1/common_pb";
+import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
+import { query, screen } from "../address";
+import { isProtected, proposalHint, requiresChangeRequest } from "../approval";
+import { summarizeDiff } from "../diff";
+import { keepSegment, segmentDraftOf } from "../draft";
+import { counted } from "../format";
+import { mergeSegment } from "../merge";
+import { ActionButton } from "../parts/act";
+import { actorName, When } from "../parts/basics";
+import { errorText, onDemand, toast } from "../parts/dialog";
+import { Diff } from "../parts/diff";
+import { ErrorMessage, ListField } from "../parts/fields";
+import { LoadState } from "../parts/load-state";
+import { problemsAt } from "../problems";
+import { environment, currentEnv } from "../store";
+import { SegmentHistory } from "./history";
+import { MergeNotice } from "./merge-notice";
+import { receiptToast } from "./schedules";
+import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
+import { MemberSearch } from "./segment-members";
+import { SegmentRules } from "./segment-rules";
+import { Referrers } from "./segments";
+
+/** Up to this many keys are edited as text. Larger lists are paged. */
+const maxEditableKeys = 500;
+
+/** useSegment loads a segment. Unless paused, it follows changes, and fetches the keys again only if the segment itself has changed. */
+function useSegment(env: string, key: string, paused: boolean) {
+  const [state, setState] = useState<SegmentStateJson>();
+  const [failure, setFailure] = useState<unknown>();
+  const fetchSegment = async () => (await api.read("SegmentService/Get", { environment: env, key })).state;
+  const accept = (next: SegmentStateJson | undefined) => {
+    setState(next);
+    setFailure(undefined);
+    return next;
+  };
+  /** reload returns undefined if the request fails. The screen then shows the error. */
+  const reload = () => fetchSegment().then(accept, (e: unknown) => void setFailure(e));
+  useEffect(() => {
+    if (!state) {
+      void reload();
+      return undefined;
+    }
+    let cancelled = paused;
+    const follow = async () => {
+      const summary = (await findSegment(env, key))?.state;
+      return summary?.revision === state.revision ? { ...summary, segment: state.segment } : fetchSegment();
+    };
+    if (!paused) {
+      follow().then((next) => cancelled || accept(next), (e: unknown) => cancelled || setFailure(e));
+    }
+    return () => {
+      cancelled = true;
+    };
+  }, [environment.value?.revision, paused, state?.revision]);
+  return { state, setState, reload, error: failure ? errorText(failure) : "", missing: failure instanceof ApiError && failure.code.endsWith("NOT_FOUND") };
+}
+
+export function Segment() {
+  const key = query.value.get("segment") ?? "";
+  return <SegmentEditor key={`${currentEnv()}/${key}`} env={currentEnv()} segmentKey={key} />;
+}
+
+function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: string }) {
+  const stored = segmentDraftOf(env, key);
+  const { state, setState, reload, error, missing } = useSegment(env, key, stored !== undefined);
+  const [failure, setFailure] = useState<{ error: string; problems: ProblemJson[] }>();
+  const [busy, setBusy] = useState(false);
+  /** The server requires a change request for this edit. The next edit clears it. */
+  const [rejected, setRejected] = useState(false);
+  const propose = isProtected(env) || rejected;
+  /** Who saved the segment since the draft began, once a save has failed for that reason. */
+  const [authors, setAuthors] = useState("");
+  const [historyRequested, setHistoryRequested] = useState(false);
+  const loadState = <LoadState of={{ data: state, error, reload: () => void reload() }} what={`segment ${key}`} />;
+  if (missing && !(state && stored)) {
+    return (
+      <div class="empty">
+        <h1>
+          Segment {key} not found in {env}
+        </h1>
+        <p class="muted">It was deleted, or it exists only in another environment.</p>
+        <a class="btn" href={screen({ at: "segments" })}>
+          All segments
+        </a>
+      </div>
+    );
+  }
+  if (!state) {
+    return loadState;
+  }
+  const base = stored?.base ?? state;
+  const saved = base.segment ?? {};
+  const draft = stored?.segment ?? saved;
+  const overtaken = Number(state.revision) > Number(base.revision);
+  const problems = failure?.problems ?? [];
+  const setDraft = (segment: SegmentJson, from = base) => {
+    keepSegment(env, key, { segment, base: from });
+    setRejected(false);
+    setFailure(undefined);
+  };
+  const [included, excluded] = [saved.include?.length ?? 0, saved.exclude?.length ?? 0];
+  const large = included + excluded > maxEditableKeys;
+  /** loadNewer reports whether another version was saved since the draft began. The merge notice then shows it. */
+  const loadNewer = async () => {
+    // Every version contains all keys, so the authors of a large segment are not looked up.
+    const { versions = [] } = large ? {} : await api.read("SegmentService/History", { environment: env, key, limit: 20 });
+    setAuthors([...new Set(versions.filter((v) => Number(v.revision) > Number(base.revision)).map((v) => actorName(v.actor)))].join(" and "));
+    return ((await reload()) ?? base).revision !== base.revision;
+  };
+  const submit = async (e: Event) => {
+    e.preventDefault();
+    if (busy || !stored || overtaken) {
+      return;
+    }
+    setBusy(true);
+    setFailure(undefined);
+    try {
+      const { receipt } = await api.write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, ...(propose ? { changeTitle: `Segment ${key}`.slice(0, 120) } : {}) } });
+      const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
+      const current = segmentDraftOf(env, key); // it may have been edited during the request
+      keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
+      setState(next);
+      toast.value = receiptToast(receipt, `Saved: ${key}`);
+    } catch (err) {
+      if (!propose && requiresChangeRequest(err)) {
+        setRejected(true);
+        setFailure({ error: proposalHint(err), problems: [] });
+      } else if (!(err instanceof ApiError && err.code === "CONFLICT" && (await loadNewer().catch(() => false)))) {
+        setFailure({ error: errorText(err), problems: err instanceof ApiError ? err.problems : [] });
+      }
+    }
+    setBusy(false);
+  };
+  const members = (list: "include" | "exclude", label: string) => (
+    <ListField
+      id={list}
+      label={`${label} (${(draft[list]?.length ?? 0).toLocaleString("en")})`}
+      rows={6}
+      placeholder="One key per line"
+      items={draft[list] ?? []}
+      stored={saved[list]}
+      error={problemsAt(problems, `/${list}`)[0]?.message}
+      change={(items) => setDraft({ ...draft, [list]: items })}
+    />
+  );
+  const whenSaved = (action: () => void) => (stored ? void (toast.value = { text: "Save or discard your edits of this segment first." }) : action());
+  const editKeys = (fromFile: boolean) => () => whenSaved(() => onDemand(async () => (await import("./segment-keys")).editKeys(env, state, fromFile, reload)));
+  return (
+    <form onSubmit={submit}>
+      <div class="title">
+        <div>
+          <h1>{key}</h1>
+          <p>{[saved.name, saved.description].filter(Boolean).join(": ")}</p>
+        </div>
+        <div class="btns">
+          <ActionButton verb="segment.put" env={env} of={saved} onClick={() => whenSaved(() => editDetails(env, saved, reload))}>
+            Edit details
+          </ActionButton>
+          <ActionButton verb="segment.delete" env={env} of={saved} onClick={() => onDemand(() => deleteSegment(env, key))}>
+            Delete
+          </ActionButton>
+        </div>
+      </div>
+      <div class="split">
+        <div class="stack wide">
+          {loadState}
+          <section class="stack" aria-labelledby="lists">
+            <div class="head">
+              <h2 id="lists">Members</h2>
+              {large && <span class="muted small">{counted(included, "key")} included, {excluded.toLocaleString("en")} excluded</span>}
+              <div class="btns">
+                {large && (
+                  <ActionButton verb="segment.put" env={env} of={saved} onClick={editKeys(false)}>
+                    Add or remove keys
+                  </ActionButton>
+                )}
+                <ActionButton verb="segment.put" env={env} of={saved} onClick={editKeys(true)}>
+                  Upload CSV
+                </ActionButton>
+              </div>
+            </div>
+            {!large && (
+              <div class="cols">
+                {members("include", `Included, by ${saved.by || "targetingKey"}`)}
+                {members("exclude", "Excluded")}
+              </div>
+            )}
+            <MemberSearch env={env} state={state} paged={large} whenSaved={whenSaved} reload={reload} />
+          </section>
+          <SegmentRules rules={draft.rules ?? []} saved={saved.rules ?? []} problems={problems} setRules={(rules) => setDraft({ ...draft, rules })} />
+          {!large || historyRequested ? (
+            <SegmentHistory env={env} segment={key} revision={state.revision} />
+          ) : (
+            <div class="btns">
+              <button class="btn" type="button" onClick={() => setHistoryRequested(true)}>
+                Show history
+              </button>
+            </div>
+          )}
+        </div>
+        <aside class="stack sticky" aria-labelledby="used">
+          <h2 id="used">Used by</h2>
+          <p>{state.referrers?.length ? <Referrers names={state.referrers} /> : <span class="muted">No flag or segment uses this segment.</span>}</p>
+          <dl class="pairs">
+            <dt>Owner</dt>
+            <dd>{saved.owner || <span class="muted">none</span>}</dd>
+            <dt>Attribute</dt>
+            <dd>{saved.by || "targetingKey"}</dd>
+            <dt>Last change</dt>
+            <dd><When at={state.updatedAt} /></dd>
+          </dl>
+          {stored && (
+            <div class="panel stack">
+              <h2>Not saved yet</h2>
+              <p class="small muted">This change affects {state.referrers?.length ?? 0} {state.referrers?.length === 1 ? "flag or segment" : "flags and segments"}.</p>
+              <Diff kind="segment" before={saved} after={draft} />
+              {overtaken && (
+                <MergeNotice
+                  key={state.revision}
+                  headline={`${authors || "Another user"} changed ${key}`}
+                  changes={summarizeDiff("segment", saved, state.segment ?? {})}
+                  merge={(choices) => mergeSegment(saved, draft, state.segment ?? {}, choices)}
+                  apply={(segment) => setDraft(segment, state)}
+                />
+              )}
+              <ErrorMessage text={failure?.error} reveal />
+              <div class="act">
+                <p>
+                  <b>{key}</b> is not saved
+                </p>
+                <button class="btn" type="button" onClick={() => setDraft(saved)}>
+                  Discard
+                </button>
+                <ActionButton verb="segment.put" env={env} of={saved} class="btn primary" type="submit" busy={busy} disabled={overtaken} describedBy={overtaken ? "merge" : undefined}>
+                  {propose ? "Propose" : "Save"}
+                </ActionButton>
+              </div>
+            </div>
+          )}
+        </aside>
+      </div>
+    </form>
+  );
+}

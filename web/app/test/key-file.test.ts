@@ -1,0 +1,49 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decodeFile, type Delimiter, extractKeys, guessLayout, parseTable } from "../src/key-file";
+import { editMembers } from "../src/member-edit";
+
+function read(text: string, column?: number, delimiter?: Delimiter) {
+  const table = parseTable(text, delimiter);
+  const layout = guessLayout(table);
+  return extractKeys(table, column ?? layout.column ?? assert.fail("the column is ambiguous"), layout.header);
+}
+
+test("decodeFile: reads byte order marks and rejects other encodings", () => {
+  const text = "\ufeffid\nzoë";
+  for (const bytes of [Buffer.from(text), Buffer.from(text, "utf16le"), Buffer.from(text, "utf16le").swap16()]) {
+    assert.equal(decodeFile(bytes), "id\nzoë");
+  }
+  assert.throws(() => decodeFile(Buffer.from("zoë\n", "latin1")), /not UTF-8/);
+  assert.throws(() => decodeFile(Buffer.from("id\n1", "utf16le")), /not UTF-8/);
+  assert.throws(() => decodeFile(Buffer.from("PK\x03\x04")), /workbook/);
+});
+
+test("extractKeys: handles delimiters, quotes, headers and mixed line endings", () => {
+  assert.deepEqual(read('name;Customer ID\r\n"Acme; Inc.";"00123"\n"B ""x"", Ltd";7\r').keys, ["00123", "7"]);
+  assert.deepEqual(read("plan\tuser_id\nfree\t u1 \n").keys, ["u1"]);
+  assert.deepEqual(read("sep=;\nid;amount\n1;2,5\n").keys, ["1"]);
+  assert.deepEqual(read("ann\nuser-1\nuser-2").keys, ["ann", "user-1", "user-2"], "a first row that may be a key is kept");
+  assert.deepEqual(read("cn=ann,ou=sales\n", 0, "none").keys, ["cn=ann,ou=sales"]);
+  assert.deepEqual(guessLayout(parseTable("id,email\n1,a@shop.example")), { header: true, column: undefined });
+  assert.deepEqual(guessLayout(parseTable("Kunde;Nummer\nAcme;17")), { header: true, column: undefined });
+  assert.deepEqual(read("").keys, []);
+});
+
+test("extractKeys: reports every row that it skips", () => {
+  assert.deepEqual(read("\nid,plan\n1,a\n\n,b\n1,c\n2\n3,d\n4,e\n", 0), { keys: ["1", "2", "3", "4"], blank: [1, 4, 5], duplicates: [6], short: [7], error: "" });
+});
+
+test("extractKeys: rejects rows whose key cannot be trusted", () => {
+  assert.match(read("id\nGlobex\nAcme, Inc.").error, /^Row 3 has 2 columns/);
+  assert.match(read('id\n"a\nb\nc').error, /^Row 2 has an unmatched quote/);
+  assert.match(read('id\n"a\nb"').error, /^Row 2 has a line break/);
+  assert.match(read("id\n1.23457E+11").error, /^Row 2 .* rounded/);
+});
+
+test("editMembers: adds, removes and replaces, and moves keys of the other list only on request", () => {
+  const segment = { owner: "web", include: ["a", "b"], exclude: ["x", "y"] };
+  assert.deepEqual(editMembers(segment, "include", "add", ["b", "c", "x"], false), { segment: { ...segment, include: ["a", "b", "c"] }, keys: ["b", "c"], added: 1, removed: 0, overlap: ["x"] });
+  assert.deepEqual(editMembers(segment, "include", "replace", ["x", "b"], true).segment, { owner: "web", include: ["b", "x"], exclude: ["y"] });
+  assert.deepEqual(editMembers(segment, "exclude", "remove", ["x", "a"], true), { segment: { ...segment, exclude: ["y"] }, keys: ["x", "a"], added: 0, removed: 1, overlap: [] });
+});

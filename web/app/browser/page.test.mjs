@@ -302,27 +302,29 @@ test("review: approve a change request in 3 steps", async (t) => {
   await click(page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Reviews" }));
   await click(page.getByRole("link", { name: "Gift cards for all users" }));
   await page.getByText("ann proposes to change 1 item in production").waitFor();
-  await click(page.getByRole("button", { name: "Approve" }));
+  await click(page.getByRole("button", { name: "Approve", exact: true }));
   await page.getByText("1 of 1 approved").waitFor();
   assert.ok(steps() <= 3);
-  await page.getByRole("button", { name: "Apply" }).click();
+  await page.getByRole("button", { name: "Apply", exact: true }).click();
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   await page.getByRole("link", { name: "gift-cards" }).click();
   await page.getByText("All users get on.").waitFor();
 });
 
-test("pipeline: promote ten flags in 3 steps, then revert", async (t) => {
+test("promotions: promote ten flags in 3 steps, then revert", async (t) => {
   await call("EnvironmentService/SetPolicy", { environment: "staging", policy: { requiredApprovals: 0 }, fields: ["requiredApprovals"] });
   const { page, click, steps } = await open(t, "?env=staging");
-  await click(page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Pipeline" }));
+  await click(page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Promotions" }));
   await click(page.getByLabel(/^Select all 1\d/));
-  await click(page.getByRole("button", { name: "Promote" }));
+  await click(page.getByRole("button", { name: "Promote", exact: true }));
   await page.getByText("staging is up to date with dev").waitFor();
   assert.ok(steps() <= 3);
   const count = async () => (await call("FlagService/List", { environment: "staging" })).flags?.length ?? 0;
   assert.ok((await count()) >= 10);
-  await page.getByRole("button", { name: /^Revert/ }).click();
-  await page.getByLabel(/^Select all/).waitFor();
+  await page.getByRole("table", { name: "Recent promotions" }).getByRole("link").click();
+  await page.getByRole("button", { name: "Revert" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Revert" }).click();
+  await page.locator(".badge", { hasText: "Reverted" }).waitFor();
   assert.equal(await count(), 0);
 });
 
@@ -403,7 +405,7 @@ test("empty states: every list has one", async (t) => {
   t.after(() => empty.stop());
   const { context, page } = await signIn(browser, empty.url, empty.admin);
   t.after(() => context.close());
-  for (const [screen, words] of Object.entries({ Flags: "No flags", Rollouts: "No rollouts in dev", Experiments: "No experiments in dev", Reviews: "No open reviews", Segments: "No segments in dev", Pipeline: "staging is up to date with dev" })) {
+  for (const [screen, words] of Object.entries({ Flags: "No flags", Rollouts: "No rollouts in dev", Experiments: "No experiments in dev", Reviews: "No open reviews", Segments: "No segments in dev", Promotions: "staging is up to date with dev" })) {
     await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: screen }).click();
     await page.getByText(words).first().waitFor();
   }
@@ -436,7 +438,7 @@ for (const [name, options] of Object.entries({
       "?env=dev&at=now": "Now in dev",
       "?env=dev&at=rollouts": "Rollouts",
       "?env=dev&at=reviews": "Reviews",
-      "?env=staging&at=pipeline": "From dev to staging",
+      "?env=staging&at=pipeline": "Promotions",
       "?env=dev&at=segments": "Segments",
       "?env=dev&at=segments&segment=testers": "testers",
       "?env=dev&at=experiments": "Experiments",

@@ -87,6 +87,7 @@ const verbs: Record<string, string> = {
   "rollout.pause": "Rollout paused",
   "rollout.resume": "Rollout resumed",
   "rollout.promote": "Rollout advanced",
+  "rollout.land": "Rollout completed",
   "rollout.complete": "Rollout completed",
   "rollout.approve": "Rollout step approved",
   "rollout.skip": "Rollout step skipped",
@@ -118,3 +119,9 @@ export const describeVerb = (verb: string | undefined) => verbs[verb ?? ""] ?? (
 
 /** describeEvent returns the label of an audit event. A put of an object that had no earlier record is a creation. */
 export const describeEvent = (row: AuditRowJson): string => (row.verb?.endsWith(".put") && !row.before && row.after ? describeVerb(row.verb).replace(/Changed|(?<= )(changed|saved)/, (word) => (word === "Changed" ? "Created" : "created")) : describeVerb(row.verb));
+
+/** The verbs and their labels, grouped by the kind of object. */
+export const verbGroups = [...new Set(Object.keys(verbs).map((verb) => verb.split(".")[0] ?? ""))].map((object) => ({
+  label: object.charAt(0).toUpperCase() + object.slice(1),
+  verbs: Object.entries(verbs).filter(([verb]) => verb.startsWith(`${object}.`)),
+}));

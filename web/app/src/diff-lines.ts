@@ -15,8 +15,6 @@ export interface Line {
   changed?: boolean;
 }
 
-export const formatCount = (n: number, noun: string): string => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
-
 export const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null && !Array.isArray(value);
 
 /** Characters that are invisible or that look like a space, and runs of spaces. */

@@ -1,7 +1,8 @@
 // Compares two versions of a flag, config or segment. Every field is covered: those without wording of their own are shown as JSON.
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
 import type { SegmentJson } from "./api/hoist/v1/segment_pb";
-import { formatCount, isObject, jsonLines, type Line, lineText, literal, markSides, type Token, valueToken } from "./diff-lines";
+import { isObject, jsonLines, type Line, lineText, literal, markSides, type Token, valueToken } from "./diff-lines";
+import { counted } from "./format";
 import { describeClause } from "./sentence";
 import { percent, ruleName, shareName, shares } from "./served";
 
@@ -181,7 +182,7 @@ function compareKeys(field: "include" | "exclude", before: string[] = [], after:
     return compare(labelOf(field), `${labelOf(field)} reordered`, before, after, jsonLines);
   }
   const side = (all: string[], keys: string[], heading: string): Line[] => [
-    line("count", 0, formatCount(all.length, "key")),
+    line("count", 0, counted(all.length, "key")),
     ...(keys.length > 0 ? [{ key: "keys", changed: true, tokens: [{ text: heading }, ...keys.map((key) => ({ ...valueToken(key), changed: true }))] }] : []),
   ];
   const list = (keys: string[], verb: string) => keys.length > 0 && `${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${(keys.length - 5).toLocaleString("en")} more` : ""} ${verb}`;

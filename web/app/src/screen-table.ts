@@ -23,7 +23,7 @@ export const screenGroups: Screen[][] = [
     { name: "flags", label: "Flags", icon: "flag", about: "All flags in all environments", onPhone: true, View: Flags },
     { name: "rollouts", label: "Rollouts", icon: "rollout", about: "Progressive releases", onPhone: true, View: lazy(async () => (await import("./screens/rollouts")).Rollouts) },
     { name: "reviews", label: "Reviews", icon: "review", about: "Change requests and approvals", onPhone: true, View: lazy(async () => (await import("./screens/reviews")).Reviews) },
-    { name: "pipeline", label: "Pipeline", icon: "pipeline", about: "Promote flags to the next environment", View: lazy(async () => (await import("./screens/pipeline")).Pipeline) },
+    { name: "pipeline", label: "Promotions", icon: "pipeline", about: "Compare environments and promote flags", View: lazy(async () => (await import("./screens/promotions")).Promotions) },
     { name: "experiments", label: "Experiments", icon: "experiment", about: "A/B tests and their metrics", View: lazy(async () => (await import("./screens/experiments")).Experiments) },
   ],
   [
@@ -31,6 +31,7 @@ export const screenGroups: Screen[][] = [
     { name: "try", label: "Try", icon: "person", about: "Evaluate flags for one user", View: lazy(async () => (await import("./screens/try")).Try) },
   ],
   [
+    { name: "incident", label: "Incident", icon: "warn", about: "What changed since a point in time, with kill and revert", View: lazy(async () => (await import("./screens/incident")).Incident) },
     { name: "audit", label: "Audit", icon: "audit", about: "Log of all changes", View: lazy(async () => (await import("./screens/audit")).Audit) },
     { name: "clients", label: "Clients", icon: "link", about: "Connect an application; SDKs and their lag", View: lazy(async () => (await import("./screens/clients")).Clients) },
     { name: "servers", label: "Servers", icon: "servers", about: "Cluster health", View: lazy(async () => (await import("./screens/servers")).Servers) },
@@ -52,7 +53,7 @@ interface DetailScreen {
 const detailScreens: DetailScreen[] = [
   { parameter: "flag", parent: "flags", View: lazy(async () => (await import("./screens/flag")).Flag) },
   { parameter: "rollout", parent: "rollouts", local: true, View: lazy(async () => (await import("./screens/rollouts")).Rollout) },
-  { parameter: "review", parent: "reviews", local: true, View: lazy(async () => (await import("./screens/reviews")).Review) },
+  { parameter: "review", parent: "reviews", local: true, View: lazy(async () => (await import("./screens/review")).Review) },
   { parameter: "start", parent: "rollouts", View: lazy(async () => (await import("./screens/start")).Start) },
   { parameter: "connect", parent: "clients", View: lazy(async () => (await import("./screens/connect")).Connect) },
   { parameter: "segment", parent: "segments", View: lazy(async () => (await import("./screens/segment")).Segment) },

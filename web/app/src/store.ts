@@ -10,6 +10,7 @@ import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
 import { query } from "./address";
+import { promotionAsChange } from "./review-status";
 import { type ServedSummary, summarizeServed } from "./served";
 import { takeSignOnError, signInByLink } from "./session";
 
@@ -26,6 +27,8 @@ const schedules = signal<ReadonlyMap<string, ScheduleJson[]>>(new Map());
 export const cluster = signal<ClusterStatusResponseJson | undefined>(undefined);
 /** The open change requests and promotions of all environments. */
 export const reviews = signal<ChangeJson[]>([]);
+/** The revision of the latest write. Unlike the revision of an environment, it also advances with change requests, tokens and freezes. */
+export const latestRevision = signal("");
 /** The signed-in actor and its permissions. */
 export const self = signal<SelfResponseJson | undefined>(undefined);
 /** The error of the last poll, or "" if it succeeded. */
@@ -117,11 +120,11 @@ export function cacheFlag(env: string, now: FlagStateJson | undefined): void {
 }
 
 export async function loadReviews(): Promise<void> {
-  const [{ changes }, ...waiting] = await Promise.all([api.read("ChangeService/List", { open: true }), ...["VALIDATED", "APPROVED"].map((status) => api.read("PromotionService/List", { status }))] as const);
+  const [{ changes }, ...waiting] = await Promise.all([api.read("ChangeService/List", { open: true }), ...["VALIDATED", "APPROVED", "SCHEDULED"].map((status) => api.read("PromotionService/List", { status }))] as const);
   const promotions = waiting
     .flatMap((answer) => answer.promotions ?? [])
-    .filter((p) => p.requiredApprovals)
-    .map(({ id, status, revision, createdAt, blockers, ...p }) => ({ id, status, revision, createdAt, blockers, kind: "promotion", title: p.notes || `Promotion from ${p.sourceEnvironment}`, environment: p.targetEnvironment, author: p.createdBy }));
+    .filter((p) => p.requiredApprovals || p.scheduledAt)
+    .map(promotionAsChange);
   reviews.value = [...(changes ?? []), ...promotions].sort((a, b) => Date.parse(b.createdAt ?? "") - Date.parse(a.createdAt ?? ""));
 }
 
@@ -159,15 +162,14 @@ async function loadChanges(before: EnvironmentJson[], now: EnvironmentJson[]): P
   const rows = followsAudit ? await fetchAuditEvents() : [];
   // Each audit event is read only once, so events that are newer than the polled revisions must be handled now too.
   const touched = now.map((e) => e.key ?? "").filter((env) => moved.includes(env) || rows.some((r) => r.environment === env));
-  await Promise.all([
-    loadReviews(),
-    ...touched.map(async (env) => {
+  await Promise.all(
+    touched.map(async (env) => {
       const about = rows.filter((r) => r.environment === env);
       const keys = new Set(about.map((r) => /^flag\/(.*)$/.exec(r.target ?? "")?.[1] ?? ""));
       const named = followsAudit && about.length > 0 && !keys.has("") && keys.size <= maxSingleFetches;
       await Promise.all([loadOverrides(env), ...(named ? [...keys].map((key) => refresh(env, key)) : [loadFlags(env)])]);
     }),
-  ]);
+  );
 }
 
 /** poll fetches the environments once and updates the cache with what has changed. */
@@ -192,7 +194,9 @@ export async function poll(): Promise<void> {
     if (me || before.map((e) => e.key).join() !== environments.value.map((e) => e.key).join()) {
       self.value = await (me ?? rights());
     }
-    await (restored ? loadAll() : loadChanges(before, environments.value)).catch((e: unknown) => {
+    const written = latestRevision.value !== (answer.position?.revision ?? "");
+    latestRevision.value = answer.position?.revision ?? "";
+    await (restored ? loadAll() : Promise.all([loadChanges(before, environments.value), written && loadReviews()])).catch((e: unknown) => {
       epoch = ""; // the revisions were stored but the changes were not, so the next poll must reload everything
       throw e;
     });

@@ -1,5 +1,6 @@
-// Reads the stored versions of flags and segments.
+// Reads the past: the versions of flags and segments, and audit events.
 import { api } from "./api";
+import type { AuditFilterJson, AuditRowJson } from "./api/hoist/v1/audit_pb";
 import type { VersionJson } from "./api/hoist/v1/flag_pb";
 import type { DefinitionKind } from "./diff";
 
@@ -21,4 +22,17 @@ export async function loadVersions({ kind, env, key }: ObjectRef, limit: number,
 export function parseTarget(target: string | undefined): { kind: string; key: string } {
   const [, kind = target ?? "", key = ""] = /^([^/]*)\/(.*)$/s.exec(target ?? "") ?? [];
   return { kind, key };
+}
+
+/** loadEvents returns the newest audit events that match a filter, newest first. */
+export async function loadEvents(filter: AuditFilterJson, limit: number): Promise<AuditRowJson[]> {
+  const events: AuditRowJson[] = [];
+  for (;;) {
+    const size = Math.min(1000, limit - events.length);
+    const { rows = [] } = await api.read("AuditService/List", { newest: events.length === 0, before: events.at(-1)?.seq, limit: size, filter });
+    events.push(...rows.reverse());
+    if (rows.length < size || events.length >= limit) {
+      return events;
+    }
+  }
 }

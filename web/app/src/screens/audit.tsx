@@ -1,91 +1,175 @@
 // The audit log screen.
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { api } from "../api";
-import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
-import { navigate, href, query, screen } from "../address";
-import { describeVerb } from "../changes";
-import { Icon, actorName, When } from "../parts/basics";
+import type { AuditFilterJson, AuditRowJson } from "../api/hoist/v1/audit_pb";
+import { navigate, href, query } from "../address";
+import { auditCsv } from "../audit-export";
+import { describeEvent, verbGroups } from "../changes";
+import { counted, reasonOf } from "../format";
+import { useLoaded } from "../loaded";
+import { formatInstant, localZone, parseInstant } from "../local-time";
+import { actorName, When } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
+import { ErrorMessage, TextField } from "../parts/fields";
+import { LoadState } from "../parts/load-state";
+import { TimeField } from "../parts/time-field";
 import { missingRole } from "../permissions";
-import { cluster, environment, currentEnv, reviews } from "../store";
+import { currentEnv, latestRevision } from "../store";
+import { loadEvents } from "../versions";
+import { EventDetails, Target } from "./audit-event";
 
 const pageSize = 100;
 
-/** Target shows the object of an audit event, as a link if it has a screen. */
-function Target({ row, tokens }: { row: AuditRowJson; tokens: ReadonlyMap<string, string> }) {
-  const [, kind = "", key = ""] = /^([^/]*)\/(.*)$/.exec(row.target ?? "") ?? [];
-  const env = row.environment || undefined;
-  const to = { flag: { env, flag: key }, segment: { env, at: "segments", segment: key }, rollout: { env, rollout: key }, experiment: { env, experiment: key }, change: { review: key } }[kind];
-  if (to) {
-    return <a href={screen(to)}>{kind === "change" ? (reviews.value.find((c) => c.id === key)?.title ?? "change request") : key}</a>;
-  }
-  return <>{kind === "token" ? (tokens.get(key) ?? "a token") : (row.target ?? "").replace("/", " ")}</>;
+/** An export is built in the browser's memory. */
+const maxExported = 100_000;
+
+const setParameter = (name: string) => (value: string | undefined) => navigate(href({ [name]: value || undefined }), true);
+
+/** verify has the server verify its audit hash chain. */
+async function verify(): Promise<void> {
+  const { rows, findings } = await api.read("AuditService/Verify", {});
+  toast.value = findings?.length
+    ? { text: `Audit log verification failed: ${findings[0]?.why}. Run hoist audit verify to list all findings.`, harm: true }
+    : { text: `The hash chain of all ${Number(rows ?? 0).toLocaleString("en")} audit events on this server is intact.` };
 }
 
-function Filter({ name, label, icon, id }: { name: string; label: string; icon: "search" | "person"; id?: string }) {
+/** exportCsv downloads all events that match the filter, not only those on the screen. */
+async function exportCsv(filter: AuditFilterJson): Promise<void> {
+  const rows = await loadEvents(filter, maxExported + 1);
+  if (rows.length > maxExported) {
+    throw new Error(`More than ${counted(maxExported, "event")} match. Choose a shorter time range.`);
+  }
+  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(new Blob([auditCsv(rows.reverse())], { type: "text/csv" })), download: `hoist-audit-${filter.environment ?? "all"}.csv` });
+  link.click();
+  URL.revokeObjectURL(link.href);
+  toast.value = { text: `Exported ${counted(rows.length, "event")}.` };
+}
+
+function TaskButton({ label, task }: { label: string; task: () => Promise<void> }) {
+  const [busy, setBusy] = useState(false);
+  const run = async () => {
+    setBusy(true);
+    await task().catch((e: unknown) => (toast.value = { text: errorText(e), harm: true }));
+    setBusy(false);
+  };
   return (
-    <div class="find">
-      <Icon name={icon} />
-      <input id={id} type="search" aria-label={label} placeholder={label} value={query.value.get(name) ?? ""} onInput={(e) => navigate(href({ [name]: e.currentTarget.value || undefined }), true)} />
-    </div>
+    <button class="btn" type="button" aria-busy={busy} onClick={() => busy || void run()}>
+      {label}
+    </button>
   );
 }
 
-/** verify has the server verify its audit hash chain, and shows the result in a toast. */
-async function verify(): Promise<void> {
-  try {
-    const { rows, findings } = await api.read("AuditService/Verify", {});
-    toast.value = findings?.length
-      ? { text: `Audit log verification failed: ${findings[0]?.why}. Run hoist audit verify to list all findings.`, harm: true }
-      : { text: `The hash chain of all ${Number(rows ?? 0).toLocaleString("en")} audit events on this server is intact.` };
-  } catch (e) {
-    toast.value = { text: errorText(e), harm: true };
-  }
+function EventRow({ row, everywhere, tokens }: { row: AuditRowJson; everywhere: boolean; tokens?: ReadonlyMap<string, string> }) {
+  const [open, setOpen] = useState(false);
+  return (
+    <>
+      <tr>
+        <td>
+          <When at={row.at} />
+        </td>
+        <td class={row.verb === "flag.kill" ? "killed" : undefined}>
+          <button class="expander" type="button" aria-expanded={open} onClick={() => setOpen(!open)}>
+            {describeEvent(row)}
+          </button>
+          <span class="by muted">{actorName(row.actor)}</span>
+        </td>
+        <td>
+          <Target row={row} tokens={tokens} />
+        </td>
+        {everywhere && <td class="who">{row.environment}</td>}
+        <td class="who">{actorName(row.actor)}</td>
+        <td class="who muted">{reasonOf(row)}</td>
+      </tr>
+      {open && (
+        <tr class="event-details">
+          <td colSpan={everywhere ? 6 : 5}>
+            <div class="stack">
+              <EventDetails row={row} />
+            </div>
+          </td>
+        </tr>
+      )}
+    </>
+  );
+}
+
+/** loadTokenNames returns the names of tokens by ID. */
+const loadTokenNames = async () => new Map((await api.read("TokenService/List", { ended: true })).tokens?.map((t) => [t.id ?? "", t.name || t.owner || (t.id ?? "")]));
+
+function Events({ filter }: { filter: AuditFilterJson }) {
+  const everywhere = !filter.environment;
+  const [limit, setLimit] = useState(pageSize);
+  const events = useLoaded(() => loadEvents(filter, limit + 1), JSON.stringify(filter), `${limit} ${latestRevision.value}`);
+  const rows = events.data?.slice(0, limit) ?? [];
+  const tokenEvent = missingRole("token.read") ? undefined : rows.find((r) => r.target?.startsWith("token/"));
+  const tokens = useLoaded(async () => tokenEvent && loadTokenNames(), "", tokenEvent?.seq); // without names, the rows show IDs
+  const oldest = useLoaded(async () => (await api.read("AuditService/List", { limit: 1 })).rows?.[0]?.at, "").data;
+  return (
+    <div class="stack">
+      {oldest && filter.since && Date.parse(filter.since) < Date.parse(oldest) && <p class="note">The retained audit log begins on {formatInstant(oldest)}. Earlier events are not available.</p>}
+      <LoadState of={events} what="the audit log" />
+      {rows.length > 0 && (
+        <table class="table wraps audit-log" aria-label="Audit events">
+          <thead>
+            <tr>
+              <th scope="col">Time</th>
+              <th scope="col">Action</th>
+              <th scope="col">Target</th>
+              {everywhere && <th scope="col" class="who">Environment</th>}
+              <th scope="col" class="who">Actor</th>
+              <th scope="col" class="who">Reason</th>
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map((row) => (
+              <EventRow key={row.seq} row={row} everywhere={everywhere} tokens={tokens.data} />
+            ))}
+          </tbody>
+        </table>
+      )}
+      {events.data?.length === 0 && <p class="muted">No audit events match the filter.</p>}
+      {(events.data?.length ?? 0) > limit && (
+        <div class="btns">
+          <button class="btn" type="button" onClick={() => setLimit(limit * 2)}>
+            Load older events
+          </button>
+        </div>
+      )}
+    </div>
+  );
 }
 
 export function Audit() {
   const env = currentEnv();
   const everywhere = query.value.has("everywhere");
-  const revision = `${environment.value?.revision} ${everywhere && cluster.value?.position?.revision}`;
-  const [rows, setRows] = useState<AuditRowJson[]>([]);
-  const [more, setMore] = useState(false);
-  const [error, setError] = useState("");
-  const [tokens, setTokens] = useState<ReadonlyMap<string, string>>(new Map()); // token names by ID, if the caller can list tokens
-  const unnamed = !missingRole("token.read") && rows.some((r) => /^token\//.test(r.target ?? "") && !tokens.has((r.target ?? "").slice("token/".length)));
-  useEffect(() => {
-    if (unnamed) {
-      void api
-        .read("TokenService/List", { ended: true })
-        .then((answer) => setTokens(new Map(answer.tokens?.map((t) => [t.id ?? "", t.name || t.owner || "a token"]))))
-        .catch(() => undefined); // the events are readable without token names
-    }
-  }, [unnamed]);
-  const [key, user] = [query.value.get("of") ?? "", query.value.get("who") ?? ""];
-  const asked = useRef(0);
-  const load = async (before?: string) => {
-    const turn = ++asked.current;
-    try {
-      const filter = { environment: everywhere ? undefined : env, keyPattern: key.trim() && `*${key.trim()}*`, user: user.trim() };
-      const answer = await api.read("AuditService/List", { newest: !before, before, limit: pageSize, filter });
-      if (turn !== asked.current) {
-        return; // a newer request has superseded this one
-      }
-      const page = [...(answer.rows ?? [])].reverse();
-      setRows((known) => (before ? [...known, ...page] : page));
-      setMore(page.length === pageSize);
-      setError("");
-    } catch (e) {
-      setError(errorText(e));
-    }
-  };
-  useEffect(() => void load(), [env, everywhere, key, user, revision]);
+  const [key, user, verb] = ["of", "who", "action"].map((name) => query.value.get(name) ?? "") as [string, string, string];
+  const [since, until] = [parseInstant(query.value.get("since")), parseInstant(query.value.get("until"))];
+  const filter = { environment: everywhere ? undefined : env, keyPattern: key.trim() && `*${key.trim()}*`, user: user.trim(), verb, since, until };
+  const unreadable = ["since", "until"].find((name) => query.value.has(name) && !parseInstant(query.value.get(name)));
+  const error = unreadable ? `The link has an invalid time in “${unreadable}”. Choose the time range again.` : since && until && Date.parse(until) <= Date.parse(since) ? "The end of the time range must be after its start." : "";
+  if (missingRole("audit.read")) {
+    return (
+      <div class="empty">
+        <h1>Audit</h1>
+        <p class="muted">Only a token for all environments can read the audit log. Each flag and segment has its own history.</p>
+      </div>
+    );
+  }
   return (
     <>
       <div class="title">
         <div>
           <h1>Audit</h1>
-          <p>All changes {everywhere ? "in any environment, including sign-ins and tokens" : `in ${env}`}, newest first.</p>
+          <p>
+            All changes {everywhere ? "in any environment, including sign-ins and tokens" : `in ${env}`}, newest first. Times are in {localZone()}.
+          </p>
         </div>
+        <div class="btns">
+          <TaskButton label="Check for tampering" task={verify} />
+          {!error && <TaskButton label="Export CSV" task={() => exportCsv(filter)} />}
+        </div>
+      </div>
+      <div class="filters">
         <nav class="seg" aria-label="Scope">
           <a href={href({ everywhere: undefined })} aria-current={everywhere ? undefined : "true"}>
             {env}
@@ -95,63 +179,29 @@ export function Audit() {
           </a>
         </nav>
       </div>
-      <div class="filters">
-        <Filter name="of" label="Flag, segment or rollout" icon="search" id="filter" />
-        <Filter name="who" label="Actor (exact name)" icon="person" />
-        <button class="btn end" type="button" onClick={() => void verify()}>
-          Check for tampering
-        </button>
+      <div class="filter-fields">
+        <TextField id="filter" label="Flag, segment or rollout" value={key} change={setParameter("of")} />
+        <TextField id="actor" label="Actor (exact name)" value={user} change={setParameter("who")} />
+        <div class="field">
+          <label for="action">Action</label>
+          <select id="action" value={verb} onChange={(e) => setParameter("action")(e.currentTarget.value)}>
+            <option value="">All actions</option>
+            {verb && !verbGroups.some((g) => g.verbs.some(([name]) => name === verb)) && <option>{verb}</option>}
+            {verbGroups.map((group) => (
+              <optgroup key={group.label} label={group.label}>
+                {group.verbs.map(([name, label]) => (
+                  <option key={name} value={name}>
+                    {label} ({name})
+                  </option>
+                ))}
+              </optgroup>
+            ))}
+          </select>
+        </div>
+        <TimeField id="since" label="From" value={since} change={setParameter("since")} />
+        <TimeField id="until" label="Until" value={until} change={setParameter("until")} />
       </div>
-      {error && <p class="note">{error}</p>}
-      <div class="scroll" role="region" tabIndex={0} aria-label="Changes">
-        <table class="table">
-          <thead>
-            <tr>
-              <th scope="col">Time</th>
-              <th scope="col">Action</th>
-              <th scope="col">Target</th>
-              {everywhere && (
-                <th scope="col" class="who">
-                  Environment
-                </th>
-              )}
-              <th scope="col" class="who">
-                Actor
-              </th>
-              <th scope="col" class="who">
-                Reason
-              </th>
-            </tr>
-          </thead>
-          <tbody>
-            {rows.map((r) => {
-              return (
-                <tr key={r.seq}>
-                  <td>
-                    <When at={r.at} />
-                  </td>
-                  <td class={r.verb === "flag.kill" ? "killed" : undefined}>
-                    {describeVerb(r.verb)}
-                    <span class="by muted">{actorName(r.actor)}</span>
-                  </td>
-                  <td>
-                    <Target row={r} tokens={tokens} />
-                  </td>
-                  {everywhere && <td class="who">{r.environment}</td>}
-                  <td class="who">{actorName(r.actor)}</td>
-                  <td class="who muted why">{r.reason}</td>
-                </tr>
-              );
-            })}
-          </tbody>
-        </table>
-      </div>
-      {rows.length === 0 && (key || user) && <p class="muted">No audit events match the filter.</p>}
-      {more && (
-        <button class="btn" onClick={() => void load(rows.at(-1)?.seq)}>
-          Load older events
-        </button>
-      )}
+      {error ? <ErrorMessage text={error} /> : <Events filter={filter} />}
     </>
   );
 }

@@ -35,7 +35,7 @@ function Description({ item }: { item: ChangedItemJson }) {
   );
 }
 
-export function Differences({ item, env }: { item: ChangedItemJson; env: string | undefined }) {
+function Differences({ item, env, linked }: { item: ChangedItemJson; env: string | undefined; linked: boolean }) {
   // Kill and unkill do not change the definition, so their items have none. Do not show them as deletions.
   const kind = item.after || (item.change === "removed" && item.before) ? definitionKind(item.kind) : undefined;
   const { before, after, summary } = useMemo(() => {
@@ -46,7 +46,7 @@ export function Differences({ item, env }: { item: ChangedItemJson; env: string 
   return (
     <article class="change" aria-label={`${item.kind} ${item.key}`}>
       <header>
-        <h3>{link ? <a href={screen({ env, ...link })}>{item.key}</a> : item.key}</h3>
+        <h3>{link && linked ? <a href={screen({ env, ...link })}>{item.key}</a> : item.key}</h3>
         <span class="tag">{item.kind}</span>
         <span class="muted small">{summary.length > 3 ? `${summary.length} changes` : summary.join("; ")}</span>
       </header>
@@ -57,13 +57,13 @@ export function Differences({ item, env }: { item: ChangedItemJson; env: string 
 
 const pageSize = 50;
 
-/** ItemList shows the items in pages, because a promotion can have thousands. */
-export function ItemList({ items, env }: { items: ChangedItemJson[]; env: string | undefined }) {
+/** ItemList shows the items in pages, because a promotion can have thousands. In a dialog, the keys must not be linked. */
+export function ItemList({ items, env, linked = true }: { items: ChangedItemJson[]; env: string | undefined; linked?: boolean }) {
   const [limit, setLimit] = useState(pageSize);
   return (
     <>
       {items.slice(0, limit).map((item, i) => (
-        <Differences key={`${i} ${item.kind} ${item.key}`} item={item} env={env} />
+        <Differences key={`${i} ${item.kind} ${item.key}`} item={item} env={env} linked={linked} />
       ))}
       {items.length > limit && (
         <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>

@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { navigate, href, query, screen } from "../address";
 import { token } from "../api";
+import { waitingForMe } from "../inbox";
 import { Icon, type IconName, actorName, formatSpan } from "../parts/basics";
 import { currentDetail, currentScreenName, screenGroups } from "../screen-table";
 import { signOut } from "../session";
@@ -102,16 +103,17 @@ const counts: Record<string, () => number | undefined> = {
 };
 
 function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconName; label: string; kind?: "less" | "more" }) {
-  const count = counts[name]?.();
+  const mine = name === "reviews" ? waitingForMe.value.length : 0;
+  const count = mine || counts[name]?.();
   return (
     <li class={kind}>
       <a href={screen(name === "flags" ? {} : { at: name })} aria-current={currentScreenName() === name ? "page" : undefined}>
         <Icon name={icon} />
         {label}
         {Boolean(count) && (
-          <span class="count">
+          <span class={mine ? "count mine" : "count"}>
             {count}
-            <span class="hide"> open</span>
+            <span class="hide">{mine ? " waiting for you" : " open"}</span>
           </span>
         )}
       </a>

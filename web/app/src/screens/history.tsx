@@ -52,7 +52,7 @@ async function loadPage(ref: ObjectRef, size: number, upTo: string | undefined):
   const [oldest, newest] = [Number(versions[size]?.revision ?? 0), Number(upTo ?? Infinity)];
   const others = rows.filter((r) => Number(r.revision) > oldest && Number(r.revision) <= newest && !versions.some((v) => v.revision === r.revision));
   return {
-    entries: [...entries, ...others.map((event) => ({ event, summary: describeEvent(event) }))].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
+    entries: [...entries, ...others.map((event) => ({ event, summary: describeEvent(event) + (reasonOf(event) && `: ${reasonOf(event)}`) }))].sort((a, b) => Number(b.event.revision) - Number(a.event.revision)),
     current: versions[0],
     next: versions[size]?.revision,
   };
@@ -79,7 +79,7 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
           <When at={event.at} />
           <Disclosure
             summary={<span class={event.verb === "flag.kill" ? "killed" : undefined}>{summary}</span>}
-            note={`${actorName(event.actor)}${reasonOf(event) && `: ${reasonOf(event)}`}`}
+            note={`${actorName(event.actor)}${version && reasonOf(event) ? `: ${reasonOf(event)}` : ""}`}
             actions={
               version?.record &&
               newest &&

@@ -1,21 +1,24 @@
 // The Now screen: recent and upcoming changes, with kill and pause buttons laid out for a phone.
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { screen } from "../address";
-import { describeVerb } from "../changes";
+import { describeEvent } from "../changes";
 import { clausesOf } from "../context";
+import { useLoaded } from "../loaded";
 import { percent } from "../served";
 import { ActionButton } from "../parts/act";
 import { Icon, actorName, formatSpan, When } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
+import { LoadState } from "../parts/load-state";
 import { reasonOf } from "../format";
 import { environment, flags, summarizeIn, currentEnv, rollouts } from "../store";
 import { missingRole } from "../permissions";
 import { kill, unkill } from "../switch";
+import { loadEvents } from "../versions";
 import { FreezeButton, Frozen, useFreezes } from "./freeze";
 import { describeSchedule, receiptToast, changeRequestOptions } from "./schedules";
 import { confirmMove } from "./rollouts";
@@ -34,28 +37,6 @@ const hours = 12;
 
 /** The maximum number of entries in each list. */
 const maxEntries = 8;
-
-/** useChanges loads recent audit events and schedules. rows is undefined while loading, or if the audit log cannot be read. */
-function useChanges(env: string): { rows: AuditRowJson[] | undefined; plans: ScheduleJson[] } {
-  const [rows, setRows] = useState<AuditRowJson[] | undefined>();
-  const [plans, setPlans] = useState<ScheduleJson[]>([]);
-  const revision = environment.value?.revision;
-  useEffect(() => {
-    let stale = false;
-    void api
-      .read("AuditService/List", { newest: true, limit: 200, filter: { environment: env } })
-      .then((answer) => !stale && setRows(answer.rows ?? []))
-      .catch(() => !stale && setRows(undefined));
-    void api
-      .read("ScheduleService/List", { environment: env })
-      .then((answer) => !stale && setPlans(answer.schedules ?? []))
-      .catch(() => undefined); // the banner reports connection errors
-    return () => {
-      stale = true;
-    };
-  }, [env, revision]);
-  return { rows, plans };
-}
 
 /**
  * derivedEvents builds audit events from the state of flags and rollouts. They need no audit permission, and cover changes beyond the newest 200
@@ -111,7 +92,7 @@ function recentChanges(env: string, rows: AuditRowJson[], running: RolloutJson[]
           <b class="killed">{now}</b>
         ) : (
           <>
-            {kind === "segment" ? `Segment ${id} changed` : describeVerb(row.verb)}. Now: <b>{now}</b>
+            {kind === "segment" ? `Segment ${id} changed` : describeEvent(row)}. Now: <b>{now}</b>
           </>
         ),
         about: `${formatSpan((Date.now() - time(row)) / 1000)} ago${who}${reasonOf(row) && kind !== "rollout" ? `: ${reasonOf(row)}` : ""}`,
@@ -214,13 +195,16 @@ function Events({ env, entries, chosen, choose }: { env: string; entries: Entry[
 
 export function Now() {
   const env = currentEnv();
-  const { rows, plans } = useChanges(env);
+  const revision = environment.value?.revision;
+  const events = useLoaded(async () => (missingRole("audit.read") ? [] : loadEvents({ environment: env }, 200)), env, revision);
+  const plans = useLoaded(async () => (await api.read("ScheduleService/List", { environment: env })).schedules ?? [], env, revision);
+  const loaded = events.data && plans.data && flags.value.has(env) && rollouts.value.has(env);
   const freezes = useFreezes(env);
   const [chosen, setChosen] = useState("");
   const running = rollouts.value.get(env) ?? [];
-  const moved = recentChanges(env, rows ?? [], running);
+  const moved = recentChanges(env, events.data ?? [], running);
   const past = moved.slice(0, maxEntries);
-  const next = upcomingChanges(env, running, plans, () => undefined);
+  const next = upcomingChanges(env, running, plans.data ?? [], plans.reload);
   const all = [...past, ...next];
   const current = all.some((e) => e.id === chosen) ? chosen : (all[0]?.id ?? "");
   return (
@@ -229,7 +213,8 @@ export function Now() {
         <div>
           <h1>Now in {env}</h1>
           <p>
-            {moved.length.toLocaleString("en")} {moved.length === 1 ? "flag" : "flags"} changed in the last {hours}&nbsp;h, {next.length} upcoming.
+            {loaded && `${moved.length.toLocaleString("en")} ${moved.length === 1 ? "flag" : "flags"} changed in the last ${hours}\u00a0h, ${next.length} upcoming. `}
+            <a href={screen({ at: "incident" })}>Investigate an incident</a>
           </p>
         </div>
         <div class="btns all">
@@ -240,13 +225,15 @@ export function Now() {
       <div class="halves">
         <section class="stack" aria-labelledby="changed">
           <h2 id="changed">Recent changes</h2>
-          {past.length > 0 ? <Events env={env} entries={past} chosen={current} choose={setChosen} /> : <p class="muted">No flags changed in {env}.</p>}
-          {rows && moved.length > maxEntries && <a href={screen({ at: "audit" })}>All changes</a>}
+          {past.length > 0 ? <Events env={env} entries={past} chosen={current} choose={setChosen} /> : loaded && <p class="muted">No flags changed in {env}.</p>}
+          <LoadState of={events} what="the audit events" />
+          {moved.length > maxEntries && <a href={screen({ at: "incident", since: new Date(Date.now() - hours * 3_600_000).toISOString().replace(/:[\d.]+Z$/, ":00Z") })}>All changes</a>}
           {missingRole("audit.read") && <p class="small muted">Segment and schedule changes are not shown: only a token for all environments can read the audit log.</p>}
         </section>
         <section class="stack" aria-labelledby="coming">
           <h2 id="coming">Upcoming changes</h2>
-          {next.length > 0 ? <Events env={env} entries={next} chosen={current} choose={setChosen} /> : <p class="muted">No changes are scheduled.</p>}
+          {next.length > 0 ? <Events env={env} entries={next} chosen={current} choose={setChosen} /> : loaded && <p class="muted">No changes are scheduled.</p>}
+          <LoadState of={plans} what="the schedules" />
         </section>
       </div>
     </>

@@ -1,0 +1,238 @@
+// The screens that are built around the diff view: reviews, promotions, the audit log and the incident view.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, before, test } from "node:test";
+import { assertAccessible } from "./accessibility.mjs";
+import { launch, serve, visit } from "./hoist.mjs";
+import { refresh, typeInto } from "./typing.mjs";
+
+const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
+const forCountries = (...values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
+const forTesters = { rules: [{ id: "testers", if: [{ operator: "segment", values: ["testers"] }], then: { variant: "on" } }] };
+const phone = { viewport: { width: 375, height: 720 }, hasTouch: true, timezoneId: "Asia/Tokyo" };
+let hoist, browser, editor;
+
+before(async () => {
+  hoist = await serve({ flags: [{ ...boolean, key: "delivery", ...forCountries("DE") }, { ...boolean, key: "search", ...forTesters }], segments: [{ key: "testers", include: ["ann"] }] });
+  editor = await tokenOf("ann", "editor");
+  browser = await launch();
+});
+
+after(async () => {
+  await browser?.close();
+  hoist?.stop();
+});
+
+const tokenOf = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
+const open = async (t, address, token = hoist.admin, options = {}) => (await visit(t, browser, hoist.url, token, address, options)).page;
+const show = (page, address) => page.evaluate(`history.pushState(null, "", "${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+const put = (environment, key, fields, write, token) => hoist.call("FlagService/Put", { environment, flag: { ...boolean, key, ...fields }, write }, token);
+const stored = async (environment, key) => (await hoist.call("FlagService/Get", { environment, key })).state;
+const setPolicy = (environment, policy) => hoist.call("EnvironmentService/SetPolicy", { environment, policy, fields: Object.keys(policy) });
+const lastEvent = async () => (await hoist.call("AuditService/List", { newest: true, limit: 1 })).rows[0];
+
+/** assertMarked checks which words of a diff are marked as removed and as added. */
+async function assertMarked(scope, removed, added) {
+  await scope.locator("ins, del").first().waitFor();
+  assert.deepEqual([await scope.locator("del").allInnerTexts(), await scope.locator("ins").allInnerTexts()], [removed, added]);
+}
+
+test("review: an approver is notified, and approves and applies on a phone", async (t) => {
+  const page = await open(t, "?env=dev&at=reviews&show=waiting", await tokenOf("bob", "approver"), phone);
+  await page.getByText("No reviews are waiting for you").waitFor();
+  const { changeId: id } = (await put("production", "gifts", forCountries("DE"), { changeTitle: "Gift cards" }, editor)).receipt;
+  await page.getByRole("status").getByText("ann requests your approval in production: Gift cards").waitFor();
+  await button(page, "Hide").tap();
+  await page.getByRole("link", { name: "Gift cards" }).tap();
+  await page.getByText("If country is DE").waitFor();
+  assert.match(page.url(), /env=production/);
+
+  await t.test("an edit by the author must be read first", async () => {
+    await put("production", "gifts", forCountries("FR"), { changeId: id }, editor);
+    await page.getByText("The diff has changed since you opened this screen").waitFor();
+    assert.equal(await page.getByRole("button", { name: /^Approve/ }).count(), 0);
+    await button(page, "I have read the new diff").tap();
+  });
+
+  await t.test("a lapsed approval is not counted", async () => {
+    const { secret, token } = await hoist.call("TokenService/Create", { kind: "adm", role: "approver", owner: "cid" });
+    await hoist.call("ChangeService/Move", { id, move: "approve" }, secret);
+    await page.getByText("1 of 1 approved").waitFor();
+    await hoist.call("TokenService/Revoke", { id: token.id });
+    await page.getByText("This approval no longer counts").waitFor();
+    await page.getByText("0 of 1 approved").waitFor();
+  });
+
+  await assertAccessible(page);
+  await button(page, "Approve and apply").tap();
+  await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
+  assert.deepEqual((await stored("production", "gifts")).flag.rules[0].if[0].values, ["FR"]);
+});
+
+test("review: the author cannot approve, and schedules the approved request", async (t) => {
+  const { changeId: id } = (await put("production", "later", {}, { changeTitle: "Later" })).receipt;
+  const page = await open(t, `?env=dev&review=${id}`, hoist.admin, { timezoneId: "Asia/Tokyo" });
+  await page.getByText("You cannot approve a request that you opened").waitFor();
+  assert.equal(await page.getByRole("button", { name: /^(Approve|Reject)/ }).count(), 0);
+  await page.waitForURL(/env=production/);
+  await hoist.call("ChangeService/Move", { id, move: "approve" }, await tokenOf("bob", "approver"));
+  await button(page, "Schedule").click();
+  await typeInto(page.getByLabel("Apply at (Asia/Tokyo)"), "2040-01-01T18:00");
+  await button(page.getByRole("dialog"), "Schedule").click();
+  await page.getByRole("main").getByText("Scheduled for Jan 1, 2040, 18:00 GMT+9").waitFor();
+  assert.equal((await hoist.call("ChangeService/Get", { id })).change.scheduledAt, "2040-01-01T09:00:00Z");
+});
+
+test("promotions: one source feeds two regions", async (t) => {
+  for (const key of ["eu", "us"]) {
+    await hoist.call("EnvironmentService/Create", { key });
+    await setPolicy(key, { allowFrom: ["dev"], requiredApprovals: key === "eu" ? 0 : 1 });
+  }
+  const page = await open(t, "?env=dev&at=reviews", editor);
+
+  await t.test("a failed comparison is not shown as up to date", async () => {
+    await page.route("**/hoist.v1.PromotionService/Compare", (route) => route.abort());
+    await show(page, "?env=eu&at=pipeline");
+    await page.getByText("Could not load the comparison").waitFor();
+    assert.equal(await page.getByRole("main").getByText(/up to date/).count(), 0);
+    await page.unroute("**/hoist.v1.PromotionService/Compare");
+    await button(page, "Retry").click();
+  });
+
+  await page.getByLabel("Select all 2").check();
+  await page.getByRole("checkbox", { name: "us", exact: true }).check();
+  await typeInto(page.getByLabel("Reason for the change"), "Both");
+  await button(page, "Promote").click();
+  await page.getByRole("dialog").getByRole("region", { name: "us" }).getByRole("article", { name: "segment testers" }).waitFor();
+  await button(page.getByRole("dialog"), "Promote").click();
+  await page.getByText("eu is up to date with dev").waitFor();
+  await page.getByRole("status").getByText("It can be applied to us after approval").waitFor();
+  assert.deepEqual((await hoist.call("PromotionService/List", {})).promotions.map((p) => `${p.targetEnvironment} ${p.status} ${p.notes}`), ["us VALIDATED Both", "eu COMPLETED Both"]);
+
+  await t.test("a flag is listed if only its segment differs", async () => {
+    await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", add: ["bob"] });
+    await button(page, "search").click();
+    await assertMarked(page, [], ["bob"]);
+    await assertAccessible(page);
+    await page.getByLabel("Promote search").check();
+    await button(page, "Promote").click();
+    await page.getByText("eu is up to date with dev").waitFor();
+    assert.deepEqual((await hoist.call("SegmentService/Get", { environment: "eu", key: "testers" })).state.segment.include, ["ann", "bob"]);
+  });
+
+  await t.test("a revert shows and confirms the later edits that it overwrites", async () => {
+    await hoist.call("SegmentService/EditMembers", { environment: "eu", key: "testers", add: ["cid"] });
+    await page.getByRole("link", { name: "Promote search from dev" }).click();
+    await button(page, "Revert").click();
+    await assertMarked(page.getByRole("dialog"), ["bob", "cid"], []);
+    await page.getByLabel("Overwrite the edits").check();
+    await button(page.getByRole("dialog"), "Revert").click();
+    await page.locator(".badge", { hasText: "Reverted" }).waitFor();
+    assert.deepEqual((await hoist.call("SegmentService/Get", { environment: "eu", key: "testers" })).state.segment.include, ["ann"]);
+  });
+
+  await t.test("any two environments can be compared", async () => {
+    await show(page, "?env=eu&at=pipeline");
+    await page.getByLabel("Target").selectOption("production");
+    await page.getByText("The policy of production does not allow promotions from dev").waitFor();
+    await button(page, "delivery").waitFor();
+  });
+});
+
+test("audit log: filters, shows a diff, and exports what matches", async (t) => {
+  await put("dev", "audited", forCountries("DE"));
+  await put("dev", "audited", forCountries("DE", "PL"), { comment: "=HYPERLINK(1)" });
+  await hoist.call("FlagService/Kill", { environment: "dev", key: "audited" });
+  const page = await open(t, "?env=dev&at=audit&of=audited", hoist.admin, { timezoneId: "Asia/Tokyo" });
+  await button(page, "Killed").waitFor();
+  await page.getByLabel("Action").selectOption("flag.put");
+  await button(page, "Killed").waitFor({ state: "detached" });
+  await button(page, "Created").waitFor();
+  await button(page, "Changed").click();
+  await assertMarked(page, ["is"], ["is one of", "PL"]);
+  await assertAccessible(page);
+  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export CSV").click()]);
+  const lines = readFileSync(await download.path(), "utf8").trim().split("\r\n");
+  assert.equal(lines.length, 3);
+  assert.match(lines[2], /"flag.put","flag\/audited","admin",.*"'=HYPERLINK\(1\)"/);
+  await typeInto(page.getByLabel("Until"), "2020-01-01T09:00");
+  await page.getByText("No audit events match").waitFor();
+  assert.equal(new URL(page.url()).searchParams.get("until"), "2020-01-01T00:00:00Z");
+});
+
+test("incident: finds the cause, kills and reverts on a phone", async (t) => {
+  // The range starts with the millisecond of the last write, so the later writes must have a later time.
+  const start = await lastEvent();
+  do {
+    await tokenOf("vera", "viewer");
+  } while ((await lastEvent()).at === start.at);
+  const since = (await lastEvent()).at;
+  while ((await lastEvent()).at === since) {
+    await tokenOf("vera", "viewer");
+  }
+  await put("dev", "delivery", forCountries("FR"), { comment: "typo" }, editor);
+  await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", remove: ["ann"] });
+  const page = await open(t, `?env=dev&at=incident&since=${since}`, hoist.admin, phone);
+  const dialog = page.getByRole("dialog");
+  await page.getByText("1 flag and 1 segment changed.").waitFor();
+  await page.getByText(/GMT\+9 and now. Times are in Asia\/Tokyo/).waitFor();
+  await assertMarked(page.getByRole("article", { name: "flag delivery" }), ["DE"], ["FR"]);
+  await assertAccessible(page);
+
+  await t.test("for one user", async () => {
+    await page.getByRole("link", { name: "One user" }).tap();
+    await typeInto(page.getByLabel("Targeting key"), "ann");
+    await page.keyboard.press("Enter");
+    await page.getByText("1 flag changed for this user.").waitFor();
+    await page.getByRole("article", { name: "flag search" }).getByText(/on\s+→ off/).waitFor();
+    await typeInto(page.getByLabel("Other attributes"), '{"country":"DE"}');
+    await page.keyboard.press("Enter");
+    await page.getByText("2 flags changed for this user.").waitFor();
+    await button(page, "Revert testers").tap();
+    await assertMarked(dialog, [], ["ann"]);
+    await button(dialog, "Restore").tap();
+    await page.getByText("Changed back").waitFor();
+    assert.equal(await hoist.served("search", { targetingKey: "ann" }), "on");
+    await button(page, "Kill delivery").tap();
+    await button(dialog, "Kill now").tap();
+    await button(page, "Unkill delivery").waitFor();
+  });
+
+  await t.test("a revert of the environment applies only the diff that was shown", async () => {
+    await button(page, "Revert environment").tap();
+    await assertMarked(dialog, ["FR"], ["DE"]);
+    await assertAccessible(page);
+    await put("dev", "delivery", forCountries("IT"));
+    await button(dialog, "Revert").tap();
+    await dialog.getByText("Nothing was reverted").waitFor();
+    await button(dialog, "Cancel").tap();
+    await setPolicy("dev", { protected: true, requiredApprovals: 0 });
+    await refresh(page);
+    await button(page, "Revert environment").tap();
+    await assertMarked(dialog, ["IT"], ["DE"]);
+    await button(dialog, "Propose").tap();
+    await button(page, "Apply").tap();
+    await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
+    const { flag, killed } = await stored("dev", "delivery");
+    assert.deepEqual([flag.rules[0].if[0].values, killed], [["DE"], true]);
+  });
+
+  await t.test("a range before the retained history is marked", async () => {
+    await show(page, "?env=dev&at=incident");
+    await page.waitForURL(/since=/);
+    await typeInto(page.getByLabel("Since", { exact: true }), "2020-01-01T13:30");
+    await page.getByText("The retained history does not reach back to Jan 1, 2020, 13:30 GMT+9").waitFor();
+    assert.equal(new URL(page.url()).searchParams.get("since"), "2020-01-01T04:30:00Z");
+    assert.equal(await button(page, "Revert environment").count(), 0);
+  });
+
+  await t.test("a token for one environment sees the changed definitions", async (t) => {
+    await setPolicy("dev", { protected: false });
+    await put("dev", "search", {});
+    const limited = await open(t, `?env=dev&at=incident&since=${since}`, await tokenOf("olga", "operator", { environments: ["dev"] }));
+    await limited.getByText("Your token cannot read the audit log").waitFor();
+    await limited.getByRole("article", { name: "flag search" }).getByText("Rule 1: testers").waitFor();
+    await button(limited, "Unkill delivery").waitFor();
+  });
+});

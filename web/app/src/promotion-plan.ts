@@ -1,0 +1,49 @@
+// Works out the paths between environments, and what a promotion along one of them would change.
+import type { ChangedItemJson } from "./api/hoist/v1/change_pb";
+import type { EnvironmentJson } from "./api/hoist/v1/environment_pb";
+import type { FlagJson } from "./api/hoist/v1/flag_pb";
+import type { SegmentJson } from "./api/hoist/v1/segment_pb";
+import { clausesOf } from "./context";
+
+/** sourcesOf returns the environments from which the policy of target allows promotions. The default is the preceding one. */
+export function sourcesOf(all: EnvironmentJson[], target: string): string[] {
+  const index = all.findIndex((e) => e.key === target);
+  const allowed = all[index]?.policy?.allowFrom ?? [all[index - 1]?.key];
+  return all.map((e) => e.key ?? "").filter((key) => key !== target && allowed.includes(key));
+}
+
+export const targetsOf = (all: EnvironmentJson[], source: string): string[] => all.map((e) => e.key ?? "").filter((key) => sourcesOf(all, key).includes(source));
+
+/** choosePair returns the environments to compare. An environment without a source is the source itself. */
+export function choosePair(all: EnvironmentJson[], selected: string, from: string | null): { source: string; target: string } {
+  const others = all.map((e) => e.key ?? "").filter((key) => key !== selected);
+  const source = others.find((key) => key === from) ?? sourcesOf(all, selected)[0];
+  return source ? { source, target: selected } : { source: selected, target: targetsOf(all, selected)[0] ?? others[0] ?? "" };
+}
+
+/** A flag or config that can be selected, with everything that promoting it changes: its own item first, then its segments. */
+export interface Candidate {
+  key: string;
+  kind: string;
+  items: ChangedItemJson[];
+}
+
+/**
+ * groupItems assigns the items of a comparison to the source's flags. A flag is also a candidate if only one of its segments differs. The rest
+ * is what no selection promotes: items that only the target has, and segments that no flag uses.
+ */
+export function groupItems(items: ChangedItemJson[], sourceFlags: FlagJson[], sourceSegments: SegmentJson[]): { candidates: Candidate[]; rest: ChangedItemJson[] } {
+  const promoted = items.filter((i) => i.change !== "removed");
+  const segments = promoted.filter((i) => i.kind === "segment");
+  const candidates = new Map(promoted.filter((i) => i.kind !== "segment").map((i): [string, Candidate] => [i.key ?? "", { key: i.key ?? "", kind: i.kind ?? "", items: [i] }]));
+  for (const flag of segments.length > 0 ? sourceFlags.filter((f) => !f.archived) : []) {
+    const names = clausesOf(flag, sourceSegments).flatMap((c) => (c.operator === "segment" ? (c.values ?? []) : []));
+    const used = segments.filter((s) => names.includes(s.key ?? ""));
+    const key = flag.key ?? "";
+    if (used.length > 0) {
+      candidates.set(key, { key, kind: "flag", items: [...(candidates.get(key)?.items ?? []), ...used] });
+    }
+  }
+  const assigned = new Set([...candidates.values()].flatMap((c) => c.items));
+  return { candidates: [...candidates.values()].sort((a, b) => a.key.localeCompare(b.key)), rest: items.filter((i) => !assigned.has(i)) };
+}

@@ -1,0 +1,86 @@
+// The status of change requests and promotions, and who may approve them. These are hints: the server decides.
+import type { ChangeJson } from "./api/hoist/v1/change_pb";
+import type { ActorJson } from "./api/hoist/v1/common_pb";
+import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
+import type { PromotionJson } from "./api/hoist/v1/promotion_pb";
+import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
+
+const statusLabels: Record<string, string> = {
+  PENDING: "Awaiting approval",
+  DRAFT: "Not validated",
+  VALIDATED: "Awaiting approval",
+  INVALID: "Invalid",
+  COMPLETED: "Applied",
+  ROLLED_BACK: "Reverted",
+  CHANGES_REQUESTED: "Changes requested",
+  APPROVED: "Ready to apply",
+  SCHEDULED: "Scheduled",
+  APPLIED: "Applied",
+  FAILED: "Failed",
+  REJECTED: "Rejected",
+  CANCELLED: "Cancelled",
+};
+
+export const validApprovals = (c: ChangeJson) => (c.approvals ?? []).filter((a) => !a.lapsed);
+
+export const missingApprovals = (c: ChangeJson): number => Math.max(0, (c.requiredApprovals ?? 0) - validApprovals(c).length);
+
+/** allows reports whether the status permits an action. Promotions call apply "execute". */
+export const allows = (c: ChangeJson, action: string): boolean => Boolean(c.allowed?.some((name) => (name === "execute" ? "apply" : name) === action));
+
+/** isBlocked reports whether something other than lapsed approvals prevents applying. */
+export const isBlocked = (c: ChangeJson): boolean => Boolean(c.blockers?.some((b) => !(b.code === "RES_STATE" && missingApprovals(c) > 0 && c.approvals?.some((a) => a.lapsed))));
+
+/** needsApproval is also true if the number of approvals is reached, but an approver group or a team has not approved yet. */
+export const needsApproval = (c: ChangeJson): boolean => allows(c, "approve") && !isBlocked(c) && (missingApprovals(c) > 0 || (c.status !== "SCHEDULED" && !allows(c, "apply")));
+
+export function reviewStatus(c: ChangeJson): string {
+  if (isBlocked(c)) {
+    return "Cannot be applied";
+  }
+  if (c.kind === "review" && c.status === "APPROVED") {
+    return "Reviewed";
+  }
+  return needsApproval(c) ? "Awaiting approval" : allows(c, "apply") ? "Ready to apply" : (statusLabels[c.status ?? ""] ?? c.status ?? "");
+}
+
+const normalizeName = (name = "") => name.toLowerCase().replace(/\s/g, "");
+
+export function samePerson(a: ActorJson = {}, b: ActorJson = {}): boolean {
+  const [idA, idB] = [normalizeName(a.id), normalizeName(b.id)];
+  if (!idA && !idB) {
+    return a.kind === b.kind && a.tokenId === b.tokenId;
+  }
+  return idA === idB || (idA !== "" && idA === normalizeName(b.owner)) || (idB !== "" && idB === normalizeName(a.owner));
+}
+
+/** approvalObstacle explains why the caller cannot review a request, apart from the role. It returns "" if there is no such reason. */
+export function approvalObstacle(c: ChangeJson, me: SelfResponseJson | undefined, policy: EnvironmentPolicyJson | undefined): string {
+  if (!me?.actor) {
+    return "";
+  }
+  const lastEdit = c.events?.filter((e) => e.move === "edit").at(-1);
+  if (samePerson(c.author, me.actor) || (lastEdit && samePerson(lastEdit.actor, me.actor))) {
+    return "You cannot approve a request that you opened or last edited.";
+  }
+  const groups = policy?.approvers ?? [];
+  const eligible = groups.length === 0 || !me.token || policy?.teamApproval || me.token.groups?.some((g) => groups.includes(g));
+  return eligible ? "" : `Only members of ${groups.join(", ")} can approve in ${c.environment}.`;
+}
+
+export const hasApproved = (c: ChangeJson, me: SelfResponseJson | undefined): boolean => Boolean(me?.actor) && validApprovals(c).some((a) => samePerson(a.by, me?.actor));
+
+/** awaitsApprovalBy reports whether a request needs an approval that the caller can give. */
+export function awaitsApprovalBy(c: ChangeJson, me: SelfResponseJson | undefined, policy: EnvironmentPolicyJson | undefined): boolean {
+  const mayApprove = me?.environments?.find((e) => e.environment === c.environment)?.verbs?.includes("change.approve");
+  return Boolean(mayApprove) && needsApproval(c) && !hasApproved(c, me) && !approvalObstacle(c, me, policy);
+}
+
+/** promotionAsChange returns a promotion in the form in which ChangeService returns it. */
+export function promotionAsChange(p: PromotionJson): ChangeJson {
+  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals } = p;
+  const keys = [...(p.flagIds ?? []), ...(p.configIds ?? []), ...(p.keyPatterns ?? [])];
+  const what = keys.length === 0 ? "everything" : keys.length > 2 ? `${keys[0]} and ${keys.length - 1} more` : keys.join(" and ");
+  const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
+  return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
+}

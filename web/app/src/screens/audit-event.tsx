@@ -1,0 +1,69 @@
+// The target and the details of one audit event.
+import { api } from "../api";
+import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
+import { screen } from "../address";
+import { decodeRecord } from "../diff";
+import { reasonOf } from "../format";
+import { useLoaded } from "../loaded";
+import { formatInstant } from "../local-time";
+import { Diff } from "../parts/diff";
+import { LoadState } from "../parts/load-state";
+import { reviews } from "../store";
+import { loadVersions, type ObjectRef, parseTarget } from "../versions";
+import { definitionKind, ItemList } from "./differences";
+
+/** Target shows the object of an audit event, as a link if it has a screen. tokens maps token IDs to names. */
+export function Target({ row, tokens }: { row: AuditRowJson; tokens?: ReadonlyMap<string, string> }) {
+  const { kind, key } = parseTarget(row.target);
+  const env = row.environment || undefined;
+  if (kind === "change") {
+    return <a href={screen({ env, review: key })}>{reviews.value.find((c) => c.id === key)?.title ?? (row.verb?.startsWith("promotion.") ? "promotion" : "change request")}</a>;
+  }
+  if (["flag", "segment", "rollout", "experiment"].includes(kind)) {
+    return <a href={screen({ env, [kind]: key })}>{key}</a>;
+  }
+  return <>{kind === "token" ? `token ${tokens?.get(key) ?? key}` : `${kind} ${key}`}</>;
+}
+
+/** VersionDiff shows the version of a flag or segment that an event wrote, compared with the version before it. */
+function VersionDiff({ object, row }: { object: ObjectRef; row: AuditRowJson }) {
+  const versions = useLoaded(async () => (await loadVersions(object, 2, row.revision)).map((v) => ({ revision: v.revision, definition: decodeRecord(v.record) })), row.seq ?? "");
+  const [written, previous] = versions.data ?? [];
+  if (!versions.data) {
+    return <LoadState of={versions} what="the diff" />;
+  }
+  if (written && written.revision !== row.revision) {
+    return <p class="muted">This event did not change the definition.</p>;
+  }
+  if (!written || (!previous && row.before)) {
+    return <p class="muted">No diff is available: the {written ? "previous " : ""}version is no longer retained.</p>;
+  }
+  return <Diff kind={object.kind} before={previous?.definition} after={written.definition} />;
+}
+
+function RequestDiff({ id }: { id: string }) {
+  const request = useLoaded(async () => (await api.read("ChangeService/Get", { id })).change ?? {}, id);
+  return request.data ? (
+    <>
+      <p class="muted">The request as it is now:</p>
+      <ItemList items={request.data.items ?? []} env={request.data.environment} />
+    </>
+  ) : (
+    <LoadState of={request} what="the request" />
+  );
+}
+
+export function EventDetails({ row }: { row: AuditRowJson }) {
+  const target = parseTarget(row.target);
+  const kind = definitionKind(target.kind);
+  const facts = { Time: formatInstant(row.at ?? ""), Environment: row.environment, Reason: reasonOf(row), "Approved by": row.approvals, Email: row.actor?.email, "Action name": row.verb, Revision: row.revision, "Correlation ID": row.correlationId };
+  return (
+    <>
+      {kind && row.environment && <VersionDiff object={{ kind, env: row.environment, key: target.key }} row={row} />}
+      {target.kind === "change" && <RequestDiff id={target.key} />}
+      <dl class="pairs">
+        {Object.entries(facts).map(([name, value]) => value && [<dt key={name}>{name}</dt>, <dd key={`${name} value`}>{value}</dd>])}
+      </dl>
+    </>
+  );
+}

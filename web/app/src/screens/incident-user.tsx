@@ -1,0 +1,155 @@
+// The incident view for one user: the flags whose result changed for a context, and the writes that caused it.
+import { useState } from "preact/hooks";
+import { api } from "../api";
+import type { EvaluationJson } from "../api/hoist/v1/evaluation_pb";
+import type { DiffRevertResponseJson, ResultChangeJson } from "../api/hoist/v1/history_pb";
+import { href, navigate, query } from "../address";
+import { describeEvent } from "../changes";
+import { attributesOf, clausesOf, type Context } from "../context";
+import { isObject, literal } from "../diff-lines";
+import { counted, reasonOf } from "../format";
+import { useLoaded } from "../loaded";
+import { actorName, When } from "../parts/basics";
+import { errorText } from "../parts/dialog";
+import { TextField } from "../parts/fields";
+import { LoadState } from "../parts/load-state";
+import { missingRole } from "../permissions";
+import { environment, flags } from "../store";
+import { parseValue } from "../values";
+import { type ObjectRef, parseTarget } from "../versions";
+import { Target } from "./audit-event";
+import { definitionKind } from "./differences";
+import { ChangedObject, definitionChange, RevertButton } from "./incident-object";
+
+interface Range {
+  env: string;
+  since: string;
+  plan?: DiffRevertResponseJson;
+}
+
+function readContext(key: string, attributes: string): { context?: Context; error?: string } {
+  try {
+    const parsed = attributes.trim() ? parseValue("object", attributes) : {};
+    if (!isObject(parsed)) {
+      return { error: 'Enter a JSON object, such as {"country": "DE"}.' };
+    }
+    if (key && "targetingKey" in parsed && parsed.targetingKey !== key) {
+      return { error: "The attributes contain another targetingKey. Remove one of the two." };
+    }
+    return key || attributes.trim() ? { context: { ...(parsed as Context), ...(key ? { targetingKey: key } : {}) } } : {};
+  } catch (e) {
+    return { error: errorText(e) };
+  }
+}
+
+/** Result shows the variant. It adds the value if the variant alone would read the same as on the other side. */
+function Result({ result, other }: { result?: EvaluationJson; other?: EvaluationJson }) {
+  if (!result || result.errorCode) {
+    return <b>{result ? `error ${result.errorCode}` : "not defined"}</b>;
+  }
+  const value = result.value === undefined ? "the default in your code" : literal(result.value);
+  const showValue = !result.variant || result.variant === other?.variant;
+  return (
+    <>
+      <b>{result.variant}</b> {showValue && <code>{value.length > 200 ? `${value.slice(0, 200)}… (see the diff)` : value}</code>}
+    </>
+  );
+}
+
+function ResultChange({ change, flag, env, plan }: { change: ResultChangeJson; flag: string } & Omit<Range, "since">) {
+  return (
+    <li>
+      <When at={change.at} />
+      <div class="disclosure stack">
+        <div>
+          <Result result={change.before} other={change.after} /> → <Result result={change.after} other={change.before} />
+          {change.after?.ruleId && <span class="muted"> by the rule {change.after.ruleId}</span>}
+        </div>
+        {change.causes?.map((cause) => {
+          const { kind, key } = parseTarget(cause.target);
+          const dependency = cause.target === `flag/${flag}` ? undefined : definitionKind(kind);
+          const object: ObjectRef | undefined = dependency && { kind: dependency, env, key };
+          return (
+            <div key={cause.seq} class="head">
+              <span class="muted">
+                {describeEvent(cause)}: <Target row={cause} />, {actorName(cause.actor)}
+                {reasonOf(cause) && `: ${reasonOf(cause)}`}
+              </span>
+              {object && <RevertButton object={object} change={definitionChange(plan, object)} named />}
+            </div>
+          );
+        })}
+      </div>
+    </li>
+  );
+}
+
+function Results({ env, since, plan, context }: Range & { context: Context }) {
+  const results = useLoaded(() => api.read("HistoryService/Changes", { environment: env, since, context }), JSON.stringify([env, since, context]), environment.value?.revision);
+  const { flags: changed = [], unknown = [], notes = [] } = results.data ?? {};
+  const [limit, setLimit] = useState(25);
+  const newestFirst = [...changed].sort((a, b) => Number(b.changes?.at(-1)?.revision) - Number(a.changes?.at(-1)?.revision));
+  return (
+    <>
+      <LoadState of={results} what="the results" />
+      {[...notes.map((note) => `Part of the range is not covered: ${note}.`), ...unknown.map((f) => `The results of ${f.key} are unknown for part of the range: ${f.reason}.`)].map((note) => (
+        <p key={note} class="note">{note}</p>
+      ))}
+      {results.data && <p class="muted" aria-live="polite">{changed.length > 0 ? `${counted(changed.length, "flag")} changed for this user.` : `No ${unknown.length > 0 ? "other " : ""}flag changed for this user.`}</p>}
+      {newestFirst.slice(0, limit).map(({ key = "", changes = [], total = 0, changedBack }) => {
+        const object: ObjectRef = { kind: "flag", env, key };
+        return (
+          <ChangedObject key={key} object={object} change={definitionChange(plan, object)} expanded={false}>
+            <ol class="timeline">
+              {[...changes].reverse().map((change) => (
+                <ResultChange key={change.revision} change={change} flag={key} env={env} plan={plan} />
+              ))}
+            </ol>
+            {total > changes.length && <p class="small muted">These are the newest {changes.length} of {counted(total, "change")}.</p>}
+            {changedBack && <p class="small muted">Changed back: the user now gets the same result as at the start of the range.</p>}
+          </ChangedObject>
+        );
+      })}
+      {changed.length > limit && (
+        <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
+          Show more ({(changed.length - limit).toLocaleString("en")} not shown)
+        </button>
+      )}
+    </>
+  );
+}
+
+/** UserChanges keeps the context in the URL, so that a link shows the same user. */
+export function UserChanges(range: Range) {
+  const [key, attributes] = [query.value.get("user") ?? "", query.value.get("attributes") ?? ""];
+  const [typed, setTyped] = useState<{ key: string; attributes: string }>();
+  const fields = typed ?? { key, attributes };
+  const { context, error } = readContext(key, attributes);
+  if (missingRole("audit.read")) {
+    return <p class="note">The results of one user are reconstructed from the audit log, which only a token for all environments can read.</p>;
+  }
+  const used = attributesOf([...(flags.value.get(range.env)?.values() ?? [])].flatMap((state) => clausesOf(state.flag ?? {}, [])));
+  const submit = (e: Event) => {
+    e.preventDefault();
+    navigate(href({ user: fields.key.trim(), attributes: fields.attributes.trim() || undefined }), true);
+    setTyped(undefined);
+  };
+  return (
+    <>
+      <form class="incident-user" onSubmit={submit}>
+        <TextField id="user" label="Targeting key" value={fields.key} change={(text) => setTyped({ ...fields, key: text })} spellcheck={false} />
+        <TextField
+          id="attributes"
+          label="Other attributes (JSON)"
+          value={fields.attributes}
+          change={(text) => setTyped({ ...fields, attributes: text })}
+          spellcheck={false}
+          error={error}
+          hint={`Enter the attributes that the user had, such as {"country": "DE"}.${used.length > 0 ? ` Flags read ${used.slice(0, 8).join(", ")}${used.length > 8 ? " and more" : ""}.` : ""}`}
+        />
+        <button class="btn primary">Show changes</button>
+      </form>
+      {context && <Results {...range} context={context} />}
+    </>
+  );
+}

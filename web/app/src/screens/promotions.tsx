@@ -1,0 +1,228 @@
+// The Promotions screen: compares any two environments, and lists what can be promoted from one to the other.
+import { useMemo, useState } from "preact/hooks";
+import { api } from "../api";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { href, navigate, query, screen } from "../address";
+import { decodeRecord, summarizeDiff } from "../diff";
+import { counted } from "../format";
+import { policyOf } from "../inbox";
+import { useLoaded } from "../loaded";
+import { Icon, ServedLabel } from "../parts/basics";
+import { Disclosure } from "../parts/disclosure";
+import { LoadState } from "../parts/load-state";
+import { type Candidate, choosePair, sourcesOf, targetsOf } from "../promotion-plan";
+import { promotionAsChange } from "../review-status";
+import { summarizeServed } from "../served";
+import { currentEnv, environments, flags, latestRevision, rolloutsOf } from "../store";
+import { ItemList } from "./differences";
+import { loadComparison, PromoteForm } from "./promote";
+import { ReviewTable } from "./reviews";
+
+const environmentOf = (key: string) => environments.value.find((e) => e.key === key);
+
+const declaredRevisions = (...keys: string[]) => keys.map((key) => environmentOf(key)?.declaredRevision).join();
+
+function PathLink({ source, target, current }: { source: string; target: string; current: boolean }) {
+  const count = async () => {
+    const hash = environmentOf(source)?.declaredHash;
+    return hash && hash === environmentOf(target)?.declaredHash ? 0 : ((await api.read("PromotionService/Compare", { sourceEnvironment: source, targetEnvironment: target })).items?.length ?? 0);
+  };
+  const { data, error } = useLoaded(count, `${source} ${target}`, declaredRevisions(source, target));
+  return (
+    <a href={href({ env: target, from: source })} aria-current={current ? "true" : undefined}>
+      <b>{target}</b>
+      <span class="muted">{error ? "comparison failed" : data === undefined ? "comparing…" : data === 0 ? "no differences" : counted(data, "difference")}</span>
+    </a>
+  );
+}
+
+/** Paths lists each source with the environments that it feeds. */
+function Paths({ source, target }: { source: string; target: string }) {
+  const groups = environments.value.map((e) => ({ from: e.key ?? "", targets: targetsOf(environments.value, e.key ?? "") })).filter((g) => g.targets.length > 0);
+  return (
+    <nav class="paths" aria-label="Promotion paths">
+      {groups.map(({ from, targets }) => (
+        <div key={from} role="group" aria-label={`From ${from}`}>
+          <span>{from} →</span>
+          {targets.map((to) => (
+            <PathLink key={to} source={from} target={to} current={from === source && to === target} />
+          ))}
+        </div>
+      ))}
+    </nav>
+  );
+}
+
+function EnvironmentSelect({ label, value, change }: { label: string; value: string; change: (key: string) => void }) {
+  return (
+    <label class="inline">
+      <span class="label">{label}</span>
+      <select aria-label={label} value={value} onChange={(e) => change(e.currentTarget.value)}>
+        {environments.value.map((e) => (
+          <option key={e.key}>{e.key}</option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+/** Summary names the changes of a row. It adds what the flag serves before and after only if that reads differently. */
+function Summary({ candidate }: { candidate: Candidate }) {
+  const { changes, before, after } = useMemo(() => {
+    const own = candidate.items.find((i) => i.kind !== "segment");
+    const [was, is] = [decodeRecord<FlagJson>(own?.before), decodeRecord<FlagJson>(own?.after)];
+    const segments = candidate.items.filter((i) => i !== own).map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "changed"}`);
+    return { changes: [...(own ? summarizeDiff("flag", was, is) : []), ...segments], before: was && summarizeServed({ flag: was }), after: is && summarizeServed({ flag: is }) };
+  }, [candidate]);
+  return (
+    <span class="promotion-summary">
+      <span>{changes.slice(0, 3).join("; ") + (changes.length > 3 ? `; ${changes.length - 3} more` : "")}</span>
+      {after && before?.text !== after.text && (
+        <span class="gets">
+          {before && <ServedLabel gets={before} />}
+          {before && "→"}
+          <ServedLabel gets={after} />
+        </span>
+      )}
+    </span>
+  );
+}
+
+/** blockReason returns why a flag cannot be promoted now, or "" if it can. */
+const blockReason = (target: string, key: string) => (rolloutsOf(target, key).length > 0 ? `Has a running rollout in ${target}` : flags.value.get(target)?.get(key)?.killed ? `Killed in ${target}` : "");
+
+function Recent({ source, target }: { source: string; target: string }) {
+  const load = async () => ((await api.read("PromotionService/List", { sourceEnvironment: source, targetEnvironment: target, pageSize: 40 })).promotions ?? []).map(promotionAsChange);
+  const recent = useLoaded(load, "", latestRevision.value);
+  return recent.data?.length === 0 && !recent.error ? null : (
+    <section class="stack" aria-labelledby="recent">
+      <h2 id="recent">Recent promotions</h2>
+      <LoadState of={recent} what="the promotions" />
+      {recent.data && <ReviewTable list={recent.data} label="Recent promotions" />}
+    </section>
+  );
+}
+
+const pageSize = 100;
+
+function Comparison({ source, target }: { source: string; target: string }) {
+  const comparison = useLoaded(() => loadComparison(source, target), "", declaredRevisions(source, target));
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [filter, setFilter] = useState("");
+  const [limit, setLimit] = useState(pageSize);
+  const { candidates = [], rest = [] } = comparison.data ?? {};
+  const allowed = sourcesOf(environments.value, target).includes(source);
+  const matching = candidates.filter((c) => c.key.toLowerCase().includes(filter.trim().toLowerCase()));
+  const selectable = matching.filter((c) => !blockReason(target, c.key));
+  const allSelected = selectable.length > 0 && selectable.every((c) => selected.has(c.key));
+  const select = (keys: string[], on: boolean) => {
+    const next = new Set(selected);
+    keys.forEach((key) => (on ? next.add(key) : next.delete(key)));
+    setSelected(next);
+  };
+  return (
+    <div class="split">
+      <section class="stack" aria-labelledby="ready">
+        <h2 id="ready">{allowed ? "Ready to promote" : "Differences"}</h2>
+        <LoadState of={comparison} what="the comparison" />
+        {comparison.data && candidates.length === 0 && <p class="muted">{rest.length === 0 ? `${target} is up to date with ${source}.` : `No flags to promote from ${source} to ${target}.`}</p>}
+        {candidates.length > 0 && (
+          <>
+            <div class="filters">
+              {allowed && (
+                <label class="inline">
+                  <input type="checkbox" checked={allSelected} onChange={() => select(selectable.map((c) => c.key), !allSelected)} /> Select all {selectable.length}
+                </label>
+              )}
+              <div class="find end">
+                <Icon name="search" />
+                <input id="filter" type="search" aria-label="Filter by key" placeholder="Filter by key" value={filter} onInput={(e) => setFilter(e.currentTarget.value)} />
+              </div>
+            </div>
+            <ul class="timeline candidates">
+              {matching.slice(0, limit).map((c) => {
+                const blocked = blockReason(target, c.key);
+                return (
+                  <li key={c.key}>
+                    <input type="checkbox" aria-label={`Promote ${c.key}`} disabled={!allowed || Boolean(blocked)} checked={selected.has(c.key) && !blocked} onChange={(e) => select([c.key], e.currentTarget.checked)} />
+                    <Disclosure summary={<b>{c.key}</b>} note={<Summary candidate={c} />} actions={blocked && <span class="muted">{blocked}</span>} details={() => <ItemList items={c.items} env={source} />} />
+                  </li>
+                );
+              })}
+            </ul>
+            {matching.length === 0 && <p class="muted">No keys match the filter.</p>}
+            {matching.length > limit && (
+              <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>
+                Show more ({(matching.length - limit).toLocaleString("en")} not shown)
+              </button>
+            )}
+          </>
+        )}
+        {rest.length > 0 && (
+          <Disclosure
+            summary={counted(rest.length, "other difference")}
+            note={`Items that only ${target} has, and segments that no flag uses. Promoting flags does not change them.`}
+            details={() => (
+              <ul class="facts">
+                {rest.map((i) => (
+                  <li key={`${i.kind} ${i.key}`}>
+                    <span>
+                      <a href={screen({ env: i.change === "removed" ? target : source, ...(i.kind === "segment" ? { segment: i.key } : { flag: i.key }) })}>{i.key}</a>: {i.kind}, {i.change === "modified" ? "differs" : `only in ${i.change === "removed" ? target : source}`}
+                    </span>
+                  </li>
+                ))}
+              </ul>
+            )}
+          />
+        )}
+      </section>
+      <aside class="stack sticky" aria-label="Promotion">
+        {!allowed ? (
+          <p class="note">
+            <span>
+              The policy of {target} does not allow promotions from {source}. An admin can change that under <a href={screen({ at: "settings" })}>Settings</a>.
+            </span>
+          </p>
+        ) : (
+          comparison.data && candidates.length > 0 && <PromoteForm comparison={comparison.data} picked={candidates.filter((c) => selected.has(c.key) && !blockReason(target, c.key))} done={() => setSelected(new Set())} />
+        )}
+      </aside>
+      <Recent source={source} target={target} />
+    </div>
+  );
+}
+
+export function Promotions() {
+  if (environments.value.length < 2) {
+    return (
+      <div class="empty">
+        <h1>One environment only</h1>
+        <p class="muted">A promotion copies flags from one environment to another.</p>
+        <a class="btn" href={screen({ at: "settings" })}>
+          Manage environments
+        </a>
+      </div>
+    );
+  }
+  const { source, target } = choosePair(environments.value, currentEnv(), query.value.get("from"));
+  const approvals = policyOf(target)?.requiredApprovals ?? 0;
+  const compare = (from: string, to: string) => navigate(href({ from, env: to }));
+  return (
+    <>
+      <div class="title promotion-title">
+        <div>
+          <h1>Promotions</h1>
+          <p>
+            From {source} to {target}. {approvals > 0 ? `A promotion needs ${counted(approvals, "approval")}.` : "A promotion needs no approval."}
+          </p>
+        </div>
+        <div class="btns">
+          <EnvironmentSelect label="Source" value={source} change={(key) => compare(key, key === target ? source : target)} />
+          <EnvironmentSelect label="Target" value={target} change={(key) => compare(key === source ? target : source, key)} />
+        </div>
+      </div>
+      <Paths source={source} target={target} />
+      <Comparison key={`${source} ${target}`} source={source} target={target} />
+    </>
+  );
+}

@@ -1,0 +1,107 @@
+// The dialogs that revert an environment to an earlier time, or a promotion. Both show the diff first.
+import { api, ApiError } from "../api";
+import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
+import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
+import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
+import { navigate, screen } from "../address";
+import { requiresChangeRequest } from "../approval";
+import { counted } from "../format";
+import { policyOf } from "../inbox";
+import { formatInstant } from "../local-time";
+import { Icon } from "../parts/basics";
+import { openDialog, toast } from "../parts/dialog";
+import { loadVersions } from "../versions";
+import { definitionKind, ItemList } from "./differences";
+
+/** Beyond this many items, the dialog shows the server's description of a change, which needs no further requests. */
+const maxLoadedDiffs = 50;
+
+async function loadItem(env: string, plan: DiffRevertResponseJson, change: ManifestChangeJson, index: number): Promise<ChangedItemJson> {
+  const item = { kind: change.object, key: change.key, lines: change.lines, change: change.action === "delete" ? "removed" : "modified" };
+  const kind = definitionKind(change.object);
+  if (!kind || index >= maxLoadedDiffs) {
+    return item;
+  }
+  const recordAt = async (revision = "0") => (await loadVersions({ kind, env, key: change.key ?? "" }, 1, revision))[0]?.record;
+  const [before, after] = await Promise.all([recordAt(plan.environmentRevision), change.action === "delete" ? undefined : recordAt(plan.selectedRevision)]);
+  return before === after ? item : { ...item, before, after };
+}
+
+/** confirmEnvironmentRevert reverts exactly the diff that it shows: the write fails if the environment has changed since. */
+export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
+  const plan = await api.read("HistoryService/DiffRevert", { environment: env, at });
+  const items = await Promise.all((plan.changes ?? []).map((change, i) => loadItem(env, plan, change, i)));
+  const notes = (plan.notes ?? []).map((n) => `${n.key}: ${n.message}`);
+  const time = formatInstant(at);
+  if (items.length === 0) {
+    toast.value = { text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
+    return;
+  }
+  const propose = Boolean(policyOf(env)?.protected);
+  const revert = (comment: string, asRequest: boolean) =>
+    api.write("HistoryService/Revert", { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment, changeTitle: asRequest ? `Revert to ${time}` : undefined } });
+  openDialog({
+    title: `Revert ${env} to ${time}?`,
+    text: `${propose ? "This opens a change request that changes" : "This changes"} ${counted(items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`,
+    wide: true,
+    field: { label: "Reason" },
+    more: () => (
+      <div class="stack">
+        {notes.map((note) => (
+          <p key={note} class="note">
+            <Icon name="warn" />
+            <span>{note}</span>
+          </p>
+        ))}
+        <ItemList items={items} env={env} linked={false} />
+      </div>
+    ),
+    action: propose ? "Propose" : "Revert",
+    danger: !propose,
+    act: async (comment) => {
+      const { receipt } = await revert(comment, propose).catch((e: unknown) => {
+        if (!propose && requiresChangeRequest(e)) {
+          return revert(comment, true);
+        }
+        throw e instanceof ApiError && e.code === "CONFLICT" ? new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`) : e;
+      });
+      toast.value = { text: receipt?.changeId ? "Change request opened. Nothing changes until it is approved and applied." : `${env} is reverted to ${time}.` };
+      if (receipt?.changeId) {
+        navigate(screen({ review: receipt.changeId }));
+      }
+    },
+  });
+}
+
+/** confirmPromotionRevert shows what a revert restores. Items that were edited since the promotion are overwritten only after a second confirmation. */
+export async function confirmPromotionRevert(id: string, done: () => void): Promise<void> {
+  const [{ promotion = {} }, { items: edited = [] }] = await Promise.all([api.read("PromotionService/Get", { id }), api.read("PromotionService/Drift", { id })]);
+  const env = promotion.targetEnvironment;
+  const items = (promotion.items ?? []).map((item): ChangedItemJson => {
+    const edit = edited.find((e) => e.key === item.key && definitionKind(e.kind) === definitionKind(item.kind));
+    return { kind: item.kind, key: item.key, before: edit ? edit.after : item.after, after: item.before, change: item.before ? "modified" : "removed" };
+  });
+  openDialog({
+    title: "Revert this promotion?",
+    text: `This restores the previous definitions of ${counted(items.length, "item")} in ${env}.`,
+    wide: true,
+    field: { label: "Reason" },
+    more: () => (
+      <div class="stack">
+        {edited.length > 0 && (
+          <label class="inline note harm">
+            <input type="checkbox" required /> Overwrite the edits that were made after the promotion: {edited.map((e) => e.key).join(", ")}
+          </label>
+        )}
+        <ItemList items={items} env={env} linked={false} />
+      </div>
+    ),
+    action: "Revert",
+    danger: true,
+    act: async (comment) => {
+      const response = await api.write("PromotionService/Move", { id, move: "rollback", comment, force: edited.length > 0 });
+      toast.value = { text: response.promotion?.status === "ROLLED_BACK" ? `The promotion to ${env} is reverted.` : "Revert requested. It runs when enough approvers have requested it too." };
+      done();
+    },
+  });
+}

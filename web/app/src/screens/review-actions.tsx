@@ -1,0 +1,187 @@
+// The panel in which a change request or promotion is approved, applied, scheduled or rejected.
+import { signal } from "@preact/signals";
+import { useState } from "preact/hooks";
+import { api, ApiError } from "../api";
+import type { ChangeJson } from "../api/hoist/v1/change_pb";
+import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
+import { counted } from "../format";
+import { policyOf } from "../inbox";
+import { formatInstant, fromLocalInput, localZone } from "../local-time";
+import { ActionButton } from "../parts/act";
+import { actorName, Fact, When } from "../parts/basics";
+import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
+import { ErrorMessage } from "../parts/fields";
+import { allows, approvalObstacle, hasApproved, isBlocked, missingApprovals, needsApproval, reviewStatus, validApprovals } from "../review-status";
+import { self } from "../store";
+import { confirmPromotionRevert } from "./revert";
+
+const results = { approve: "Approved", "request-changes": "Changes requested", reject: "Rejected", apply: "Applied", cancel: "Cancelled", validate: "Validated" };
+
+type Action = keyof typeof results;
+
+/** send includes the hash of the displayed diff, so that the server rejects the action if the diff has changed. */
+async function send(change: ChangeJson, move: Action, comment: string): Promise<ChangeJson | undefined> {
+  if (move === "validate") {
+    await api.write("PromotionService/Move", { id: change.id, move });
+    return undefined;
+  }
+  return (await api.write("ChangeService/Move", { id: change.id, move, comment, diffHash: change.diffHash })).change;
+}
+
+/** approveAndApply returns the text of the toast. If applying fails, the approval stays, and the error says so. */
+async function approveAndApply(change: ChangeJson, comment: string): Promise<string> {
+  const approved = await send(change, "approve", comment);
+  if (approved && needsApproval(approved)) {
+    return `Approved: ${change.title}. It needs another approval before it can be applied.`;
+  }
+  await send(change, "apply", "").catch((e: unknown) => {
+    throw new Error(`Your approval is recorded, but the change was not applied: ${errorText(e)}`);
+  });
+  return `Approved and applied: ${change.title}`;
+}
+
+function confirmSchedule(change: ChangeJson, done: () => void): void {
+  const time = signal("");
+  openDialog({
+    title: "Schedule this change",
+    text: `It is applied to ${change.environment} automatically, unless something blocks it by then.`,
+    more: () => (
+      <div class="field">
+        <label for="apply-at">Apply at ({localZone()})</label>
+        <input id="apply-at" type="datetime-local" required autofocus value={time.value} onInput={(e) => (time.value = e.currentTarget.value)} />
+      </div>
+    ),
+    action: "Schedule",
+    act: async () => {
+      const scheduledAt = fromLocalInput(time.value);
+      if (!scheduledAt) {
+        throw new Error(`That time does not exist in ${localZone()}. Choose another one.`);
+      }
+      await api.write("ChangeService/Move", { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: change.diffHash });
+      toast.value = { text: `Scheduled for ${formatInstant(scheduledAt)}: ${change.title}` };
+      done();
+    },
+  });
+}
+
+function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promotion?: PromotionJson; obstacle: string }) {
+  const missing = missingApprovals(change);
+  const groups = policyOf(change.environment)?.approvers ?? [];
+  const { guard } = change;
+  return (
+    <ul class="facts">
+      {change.approvals?.map((a, i) => (
+        <Fact key={i} icon={a.lapsed ? "warn" : "check"}>
+          <b>{actorName(a.by)}</b> approved at <When at={a.at} />
+          {a.lapsed && ". This approval no longer counts: the token was revoked or has expired, or the policy has changed."}
+        </Fact>
+      ))}
+      {needsApproval(change) && (
+        <Fact icon="clock">
+          {missing > 0 ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver"}.` : "Needs the approval of another team or approver group."} {obstacle}
+        </Fact>
+      )}
+      {change.status === "SCHEDULED" && change.scheduledAt && <Fact icon="clock">Scheduled for {formatInstant(change.scheduledAt, change.timezone)}.</Fact>}
+      {change.executedAt && <Fact icon="check">Applied on {formatInstant(change.executedAt)}.</Fact>}
+      {guard?.duration && !guard.id && <Fact icon="warn">{guard.duration === "off" ? "The author has turned off the guard for this change." : `Guarded for ${guard.duration} after it is applied.`}</Fact>}
+      {change.status === "COMPLETED" && Boolean(promotion?.rollbackRequests?.length) && (
+        <Fact icon="back">Revert requested by {promotion?.rollbackRequests?.map((r) => actorName(r.by)).join(", ")}. It runs when enough approvers have requested it too.</Fact>
+      )}
+      {change.cause && <Fact icon="warn">{change.cause}</Fact>}
+    </ul>
+  );
+}
+
+interface Props {
+  change: ChangeJson;
+  promotion?: PromotionJson;
+  /** Set if the diff has changed since the screen was opened. Approving and applying are not offered until it is called. */
+  acknowledge?: () => void;
+  done: () => void;
+}
+
+export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
+  const [comment, setComment] = useState("");
+  const [error, setError] = useState("");
+  const [busy, setBusy] = useState("");
+  const env = change.environment ?? "";
+  const obstacle = approvalObstacle(change, self.value, policyOf(env));
+  const run = async (label: string, action: Action, perform: () => Promise<string>) => {
+    if (busy) {
+      return;
+    }
+    if ((action === "reject" || action === "request-changes") && !comment.trim()) {
+      setError("Enter a comment that explains your decision to the author.");
+      return;
+    }
+    setBusy(label);
+    setError("");
+    try {
+      toast.value = { text: await perform() };
+      setComment((current) => (current === comment ? "" : current));
+    } catch (e) {
+      setError(e instanceof ApiError && e.code === "CONFLICT" ? `${errorText(e)} The screen now shows the current state.` : errorText(e));
+    }
+    setBusy("");
+    done();
+  };
+  const button = (action: Action, label: string, primary = false, perform = () => send(change, action, comment).then(() => `${results[action]}: ${change.title}`)) => (
+    <ActionButton key={label} verb={`change.${action}`} env={env} class={primary ? "btn primary" : "btn"} busy={busy === label} onClick={() => void run(label, action, perform)}>
+      {label}
+    </ActionButton>
+  );
+  const canApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && !isBlocked(change) && !acknowledge;
+  const canApply = allows(change, "apply") && !acknowledge;
+  const isLastApproval = canApprove && missingApprovals(change) === 1 && change.kind !== "review" && change.status !== "SCHEDULED";
+  const mustValidate = allows(change, "validate") && (promotion?.stale || !promotion?.validation?.valid);
+  return (
+    <form class="panel stack" aria-labelledby="decide" onSubmit={(e) => e.preventDefault()}>
+      <div class="head">
+        <h2 id="decide">{canApprove && needsApproval(change) ? "Your review" : reviewStatus(change)}</h2>
+        {Boolean(change.requiredApprovals) && (
+          <span class="end small muted">
+            {validApprovals(change).length} of {change.requiredApprovals} approved
+          </span>
+        )}
+      </div>
+      <Approvals change={change} promotion={promotion} obstacle={obstacle} />
+      {isBlocked(change) && change.blockers?.map((b) => <ErrorMessage key={b.message} text={b.message} />)}
+      {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
+      {(allows(change, "cancel") || allows(change, "approve")) && (
+        <div class="field">
+          <label for="comment">Comment</label>
+          <textarea id="comment" rows={3} value={comment} onInput={(e) => setComment(e.currentTarget.value)} />
+        </div>
+      )}
+      <ErrorMessage text={error} reveal />
+      {(canApprove || canApply || mustValidate || acknowledge) && (
+        <div class="btns pair thumb">
+          {acknowledge && (
+            <button key="acknowledge" class="btn" type="button" onClick={acknowledge}>
+              I have read the new diff
+            </button>
+          )}
+          {mustValidate && button("validate", "Revalidate", true)}
+          {canApprove && button("approve", "Approve", !isLastApproval && !canApply)}
+          {isLastApproval && button("approve", "Approve and apply", true, () => approveAndApply(change, comment))}
+          {canApply && button("apply", "Apply", true)}
+        </div>
+      )}
+      <div class="btns pair">
+        {allows(change, "schedule") && !acknowledge && (
+          <ActionButton verb="change.schedule" env={env} onClick={() => confirmSchedule(change, done)}>
+            {change.status === "SCHEDULED" ? "Reschedule" : "Schedule"}
+          </ActionButton>
+        )}
+        {allows(change, "request-changes") && !obstacle && button("request-changes", "Request changes")}
+        {allows(change, "reject") && !obstacle && button("reject", "Reject")}
+        {allows(change, "cancel") && button("cancel", "Cancel request")}
+        {promotion && allows(change, "rollback") && (
+          <ActionButton verb="change.rollback" env={env} onClick={() => onDemand(() => confirmPromotionRevert(promotion.id ?? "", done))}>
+            Revert
+          </ActionButton>
+        )}
+      </div>
+    </form>
+  );
+}

@@ -1,0 +1,138 @@
+// The screen of one change request or promotion: its diff, its impact and its activity.
+import { useEffect, useState } from "preact/hooks";
+import { api } from "../api";
+import type { ChangeJson } from "../api/hoist/v1/change_pb";
+import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
+import { href, navigate, query, screen } from "../address";
+import { counted } from "../format";
+import { useLoaded } from "../loaded";
+import { actorName, Icon, When } from "../parts/basics";
+import { LoadState } from "../parts/load-state";
+import { allows, promotionAsChange } from "../review-status";
+import { currentEnv, latestRevision, loadReviews } from "../store";
+import { ItemList } from "./differences";
+import { Impact, useImpact } from "./impact";
+import { ReviewActions } from "./review-actions";
+import { StatusBadge } from "./reviews";
+
+function AffectedUsers({ change }: { change: ChangeJson }) {
+  const gradual = change.items?.some((item) => item.kind === "rollout" || item.kind === "experiment"); // the preview does not cover later steps
+  const answer = useImpact(change.environment ?? "", { changeId: change.id ?? "" }, change.kind !== "review" && !gradual && allows(change, "cancel"));
+  return answer ? (
+    <section class="panel stack" aria-labelledby="who">
+      <h2 id="who">Affected users</h2>
+      <Impact answer={answer} />
+    </section>
+  ) : null;
+}
+
+const activities: Record<string, string> = {
+  open: "opened it",
+  edit: "edited it, which discards earlier approvals",
+  validate: "validated it",
+  approve: "approved",
+  "request-changes": "requested changes",
+  reject: "rejected it",
+  apply: "applied it",
+  execute: "applied it",
+  schedule: "scheduled it",
+  cancel: "cancelled it",
+  rollback: "requested a revert",
+};
+
+function Activity({ change }: { change: ChangeJson }) {
+  return (
+    <section class="stack" aria-labelledby="activity">
+      <h2 id="activity">Activity</h2>
+      <ol class="timeline">
+        {change.events?.map((e, i) => (
+          <li key={i}>
+            <When at={e.at} />
+            <p class="disclosure">
+              {e.move === "due" ? (
+                `${e.to === "FAILED" ? "Failed" : "Applied"} at the scheduled time`
+              ) : (
+                <>
+                  <b>{actorName(e.actor)}</b> {e.to === "ROLLED_BACK" ? "reverted it" : (activities[e.move ?? ""] ?? e.move)}
+                  {e.comment && e.move !== "open" && <>: “{e.comment}”</>}
+                </>
+              )}
+            </p>
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}
+
+async function loadReview(id: string): Promise<{ change: ChangeJson; promotion?: PromotionJson }> {
+  const { change = {} } = await api.read("ChangeService/Get", { id });
+  if (change.kind !== "promotion") {
+    return { change };
+  }
+  const { promotion = {} } = await api.read("PromotionService/Get", { id });
+  return { change: { ...change, title: promotionAsChange(promotion).title, notes: "" }, promotion };
+}
+
+function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; promotion?: PromotionJson; reload: () => void }) {
+  // The screen follows edits by the author. An approver must notice that before approving the new diff.
+  const [readHash, setReadHash] = useState(change.diffHash);
+  const edited = Boolean(readHash) && readHash !== change.diffHash && allows(change, "cancel");
+  const items = change.items ?? [];
+  const open = allows(change, "cancel");
+  const verb = change.kind === "review" ? "used emergency access to change" : `${open ? "proposes" : "proposed"} to ${promotion ? "promote" : "change"}`;
+  const warnings = open ? [...(promotion?.validation?.findings ?? []), ...(change.warnings ?? []).map((message) => ({ message, severity: "warning" }))] : [];
+  return (
+    <>
+      <div class="title">
+        <div>
+          <h1>{change.title || "Untitled change request"}</h1>
+          <p>
+            {actorName(change.author)} {verb} {counted(items.length, "item")} {promotion ? `from ${promotion.sourceEnvironment} to` : "in"} {change.environment}.
+          </p>
+          {change.notes && change.notes !== change.title && <p class="review-notes">{change.notes}</p>}
+        </div>
+        <StatusBadge change={change} />
+      </div>
+      <div class="split">
+        <section class="stack" aria-labelledby="what">
+          <h2 id="what">Changes</h2>
+          {warnings.map((w) => (
+            <p key={w.message} class={w.severity === "error" ? "note harm" : "note"}>
+              <Icon name="warn" />
+              <span>{w.message}</span>
+            </p>
+          ))}
+          {items.length === 0 && <p class="muted">{open ? "This request changes nothing." : "The diff of this request is not available."}</p>}
+          <ItemList items={items} env={change.environment} />
+          <AffectedUsers key={change.diffHash} change={change} />
+        </section>
+        <aside class="stack sticky" aria-labelledby="decide">
+          <ReviewActions change={change} promotion={promotion} acknowledge={edited ? () => setReadHash(change.diffHash) : undefined} done={reload} />
+        </aside>
+        <Activity change={change} />
+      </div>
+    </>
+  );
+}
+
+export function Review() {
+  const id = query.value.get("review") ?? "";
+  const review = useLoaded(() => loadReview(id), id, latestRevision.value); // any write can block the change
+  const env = review.data?.change.environment;
+  useEffect(() => {
+    if (env && env !== currentEnv() && query.value.get("review") === id) {
+      navigate(href({ env }), true);
+    }
+  }, [env]);
+  const reload = () => {
+    review.reload();
+    loadReviews().catch(() => undefined); // the next poll loads them too, and reports its errors
+  };
+  return (
+    <>
+      <LoadState of={review} what="the review" />
+      {review.data ? <ReviewDetails key={id} {...review.data} reload={reload} /> : review.error && <a href={screen({ at: "reviews" })}>All reviews</a>}
+    </>
+  );
+}

@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { ChangeJson } from "../src/api/hoist/v1/change_pb";
+import { auditCsv } from "../src/audit-export";
+import { describeEvent } from "../src/changes";
+import { fromLocalInput, parseInstant, toLocalInput } from "../src/local-time";
+import { choosePair, groupItems, targetsOf } from "../src/promotion-plan";
+import { awaitsApprovalBy, missingApprovals, reviewStatus } from "../src/review-status";
+import { describeStoredSchedule } from "../src/schedule-text";
+
+const pending: ChangeJson = { environment: "production", status: "PENDING", author: { id: "ann" }, requiredApprovals: 2, allowed: ["approve", "cancel"] };
+const approver = (id: string, groups?: string[]) => ({ actor: { id }, token: { groups }, environments: [{ environment: "production", verbs: ["change.approve"] }] });
+
+test("awaitsApprovalBy: excludes everyone whose approval would not count", () => {
+  assert.equal(awaitsApprovalBy(pending, approver("bob"), {}), true);
+  assert.equal(awaitsApprovalBy(pending, approver("bob", ["release"]), { approvers: ["release"] }), true);
+  assert.equal(awaitsApprovalBy(pending, approver("bob"), { approvers: ["release"] }), false);
+  assert.equal(awaitsApprovalBy(pending, approver("Ann"), {}), false);
+  assert.equal(awaitsApprovalBy(pending, { actor: { id: "bob" } }, {}), false);
+  assert.equal(awaitsApprovalBy({ ...pending, events: [{ move: "edit", actor: { id: "bob" } }] }, approver("bob"), {}), false);
+  assert.equal(awaitsApprovalBy({ ...pending, approvals: [{ by: { id: "bob" } }] }, approver("bob"), {}), false);
+  assert.equal(awaitsApprovalBy({ ...pending, blockers: [{ code: "CONFLICT" }] }, approver("bob"), {}), false);
+});
+
+test("reviewStatus: does not count lapsed approvals", () => {
+  const lapsed = { ...pending, status: "APPROVED", approvals: [{ by: { id: "bob" }, lapsed: true }, { by: { id: "cid" } }], blockers: [{ code: "RES_STATE" }] };
+  assert.deepEqual([missingApprovals(lapsed), reviewStatus(lapsed), awaitsApprovalBy(lapsed, approver("bob"), {})], [1, "Awaiting approval", true]);
+});
+
+test("auditCsv: neutralizes formulas and keeps quotes, commas and line breaks", () => {
+  const reasonCell = (reason: string) => /,"",("(?:[^"]|"")+"),"",/.exec(auditCsv([{ reason }]))?.[1];
+  const reasons = ["=1+1", " @SUM(A1)", "-2", "+2", "\t=1", "a;=1", 'a "b",\nc', "a-b"];
+  assert.deepEqual(reasons.map(reasonCell), [`"'=1+1"`, `"' @SUM(A1)"`, `"'-2"`, `"'+2"`, `"'\t'=1"`, `"a;'=1"`, '"a ""b"",\nc"', '"a-b"']);
+});
+
+test("describeEvent: distinguishes a creation from a change", () => {
+  const rows = [{ verb: "flag.put", after: "a" }, { verb: "flag.put", before: "a", after: "b" }, { verb: "metric.put", after: "a" }, { verb: "rollout.land" }];
+  assert.deepEqual(rows.map(describeEvent), ["Created", "Changed", "Metric created", "Rollout completed"]);
+});
+
+test("local time: converts in the local zone, and rejects ambiguous input", () => {
+  process.env.TZ = "Europe/Berlin";
+  assert.equal(fromLocalInput("2030-07-01T13:30"), "2030-07-01T11:30:00Z");
+  assert.equal(toLocalInput("2030-01-01T12:30:00Z"), "2030-01-01T13:30");
+  assert.equal(fromLocalInput("2030-03-31T02:30"), undefined, "the clocks skip this time");
+  assert.deepEqual(["13:30", "2030-07-01T13:30", "1400", "2030-07-01T13:30+02:00"].map(parseInstant), [undefined, undefined, undefined, "2030-07-01T11:30:00Z"]);
+});
+
+test("describeStoredSchedule: shows times in the schedule's zone", () => {
+  const [action, start, effect] = describeStoredSchedule({ action: "SET_VALUE", variant: "on", start: "2027-01-01T17:00:00.000Z", zone: "Asia/Tokyo", land: true });
+  assert.deepEqual([action, effect], ["The default serves on", "Edits the flag permanently"]);
+  assert.match(start ?? "", /02:00 (GMT\+9|JST)/);
+});
+
+test("choosePair: follows the policies", () => {
+  const all = [{ key: "dev" }, { key: "staging" }, { key: "eu" }, { key: "us", policy: { allowFrom: ["staging"] } }];
+  assert.deepEqual(targetsOf(all, "staging"), ["eu", "us"]);
+  assert.deepEqual([choosePair(all, "dev", null), choosePair(all, "us", "gone"), choosePair(all, "dev", "us")].map((p) => `${p.source} ${p.target}`), ["dev staging", "staging us", "us dev"]);
+});
+
+test("groupItems: offers an unchanged flag whose nested segment differs", () => {
+  const uses = (segment: string) => [{ if: [{ operator: "segment", values: [segment] }] }];
+  const items = [{ kind: "segment", key: "inner", change: "modified" }, { kind: "segment", key: "unused", change: "added" }, { kind: "flag", key: "old", change: "removed" }];
+  const { candidates, rest } = groupItems(items, [{ key: "f", rules: uses("outer") }, { key: "g" }], [{ key: "outer", rules: uses("inner") }]);
+  assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
+});

@@ -39,7 +39,7 @@ var optionWords = map[string][]string{
 	"hoist token create --kind":   {"admin", "server", "client", "edge", "break-glass"},
 	"hoist token create --role":   {"viewer", "editor", "approver", "operator", "admin"},
 	"--whole":                     {"tenant", "cluster"},
-	"--profile":                   {"lan", "wan"},
+	"--profile":                   {"auto", "lan", "wan"},
 }
 
 // optionLists maps an option to the command that lists its values.

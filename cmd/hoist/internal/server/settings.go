@@ -111,7 +111,7 @@ func serverOptions() []option {
 		{"cluster_name", "hoist", "name of the cluster; servers of another cluster are ignored"},
 		{"join", []string{}, "gossip addresses of servers in the cluster to join, repeatable or separated by commas"},
 		{"bootstrap_expect", 0, "number of servers that form a new cluster; required for its first start, not for joining an existing cluster"},
-		{"profile", "lan", "timeout profile for the network between servers: lan or wan"},
+		{"profile", profileAuto, "timeout profile between servers: lan, wan, or auto, which is wan under a CPU quota below one core and otherwise lan"},
 		{"gossip_key_file", "", "file with a key of 64 hex digits, shared by all servers, that encrypts traffic between them"},
 		{"webhooks_file", "", "YAML file with webhooks for notifications about rollouts and other changes"},
 		{"secrets_key_file", "", "file with keys of 64 hex digits, shared by all servers, that encrypt the URLs and secrets of notification targets; the first key encrypts"},
@@ -346,8 +346,8 @@ func (s *settings) check() error {
 			return failure.New("--"+address.option+" 127.0.0.1:7700", "invalid %s %q: expected host:port", address.option, address.value)
 		}
 	}
-	if s.Profile != string(cluster.ProfileLAN) && s.Profile != string(cluster.ProfileWAN) {
-		return failure.New("--profile lan", "invalid profile %q: expected lan or wan", s.Profile)
+	if s.Profile != profileAuto && s.Profile != string(cluster.ProfileLAN) && s.Profile != string(cluster.ProfileWAN) {
+		return failure.New("--profile lan", "invalid profile %q: expected auto, lan or wan", s.Profile)
 	}
 	if s.LogStore != "" && s.LogStore != string(cluster.LogBolt) && s.LogStore != string(cluster.LogWAL) {
 		return failure.New("--log-store wal", "invalid log_store %q: expected bolt or wal", s.LogStore)

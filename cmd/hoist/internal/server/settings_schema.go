@@ -25,7 +25,7 @@ func SettingsSchema() schema.File {
 		}
 		file.Properties.Set(o.key, property)
 	}
-	schema.Property(file, "profile").Enum = schema.Enum(cluster.ProfileLAN, cluster.ProfileWAN)
+	schema.Property(file, "profile").Enum = schema.Enum(profileAuto, cluster.ProfileLAN, cluster.ProfileWAN)
 	schema.Property(file, "log_store").Enum = schema.Enum(cluster.LogBolt, cluster.LogWAL)
 	definitions := schema.Reflect(nil)
 	definitions.Set("Settings", file)

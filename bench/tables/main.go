@@ -42,7 +42,9 @@ func sections() []section {
 		{"confirmedges", bench("fanout", "--confirm", "--subscribers", "1000", "--edges", "10", "--rounds", "10")},
 		{"reconnect", bench("reconnect")},
 		{"reconnectkilled", bench("reconnect", "--kill")},
-		{"growth", bench("growth")},
+		{"kill", bench("growth", "--rows", "kill")},
+		{"quota", bench("growth", "--rows", "quota")},
+		{"growth", bench("growth", "--rows", "apply,start,segment,evaluation,memory,environments,subscribers")},
 	}
 }
 

@@ -50,7 +50,12 @@ var growthRows = []struct {
 	{"memory", (*growth).measureMemoryLimit},
 	{"environments", (*growth).measureEnvironments},
 	{"subscribers", (*growth).measureSubscribers},
+	{"kill", (*growth).measureKills},
+	{rootRow, (*growth).measureQuota},
 }
+
+// rootRow is the measurement that needs root, and therefore runs only on request.
+const rootRow = "quota"
 
 func benchGrowthCommand(a *command.App) *cobra.Command {
 	g := &growth{App: a}
@@ -63,8 +68,11 @@ func benchGrowthCommand(a *command.App) *cobra.Command {
 		Long: `Start single disk-backed servers and measure the time and resident memory that large installations need. Flags have two rules each and are
 loaded from a YAML file with "hoist apply". A run takes minutes, and "ulimit -n" must exceed --subscribers.
 
-The last figure is simulated: a million subscribers behind a tree of edges, each on its own machine with 1 ms between machines. The
-simulated servers and edges use the latencies measured in this run.`,
+The row "kill" starts three servers, and kills a flag every 20 ms during large writes. It reports the longest time until a subscriber of
+a follower had a kill. The row "quota" counts elections during an apply at 0.2 cores per server. It creates cgroups, so it needs root on Linux.
+
+The last figure of "subscribers" is simulated: a million subscribers behind a tree of edges, each on its own machine with 1 ms between
+machines. The simulated servers and edges use the latencies measured in this run.`,
 		Example: "  hoist bench growth\n  hoist bench growth --rows apply,start --flags 20000", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(rows) == 0 || slices.ContainsFunc(rows, func(row string) bool { return !slices.Contains(known, row) }) {
@@ -77,7 +85,8 @@ simulated servers and edges use the latencies measured in this run.`,
 		},
 	}
 	f := c.Flags()
-	f.StringSliceVar(&rows, "rows", known, "measurements to run, separated by commas")
+	f.StringSliceVar(&rows, "rows", slices.DeleteFunc(slices.Clone(known), func(row string) bool { return row == rootRow }),
+		"measurements to run, separated by commas; quota runs only if it is listed")
 	f.IntVar(&g.flags, "flags", 100_000, "flags in the large environment; the small one has a tenth as many")
 	f.IntVar(&g.members, "members", 1_000_000, "keys in the segment")
 	f.IntVar(&g.environments, "environments", 2000, "number of environments to create; half as many tenants are created")

@@ -39,7 +39,7 @@ func TestBenchGrowth_MeasuresEveryRow(t *testing.T) {
 		require.True(t, f.Value > 0 || f.Unit == "kB", f.What)
 		require.True(t, f.Value < 200 || f.Unit != "bytes", f.What)
 	}
-	require.Len(t, measured, len(growthRows))
+	require.Len(t, measured, len(growthRows)-1, "all but the row that needs root")
 	mustFail(t, failure.ExitUsage, "one or more of apply,", "bench", "growth", "--rows", "aply")
 	mustFail(t, failure.ExitUsage, "at least 10", "bench", "growth", "--flags", "0")
 }

@@ -28,6 +28,7 @@ type Server struct {
 	Dir                string       // contains the data and the output file "log"
 	Log                string       // --log-store for a new server
 	Variables          []string     // additional environment variables, as NAME=value
+	Cgroup             string       // directory of the cgroup in which the process starts; empty for that of this process
 	Node               *remote.Node // API client
 	NeedsTokens        bool         // the API requires tokens; most benchmarks run without
 	EvaluationToken    string       // empty if the API requires no tokens
@@ -85,6 +86,9 @@ func (c *Server) Start() error {
 		"--bootstrap-expect", fmt.Sprint(len(c.Join)), "--join", strings.Join(c.Join, ","))
 	if !c.NeedsTokens {
 		process.Args = append(process.Args, "--insecure-no-auth")
+	}
+	if c.Cgroup != "" { // join it first, because the server reads its limits at startup
+		process = exec.Command("sh", append([]string{"-c", `echo $$ > "$0/cgroup.procs" && exec "$@"`, c.Cgroup}, process.Args...)...)
 	}
 	process.Env = append(Environment(), c.Variables...)
 	process.Stdout, process.Stderr = output, output

@@ -13,16 +13,17 @@ import (
 
 // Peer request types. A response carries the type of its request. The values are part of the wire protocol, so only append new ones.
 const (
-	kindForward   byte = iota + 1 // a write forwarded to the leader
-	kindReadIndex                 // requests the index that a linearizable read must wait for
-	kindPeers                     // requests a server's peerState
-	kindJoin                      // a joinRequest
-	kindAdmin                     // an adminRequest
-	kindAudit                     // requests archived audit events
-	kindRollouts                  // requests archived rollout history
-	kindEvents                    // requests missing journal data
-	kindKeyring                   // a keyRequest
-	kindQuery                     // see Node.QueryServers; sent only to servers that set peerState.Queries
+	kindForward    byte = iota + 1 // a write forwarded to the leader
+	kindReadIndex                  // requests the index that a linearizable read must wait for
+	kindPeers                      // requests a server's peerState
+	kindJoin                       // a joinRequest
+	kindAdmin                      // an adminRequest
+	kindAudit                      // requests archived audit events
+	kindRollouts                   // requests archived rollout history
+	kindEvents                     // requests missing journal data
+	kindKeyring                    // a keyRequest
+	kindQuery                      // see Node.QueryServers; sent only to servers that set peerState.Queries
+	kindPrecompute                 // see precomputer; sent only to servers that set peerState.Precomputes
 )
 
 // appendTimeout appends the caller's remaining time in milliseconds. An absolute deadline would require synchronized clocks.

@@ -11,10 +11,12 @@ import (
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/hoistflags/hoist/cluster/journal"
 	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/cluster/storage"
+	"github.com/hoistflags/hoist/fsm"
 )
 
 // Node is one server of a cluster. It owns the lifecycle of its components. Each component has one responsibility, keeps its own state, and
@@ -44,6 +46,7 @@ type Node struct {
 	runner     raftRunner      // starts Raft, and restarts it after log divergence
 	terms      termRunner      // the leader's duties
 	writes     proposer        // Propose
+	precompute precomputer     // prepares large segment writes beside the log
 	reads      readBatch       // ReadIndex
 	ready      readiness       // Behind and CaughtUp
 	joining    joiner          // bootstrapping and joining
@@ -85,6 +88,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n.restores, n.space = restorer{node: n}, diskMonitor{node: n, writeFailed: make(chan struct{}, 1)}
 	n.archives, n.keyring = archiveSet{node: n}, keyring{node: n}
 	n.progress = progressTracker{node: n, identityLock: make(chan struct{}, 1)}
+	n.precompute = precomputer{node: n, slots: semaphore.NewWeighted(fsm.MaxLightSegmentWrites)}
 	n.timings, _ = cfg.Profile.timings() // validated by applyDefaults
 	n.ctx, n.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	n.log = cfg.Logger.With("node", cfg.NodeName)

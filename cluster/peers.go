@@ -57,6 +57,8 @@ type peerState struct {
 	RaisesIn  int64         `json:"raises_in,omitempty"` // leader only: milliseconds until it activates the next state version
 	Archiving bool          `json:"archiving,omitempty"` // its archives have not yet caught up in this epoch
 	Queries   bool          `json:"queries,omitempty"`   // it supports kindQuery
+
+	Precomputes bool `json:"precomputes,omitempty"` // it supports kindPrecompute
 }
 
 // localState returns this server's response to a status poll.
@@ -77,7 +79,7 @@ func (ps *peerMonitor) localState() peerState {
 		Wall:     ps.node.cfg.Hooks.Wall().UnixMicro(),
 		DiskFree: ps.node.space.free.Load(), DiskSize: ps.node.space.size.Load(), DiskFull: ps.node.space.full.Load(),
 		Upgraded: ps.node.progress.sinceUpgrade().Milliseconds(), RaisesIn: raisesIn.Milliseconds(), Archiving: ps.node.archives.catchingUp(state.Epoch()),
-		Queries: true,
+		Queries: true, Precomputes: true,
 	}
 }
 
@@ -305,6 +307,8 @@ func (ps *peerMonitor) handleRequest(ctx context.Context, kind byte, body []byte
 		return ps.node.archives.handleFetch(kind, body)
 	case kindQuery:
 		return ps.node.queries.handle(ctx, body)
+	case kindPrecompute:
+		return ps.node.precompute.handle(ctx, body)
 	case kindEvents:
 		if j := ps.node.events.Load(); j != nil {
 			return j.Answer(body, peer.MaxFrame-64)

@@ -202,8 +202,16 @@ func (w *proposer) applyLocally(ctx context.Context, l *leadership, p *fsm.Propo
 	stamped := *p
 	stamped.At = l.clock.now()
 	// Validate before appending: one undecodable entry would stop every node.
-	if err := w.node.cfg.Store.State().Admit(&stamped); err != nil {
+	state := w.node.cfg.Store.State()
+	if err := state.Admit(&stamped); err != nil {
 		return attempt{err: err}
+	}
+	if release := w.node.precompute.prepare(ctx, &stamped); release != nil {
+		defer release()
+		if w.node.lead.Load() != l || w.node.cfg.Store.State().Epoch() != state.Epoch() { // the admission is outdated
+			return attempt{status: notLogged}
+		}
+		stamped.At = l.clock.now()
 	}
 	if err := w.node.restores.checkNotRestoring(); err != nil {
 		return attempt{err: err}

@@ -358,11 +358,15 @@ func (s *Segment) Check() Problems {
 	if len(s.Include)+len(s.Exclude) > maxMembers {
 		c.add(root.at("include"), "members.many", "a segment lists at most %d keys", maxMembers)
 	}
-	included := c.checkMembers(root.at("include"), s.Include)
+	c.checkMembers(root.at("include"), s.Include)
 	c.checkMembers(root.at("exclude"), s.Exclude)
 	exclude := root.at("exclude")
+	included := &stringSet{}
+	if len(s.Exclude) > 0 {
+		included.fill(s.Include)
+	}
 	for i, key := range s.Exclude {
-		if included[key] {
+		if included.has(key) {
 			c.add(exclude.nth(i), "members.both", "%.80q is in both lists; remove it from one", key)
 		}
 	}
@@ -377,13 +381,10 @@ func (s *Segment) Check() Problems {
 	return c.problems
 }
 
-func (c *checker) checkMembers(at fieldPath, keys []string) map[string]bool {
-	seen := make(map[string]bool, len(keys))
+func (c *checker) checkMembers(at fieldPath, keys []string) {
 	for i, key := range keys {
 		if key == "" || len(key) > MaxMemberBytes {
 			c.add(at.nth(i), "members.key", "a key is 1 to %d bytes", MaxMemberBytes)
 		}
-		seen[key] = true
 	}
-	return seen
 }

@@ -21,11 +21,12 @@ type MemberEdit struct {
 
 // memberEdits is an immutable overlay of edits on a compiled include list.
 type memberEdits struct {
-	base     uint64         // revision of the segment before the first edit
-	keys     *Index[uint64] // 0 if removed; otherwise the key's sequence number among the appended keys
-	appended uint64         // highest sequence number
-	grown    int            // net change in the number of keys
-	record   func() []byte  // lazily computes the edited record
+	base     uint64                  // revision of the segment before the first edit
+	keys     *Index[uint64]          // 0 if removed; otherwise the key's sequence number among the appended keys
+	appended uint64                  // highest sequence number
+	grown    int                     // net change in the number of keys
+	record   func() []byte           // lazily computes the edited record
+	flat     func() *CompiledSegment // lazily recompiles the segment, so that a dry run can do it ahead of the next edit
 }
 
 const (
@@ -178,7 +179,7 @@ func runsWithout(list []byte, gone *stringSet) (runs [][]byte, rest []byte) {
 
 // withEdit returns the segment after applying e at revision. before is the revision of its previous change.
 func (c *CompiledSegment) withEdit(e MemberEdit, before, revision uint64) *CompiledSegment {
-	if c.edits != nil && c.edits.keys.Len() > len(c.include.texts)/recompileRatio {
+	if c.EditCapacity() < 0 {
 		c = c.flatten()
 	}
 	next, edits := *c, memberEdits{base: before, keys: &Index[uint64]{}}
@@ -198,7 +199,17 @@ func (c *CompiledSegment) withEdit(e MemberEdit, before, revision uint64) *Compi
 		all, _ := next.EditSince(edits.base)
 		return EditRecord(next.record, all)
 	})
+	edits.flat = sync.OnceValue(next.recompile)
 	return &next
+}
+
+// EditCapacity returns how many more keys the overlay of edits can take. If it is negative, the next edit recompiles the list.
+func (c *CompiledSegment) EditCapacity() int {
+	capacity := len(c.include.texts) / recompileRatio
+	if c.edits != nil {
+		capacity -= c.edits.keys.Len()
+	}
+	return capacity
 }
 
 // flatten returns the segment with its overlay merged. The overlay's revisions are valid only in the environment where the edits were made.
@@ -206,6 +217,10 @@ func (c *CompiledSegment) flatten() *CompiledSegment {
 	if c.edits == nil {
 		return c
 	}
+	return c.edits.flat()
+}
+
+func (c *CompiledSegment) recompile() *CompiledSegment {
 	s, err := SegmentOf(c.Record())
 	if err != nil {
 		panic("evaluator: an edited segment does not decode: " + err.Error())

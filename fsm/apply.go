@@ -39,6 +39,11 @@ func (s *State) applyEntry(e Entry) Outcome {
 	if fatal != nil {
 		return Outcome{Err: fatal}
 	}
+	if m := s.recent.memoFor(p.Command); m != nil {
+		s.memo = m
+		s.recent.memo.CompareAndSwap(m, nil)
+		defer func() { s.memo = nil }()
+	}
 	s.now = max(s.now, p.At)
 	s.endDiscarded()
 	s.staged.expire(s.now, &s.rest)
@@ -115,6 +120,11 @@ func (s *State) Simulate(p *Proposal) (*State, Receipt, error) {
 	if err != nil {
 		return nil, Receipt{}, err
 	}
+	return s.simulate(p, c)
+}
+
+// simulate is Simulate for the decoded command of the proposal.
+func (s *State) simulate(p *Proposal, c Command) (*State, Receipt, error) {
 	work := *s
 	// Treat the proposal as the next log entry.
 	work.index++

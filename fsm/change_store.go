@@ -44,7 +44,8 @@ func newChange(d *draft, c Command, change *Change) (*changeMove, error) {
 // setCommands sets the content of a change request. It dry-runs the commands, so that approvers never see a request that cannot be applied.
 func (m *changeMove) setCommands(commands []Command, since uint64) error {
 	scope := model.Scope{Tenant: m.d.env.tenant, Environment: m.d.env.key}
-	encoded, err := encodeAsBatch(scope, commands)
+	type encodingKey struct{ commands sliceID[Command] } // a memo belongs to one command, and so to one scope
+	encoded, err := memoizedOrError(m.d.state.memo, encodingKey{idOf(commands)}, func() ([]byte, error) { return encodeAsBatch(scope, commands) })
 	if err != nil {
 		return err
 	}
@@ -56,15 +57,24 @@ func (m *changeMove) setCommands(commands []Command, since uint64) error {
 		return tooMany(m.cmd, textf("a change request holds at most %d MiB of commands", maxChangeBytes>>20))
 	}
 	// Decode the encoding again, so that this server holds the same commands as one that loads a snapshot.
-	batch, err := DecodeCommand(encoded)
+	type detailKey struct{ encoded sliceID[byte] }
+	detail, err := memoizedOrError(m.d.state.memo, detailKey{idOf(encoded)}, func() (*changeDetail, error) {
+		batch, err := DecodeCommand(encoded)
+		if err != nil {
+			return nil, err
+		}
+		return newDetail(batch.(Batch).Commands, encoded, nil), nil // encodeAsBatch encoded a Batch
+	})
 	if err != nil {
 		return err
 	}
 	m.c.Base = m.d.state.index
 	// The hash includes the base revision, because the same commands may overwrite something else at another revision.
-	hash := sha256.Sum256(append(binary.BigEndian.AppendUint64(nil, m.c.Base), encoded...))
-	m.c.Hash = digest(hash).Hex()
-	m.c.detail = newDetail(batch.(Batch).Commands, encoded, nil) // encodeAsBatch encoded a Batch
+	hash := sha256.New()
+	hash.Write(binary.BigEndian.AppendUint64(nil, m.c.Base))
+	hash.Write(encoded)
+	m.c.Hash = digest(hash.Sum(nil)).Hex()
+	m.c.detail = detail
 	m.c.Status, m.c.Approvals = ChangePending, nil
 	if m.c.Required == 0 && m.checkScopedApprovals() == nil {
 		m.c.Status = ChangeApproved

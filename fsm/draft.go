@@ -255,7 +255,7 @@ func (d *draft) compile() (evaluator.Changes, error) {
 		case t.ready.segment != nil:
 			changes.Segments = append(changes.Segments, t.ready.segment)
 		default:
-			compiled, err := evaluator.CompileSegment(t.defined())
+			compiled, err := t.compileSegment()
 			if err != nil {
 				return changes, d.compileError(t, err)
 			}
@@ -319,6 +319,7 @@ type touch struct {
 	segment      *evaluator.Segment // now, decoded lazily
 	decoded      bool               // flag is exactly what the record decodes to, not merely equivalent
 	ready        precomputed        // precomputed results for now
+	memo         *memo              // see State.Precompute; nil for a flag
 	completing   bool               // a rollout or experiment is completing, so its default or rule may change
 }
 
@@ -348,6 +349,9 @@ func (d *draft) reserveTouches(touches int) {
 // touch creates the touch of an item. it is nil if the item does not exist.
 func (d *draft) touch(kind model.ObjectKind, key, node string, it *item) *touch {
 	t := &touch{kind: kind, key: key, node: node, before: it, now: it}
+	if kind == model.ObjectSegment {
+		t.memo = d.state.memo
+	}
 	if kind == model.ObjectFlag {
 		t.oldOverrides = d.before.Overrides(key)
 		t.overrides = t.oldOverrides
@@ -375,7 +379,9 @@ func (t *touch) form() *form {
 		return t.before.form()
 	}
 	if t.ready.digest == (digest{}) {
-		t.ready.form = formOf(t.now.Record)
+		type key struct{ record sliceID[byte] }
+		record := t.now.Record
+		t.ready.form = memoized(t.memo, key{idOf(record)}, func() form { return formOf(record) })
 	}
 	return &t.ready.form
 }
@@ -390,14 +396,22 @@ func (t *touch) declared() *evaluator.Flag {
 	return t.flag
 }
 
+// defined returns the current segment definition, decoded once. Callers must copy it before modifying it.
 func (t *touch) defined() *evaluator.Segment {
 	switch {
 	case t.segment != nil:
 	case t.now == t.before:
-		t.segment = t.before.segmentRecord().Segment()
+		t.segment = t.before.whole().segment(t.memo)
 	default:
 		now := version{Version: Version{Record: t.now.Record}, edit: t.ready.edit}
-		t.segment = mustDecode(evaluator.SegmentOf(now.whole().Record))
+		t.segment = now.segment(t.memo)
 	}
 	return t.segment
+}
+
+// compileSegment compiles the current segment definition.
+func (t *touch) compileSegment() (*evaluator.CompiledSegment, error) {
+	type key struct{ segment *evaluator.Segment }
+	s := t.defined()
+	return memoizedOrError(t.memo, key{s}, func() (*evaluator.CompiledSegment, error) { return evaluator.CompileSegment(s) })
 }

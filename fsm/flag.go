@@ -382,7 +382,7 @@ func (c Restore) apply(d *draft) error {
 				textf("revision %d deleted it; restore an older revision", c.Revision))
 		}
 		if c.Object == model.ObjectSegment {
-			return d.putSegment(c, mustDecode(evaluator.SegmentOf(v.whole().Record)))
+			return d.putSegment(c, v.segment(d.state.memo))
 		}
 		return d.putFlag(c, mustDecode(evaluator.FlagOf(v.Record)))
 	}
@@ -485,7 +485,8 @@ func (d *draft) edit(c Command, key string, change func(*evaluator.Flag) error) 
 
 func (d *draft) putSegment(c Command, s *evaluator.Segment) error {
 	t := d.at(model.ObjectSegment, s.Key)
-	t.define(c, s.Canonical(), s.References())
+	type key struct{ segment *evaluator.Segment }
+	t.define(c, memoized(t.memo, key{s}, s.Canonical), s.References())
 	t.segment = s
 	return nil
 }

@@ -354,7 +354,7 @@ func (l *loader) stage(r *reader) error {
 	if !ok {
 		return fmt.Errorf("a staged part is for %s/%s, which does not exist", stage.Tenant, stage.Environment)
 	}
-	next, err := l.state.staged[i].with(stage, part, at, e, l.state.version)
+	next, err := l.state.staged[i].with(stage, part, at, e, l.state.version, nil)
 	if err != nil {
 		return fmt.Errorf("invalid staged part: %w", err)
 	}

@@ -73,26 +73,62 @@ func (c EditMembers) apply(d *draft) error {
 	}
 	served, _, ok := d.env.snapshot.Segment(c.Key)
 	if !ok || t.now != t.before {
-		return d.putSegment(c, c.On(t.defined()))
+		return d.putSegment(c, c.onTouch(t))
 	}
-	edit := served.Plan(c.Add, c.Remove)
-	if len(edit.Append)+len(edit.Remove) == 0 {
+	plan := c.plan(t.memo, served)
+	if len(plan.edit.Append)+len(plan.edit.Remove) == 0 {
 		return nil
 	}
-	// Near the key limit, Takes can differ between servers. It may only select a fast path, and must not affect what is stored.
-	ready := precomputed{members: &edit}
-	if !served.Takes(edit) {
-		if err := d.putSegment(c, c.On(t.defined())); err != nil || !served.StaysLong(edit) {
-			return err
-		}
-		ready.members = nil
-	} else {
-		t.segment = nil
+	// Near the key limit, plan.incremental can differ between servers. It may only select a fast path, and must not affect what is stored.
+	var ready precomputed
+	if plan.incremental {
+		ready.members, t.segment = &plan.edit, nil
+	} else if err := d.putSegment(c, c.onTouch(t)); err != nil || !plan.staysLong {
+		return err
 	}
-	next := t.before.newest().withEdit(edit)
+	type key struct {
+		base *version
+		plan *editPlan
+	}
+	base := t.before.newest()
+	next := memoized(t.memo, key{base, plan}, func() *version { return base.withEdit(plan.edit) })
 	ready.form, ready.edit = next.form, next.edit
 	t.now, t.verb, t.ready = newItem(t.key, next.Record, served.References()), c.Verb(), ready
 	return nil
+}
+
+// editPlan is the effect of an EditMembers on a served segment. It is immutable.
+type editPlan struct {
+	edit        evaluator.MemberEdit
+	incremental bool // the edit is added to the overlay of the served segment; otherwise the segment is recompiled
+	staysLong   bool // the edit is stored as a delta
+}
+
+// maxIncrementalBytes is the size of the largest edit that is added to an overlay, which cannot be precomputed because it holds the
+// revision. Subscribers receive a larger edit as a whole segment in any case.
+const maxIncrementalBytes = 1 << 20
+
+func (c EditMembers) plan(m *memo, served *evaluator.CompiledSegment) *editPlan {
+	type key struct {
+		served      *evaluator.CompiledSegment
+		add, remove sliceID[string]
+	}
+	return memoized(m, key{served, idOf(c.Add), idOf(c.Remove)}, func() *editPlan {
+		p := &editPlan{edit: served.Plan(c.Add, c.Remove)}
+		p.incremental = keyBytes(p.edit.Append)+keyBytes(p.edit.Remove) <= maxIncrementalBytes && served.Takes(p.edit)
+		p.staysLong = p.incremental || served.StaysLong(p.edit)
+		return p
+	})
+}
+
+// onTouch is On for the current definition of a touched segment.
+func (c EditMembers) onTouch(t *touch) *evaluator.Segment {
+	type key struct {
+		segment     *evaluator.Segment
+		add, remove sliceID[string]
+	}
+	s := t.defined()
+	return memoized(t.memo, key{s, idOf(c.Add), idOf(c.Remove)}, func() *evaluator.Segment { return c.On(s) })
 }
 
 // On returns a copy of the segment with the edit applied. New keys are appended to the list.
@@ -201,6 +237,15 @@ func (v *version) whole() *version {
 	out.Record = evaluator.EditRecord(chain[0].Record, edits...)
 	out.digest = digestOf(out.Record)
 	return out
+}
+
+// segment decodes the full segment of a version.
+func (v *version) segment(m *memo) *evaluator.Segment {
+	type key struct {
+		record sliceID[byte]
+		edit   *storedEdit
+	}
+	return memoized(m, key{idOf(v.Record), v.edit}, func() *evaluator.Segment { return mustDecode(evaluator.SegmentOf(v.whole().Record)) })
 }
 
 // setVersions sets the history of a new item.

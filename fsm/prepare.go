@@ -128,6 +128,7 @@ func (d *draft) applyPrepared(c preparedPut) bool {
 type recentFlags struct {
 	slots    [recentSlots]atomic.Pointer[recentFlag]
 	admitted atomic.Pointer[admittedStage]
+	memo     atomic.Pointer[memo] // see State.Precompute
 }
 
 // admittedStage is the stage that this server last decoded and validated as leader. It is usually applied next.
@@ -136,11 +137,22 @@ type admittedStage struct {
 	stage   Stage
 }
 
-// decode is DecodeCommand with a shortcut for the admitted stage.
-func (r *recentFlags) decode(data []byte) (Command, error) {
+// admittedAs returns the admitted stage if it has this encoding, and otherwise nil.
+func (r *recentFlags) admittedAs(data []byte) *admittedStage {
 	if known := r.admitted.Load(); known != nil && bytes.Equal(known.encoded, data) {
+		return known
+	}
+	return nil
+}
+
+// decode is DecodeCommand with shortcuts for the admitted stage and the precomputed command.
+func (r *recentFlags) decode(data []byte) (Command, error) {
+	if known := r.admittedAs(data); known != nil {
 		r.admitted.CompareAndSwap(known, nil)
 		return known.stage, nil
+	}
+	if m := r.memoFor(data); m != nil {
+		return m.decode()
 	}
 	return DecodeCommand(data)
 }

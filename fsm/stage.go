@@ -185,7 +185,7 @@ func (c Stage) apply(d *draft) error {
 			textf("too many large writes are in progress (at most %d, with %d MiB in total); try again later or write less at once",
 				maxStaged, maxStagedBytes>>20))
 	}
-	next, err := old.with(c, part, s.now, d.before, s.version)
+	next, err := old.with(c, part, s.now, d.before, s.version, s.memo)
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (c Stage) apply(d *draft) error {
 
 // with returns the staged write with one more part. Its flags are compiled now against e, which keeps the commit short. The last fragment
 // of a command triggers decoding and validation of the whole command.
-func (s *stagedChange) with(c Stage, part []byte, now int64, e *Environment, version int) (*stagedChange, error) {
+func (s *stagedChange) with(c Stage, part []byte, now int64, e *Environment, version int, m *memo) (*stagedChange, error) {
 	next := *s
 	next.at, next.bytes, next.hash = now, s.bytes+max(len(part), c.unpacked), stageChain(s.hash, part)
 	added := &stagedPart{encoded: slices.Clone(part)}
@@ -214,19 +214,34 @@ func (s *stagedChange) with(c Stage, part []byte, now int64, e *Environment, ver
 	if !c.Last {
 		return &next, nil
 	}
-	whole, err := DecodeCommand(bytes.Join(next.fragments, nil))
+	type key struct {
+		parts   digest // covers c and all fragments
+		version int
+	}
+	whole, err := memoizedOrError(m, key{next.hash, version}, func() (Command, error) {
+		return c.reassemble(next.fragments, version)
+	})
+	if err != nil {
+		return nil, err
+	}
+	next.fragments = nil
+	added.commands = append(added.commands, whole)
+	return &next, nil
+}
+
+// reassemble decodes and validates the command whose last fragment is in c.
+func (c Stage) reassemble(fragments [][]byte, version int) (Command, error) {
+	whole, err := DecodeCommand(bytes.Join(fragments, nil))
 	if err != nil {
 		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: c.target().String(), Err: err},
 			textf("the fragments of change %q do not decode as a command: %s", c.Change, errorText(err)))
 	}
-	next.fragments = nil
 	whole = withDefaultScope(whole, c.Scope)
 	if problems := checkReassembled(c.Scope, whole, version); len(problems) > 0 {
 		return nil, withDetail(&model.Error{Kind: model.KindInvalid, Op: c.Verb(), Target: whole.target().String(), Problems: problems},
 			"the write is invalid; correct the named fields")
 	}
-	added.commands = append(added.commands, whole)
-	return &next, nil
+	return whole, nil
 }
 
 // checkReassembled validates a command that arrived in fragments. It must be batchable, or open or edit a change request.

@@ -34,6 +34,7 @@ type State struct {
 	unfreezeAt int64            // earliest possible expiry of a freeze, or 0; derived and not saved
 	recent     *recentFlags     // a cache; not part of the replicated state
 	batch      *evaluator.Owner // owner of the index pages that the unpublished states of one Apply share
+	memo       *memo            // precomputed results for the entry being applied; nil in a published state
 }
 
 // freshState returns the initial state, which is identical on all servers. The first LeaderEstablished adds the cluster's identity.

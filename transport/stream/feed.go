@@ -194,7 +194,8 @@ func (f *feed) append(n *node) {
 	close(old.ready)
 	f.nodes++
 	f.bytes += n.bytes
-	for f.oldest != n && (f.nodes > windowNodes || f.bytes > windowBytes) {
+	// The previous tail stays, or the subscribers that wait on it would miss a large node and have its difference encoded again.
+	for f.oldest != old && (f.nodes > windowNodes || f.bytes > windowBytes) {
 		gone := f.oldest
 		f.oldest = gone.next.Load()
 		gone.cut.Store(true)

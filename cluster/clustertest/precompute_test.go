@@ -1,0 +1,122 @@
+package clustertest_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+const stagedKeys = 1200
+
+// stagedSegment returns the proposals of a segment write that is large enough to be precomputed. The last one commits it.
+func stagedSegment(t *testing.T, key string) (proposals []*fsm.Proposal) {
+	segment := &evaluator.Segment{Key: key}
+	for i := range stagedKeys {
+		segment.Include = append(segment.Include, fmt.Sprintf("%0400d", i))
+	}
+	parts, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: segment}, key)
+	require.NoError(t, err)
+	for _, part := range parts {
+		proposals = append(proposals, proposal(t, part))
+	}
+	return proposals
+}
+
+func servedKeys(m *clustertest.Member, key string) int {
+	env, _ := m.State().Environment(dev.Tenant, dev.Environment)
+	if segment, _, ok := env.Snapshot().Segment(key); ok {
+		return segment.Included()
+	}
+	return 0
+}
+
+// startStaged starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that commits the segment.
+func startStaged(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
+	c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+	leader := c.WaitLeader()
+	leader.Node().Look() // the leader learns that the others precompute
+	parts := stagedSegment(t, "staff")
+	for _, p := range append([]*fsm.Proposal{put(t, "checkout")}, parts[:len(parts)-1]...) {
+		_, err := leader.Node().Propose(t.Context(), p)
+		require.NoError(t, err)
+	}
+	return c, parts[len(parts)-1]
+}
+
+func proposeInBackground(t *testing.T, m *clustertest.Member, p *fsm.Proposal) <-chan error {
+	done := make(chan error, 1)
+	go func() {
+		_, err := m.Node().Propose(t.Context(), p)
+		done <- err
+	}()
+	synctest.Wait()
+	return done
+}
+
+func requireConverged(t *testing.T, c *clustertest.Cluster, keys int) {
+	c.WaitQuiet()
+	for _, m := range c.Members() {
+		require.Equal(t, keys, servedKeys(m, "staff"), m.Name)
+		require.Equal(t, c.Member(0).State().FullHash(), m.State().FullHash(), m.Name)
+	}
+}
+
+// A frozen follower keeps the write in its preparation. A kill overtakes it, and another segment write does not.
+func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, commit := startStaged(t)
+		leader := c.Leader()
+		frozen := others(c, leader)[0]
+		c.Network.Pause(frozen.Name)
+		start := time.Now()
+		committed := proposeInBackground(t, leader, commit)
+		edited := proposeInBackground(t, leader, proposal(t, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
+		_, err := leader.Node().Propose(t.Context(), proposal(t, fsm.Kill{Scope: dev, Key: "checkout", Reason: "test"}))
+		require.NoError(t, err)
+		require.Zero(t, servedKeys(leader, "staff"))
+		require.NoError(t, <-committed)
+		require.NoError(t, <-edited)
+		require.Less(t, time.Since(start), time.Second, "virtual time")
+		c.Network.Resume(frozen.Name)
+		requireConverged(t, c, stagedKeys+1)
+	})
+}
+
+func TestPrecompute_SurvivesLeaderCrash(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, commit := startStaged(t)
+		leader := c.Leader()
+		frozen, origin := others(c, leader)[0], others(c, leader)[1]
+		c.Network.Pause(frozen.Name)
+		committed := proposeInBackground(t, origin, commit)
+		time.Sleep(100 * time.Millisecond) // virtual time: the leader now waits for the frozen follower
+		require.Zero(t, servedKeys(leader, "staff"))
+		c.Crash(leader)
+		c.Network.Resume(frozen.Name)
+		require.NoError(t, <-committed)
+		c.Restart(leader)
+		requireConverged(t, c, stagedKeys)
+	})
+}
+
+func TestPrecompute_SurvivesRestartOfAllServers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, commit := startStaged(t)
+		for _, m := range c.Members() {
+			c.Crash(m)
+		}
+		for _, m := range c.Members() {
+			c.Restart(m)
+		}
+		_, err := c.WaitLeader().Node().Propose(t.Context(), commit)
+		require.NoError(t, err)
+		requireConverged(t, c, stagedKeys)
+	})
+}

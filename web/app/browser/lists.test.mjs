@@ -102,7 +102,7 @@ test("segment: proposes an upload in a protected environment, edits the owner, a
   await dialog.getByLabel("All environments").check();
   await assertAccessible(page);
   await button(dialog, "Delete").click();
-  await page.getByText("Deleted trial in dev, staging. Change request opened for production").waitFor();
+  await page.getByText("Deleted trial in dev, staging. Change request opened in production").waitFor();
   assert.equal((await hoist.call("SegmentService/List", { environment: "staging" })).segments, undefined);
 });
 
@@ -137,4 +137,66 @@ test("experiment form: replaces a split, plans the size, saves every option, and
   const response = execFileSync("sh", ["-c", snippet], { env: { ...process.env, HOIST_TOKEN: hoist.backend }, encoding: "utf8", stdio: "pipe" });
   assert.match(response, /"result":"counted","events":1/);
   await assertAccessible(page);
+});
+
+const rowKeys = (page) => page.locator("tr.flag th a").allInnerTexts();
+
+test("flag list: filters, sorts, and tags, promotes, archives and unarchives a selection", async (t) => {
+  await hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { requiredApprovals: 0 }, fields: ["requiredApprovals"] });
+  const page = await open(t, "?env=dev");
+  const dialog = page.getByRole("dialog");
+  const stored = async (environment) => ((await hoist.call("FlagService/List", { environment })).flags ?? []).map((f) => f.flag);
+  await button(page, "Owner").click();
+  await page.locator("th[aria-sort=ascending]", { hasText: "Owner" }).waitFor();
+  assert.deepEqual(await rowKeys(page), ["refunds", "invoices", "banner"]);
+  await page.keyboard.press("j");
+  await page.keyboard.press("j");
+  assert.equal(await page.locator(":focus").innerText(), "invoices");
+  await page.getByLabel("Select all 3").check();
+  await page.getByLabel("Filter by tag").selectOption("billing");
+  await page.getByText("2 selected").waitFor();
+  await assertAccessible(page);
+
+  await button(page, "Edit tags").click();
+  await typeInto(dialog.getByLabel("Tags to add"), "q4");
+  await dialog.getByLabel("q3").check();
+  await button(dialog, "Save").click();
+  await page.getByText("Tags saved in dev.").waitFor();
+  assert.deepEqual((await stored("dev")).map((f) => f.tags), [undefined, ["billing", "q4"], ["billing", "q4"]]);
+
+  await page.getByLabel("Filter by owner").selectOption("pay");
+  await page.getByLabel("Select all 1").check();
+  await button(page, "Promote").click();
+  await dialog.getByText("refunds").first().waitFor();
+  await assertAccessible(page);
+  await button(dialog, "Promote").click();
+  await page.getByText("refunds promoted to staging.").waitFor();
+  assert.deepEqual((await stored("staging")).map((f) => f.key), ["refunds"]);
+
+  await page.getByLabel("Select refunds").check();
+  await button(page, "Archive 1 flag").click();
+  await button(dialog, "Archive").click();
+  await page.getByRole("link", { name: "Archived 1" }).click();
+  await page.getByLabel("Select refunds").check();
+  await button(page, "Unarchive 1 flag").click();
+  await button(dialog, "Unarchive").click();
+  await page.getByRole("link", { name: "Archived 0" }).waitFor();
+  assert.equal((await stored("dev")).length, 3);
+});
+
+test("flag list: remembers 12 environment columns, and does not count what it could not load", async (t) => {
+  for (let i = 4; i <= 12; i++) {
+    await hoist.call("EnvironmentService/Create", { key: `region-${i}` });
+  }
+  const page = await open(t, "?env=dev");
+  await button(page, "Columns 3 of 12").click();
+  await page.getByLabel("All environments").check();
+  await button(page, "Apply").click();
+  await button(page, "Columns 12 of 12").waitFor();
+  await page.route("**/hoist.v1.FlagService/Stale", (r) => r.fulfill({ status: 500, json: { message: "disk failure" } }));
+  await page.reload();
+  await page.getByRole("columnheader", { name: "region-12" }).waitFor();
+  await assertAccessible(page);
+  await page.getByRole("link", { name: "Stale ?" }).click();
+  await page.getByRole("alert").getByText("Could not load stale flags: disk failure").waitFor();
 });

@@ -241,7 +241,7 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   await click(page.getByLabel("Select all 10"));
   await click(page.getByRole("button", { name: "Archive 10 flags" }));
   await click(page.getByRole("dialog").getByRole("button", { name: "Archive" }));
-  await page.getByText("10 flags archived.").waitFor();
+  await page.getByText("Archived 10 flags in dev.").waitFor();
   assert.ok(steps() <= 4);
   const { flags: left } = await call("FlagService/List", { environment: "dev", query: "old-" });
   assert.deepEqual(left ?? [], []);
@@ -255,7 +255,11 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   await page.getByRole("navigation", { name: "Environment" }).getByRole("link", { name: "staging" }).click();
   await page.getByLabel("Select all 2").check();
   await page.getByRole("button", { name: "Archive 2 flags" }).click();
-  await page.getByRole("status").getByText("Each change in staging needs approval").waitFor();
+  await page.getByRole("dialog").getByRole("button", { name: "Archive" }).click();
+  await page.getByRole("status").getByText("Change request opened in staging").waitFor();
+  const { changes } = await call("ChangeService/List", { environment: "staging", open: true });
+  assert.equal(changes.length, 1);
+  await call("ChangeService/Move", { id: changes[0].id, move: "cancel" });
   await policy(false);
   for (const { key } of old.slice(0, 2)) {
     await call("FlagService/Delete", { environment: "staging", key });

@@ -2,6 +2,7 @@
 import type { FlagJson, FlagStateJson, RuleJson, ServeJson, VariantJson } from "./api/hoist/v1/flag_pb";
 import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "./api/hoist/v1/schedule_pb";
+import { counted } from "./format";
 
 /** The icon of a summary. "share" is a percentage, and "some" means that only users who match a rule get the feature. */
 export type Shape = "none" | "all" | "share" | "some" | "value" | "killed";
@@ -48,17 +49,23 @@ export function ruleName(rule: RuleJson): string {
   return segments.length > 0 ? segments.join(", ") : (numbered && rule.description) || rule.id || rule.description || "unnamed rule";
 }
 
+/** nameRules lists up to two rules. It returns "" for more, and for an ID such as "true" or "18", which was derived from a clause's value. */
+function nameRules(rules: RuleJson[]): string {
+  const names = rules.length <= 2 ? rules.map(ruleName) : [];
+  return names.some((name) => /^(true|false|rule)?[\d.-]*$/.test(name)) ? "" : names.join(", ");
+}
+
 function summarizeBoolean(flag: FlagJson, served: Share[]): ServedSummary {
   const on = served.filter((s) => isOn(flag, s.variant)).reduce((sum, s) => sum + s.percent, 0);
   const winners = (flag.rules ?? []).filter((r) => shares(r.then).some((s) => isOn(flag, s.variant)));
   const losers = (flag.rules ?? []).filter((r) => shares(r.then).every((s) => !isOn(flag, s.variant)));
   if (on >= 100) {
-    return losers.length > 0 ? { shape: "all", text: `on, but not for ${losers.map(ruleName).join(", ")}` } : { shape: "all", text: "on" };
+    return { shape: "all", text: losers.length === 0 ? "on" : nameRules(losers) ? `on, but not for ${nameRules(losers)}` : `on, except for ${counted(losers.length, "rule")}` };
   }
   if (on > 0) {
     return { shape: "share", share: on, text: `${percent(on)} on` };
   }
-  return winners.length > 0 ? { shape: "some", text: `${winners.map(ruleName).join(", ")} only` } : { shape: "none", text: "off" };
+  return winners.length > 0 ? { shape: "some", text: nameRules(winners) ? `${nameRules(winners)} only` : `on for ${counted(winners.length, "rule")}` } : { shape: "none", text: "off" };
 }
 
 function formatShares(served: Share[]): string {
@@ -127,6 +134,33 @@ export function summarizeServed(state: FlagStateJson, running: RolloutJson[] = [
   if (flag.type === "boolean") {
     return summarizeBoolean(flag, served);
   }
-  const rules = [...new Set((flag.rules ?? []).flatMap((r) => shares(r.then)).map((s) => s.variant))].filter((v) => v && !served.some((s) => s.variant === v));
-  return { shape: "value", text: [formatShares(served), ...rules].join(", ") };
+  return { shape: "value", text: flag.rules?.length ? `${formatShares(served)} + ${counted(flag.rules.length, "rule")}` : formatShares(served) };
+}
+
+/**
+ * unmetPrerequisite returns why no user meets the prerequisites of a flag, such as "payments is killed", or undefined if some users may.
+ * servedOf applies a flag's overrides.
+ */
+export function unmetPrerequisite(flag: FlagJson, find: (key: string) => FlagStateJson | undefined, servedOf: (state: FlagStateJson) => FlagJson, visited = new Set<string>()): string | undefined {
+  for (const { flag: key = "", variants = [] } of flag.prerequisites ?? []) {
+    const state = find(key);
+    if (!state) {
+      return `${key} does not exist`;
+    }
+    const other = servedOf(state);
+    const stopped = state.killed ? "killed" : other.archived ? "archived" : other.enabled ? "" : "turned off";
+    if (stopped) {
+      return `${key} is ${stopped}`;
+    }
+    // The variants of an experiment are not part of the flag's state.
+    const inExperiment = state.exposures?.some((e) => e.owner?.startsWith("experiment/"));
+    if (!inExperiment && ![other.default, ...(other.rules ?? []).map((r) => r.then)].some((serve) => shares(serve).some((s) => variants.includes(s.variant)) || variants.includes(serve?.split?.missing ?? ""))) {
+      return `${key} never serves ${variants.join(" or ")}`;
+    }
+    const indirect = visited.has(key) ? undefined : unmetPrerequisite(other, find, servedOf, visited.add(key));
+    if (indirect) {
+      return indirect;
+    }
+  }
+  return undefined;
 }

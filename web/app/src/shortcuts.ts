@@ -5,7 +5,7 @@ import { onDemand } from "./parts/dialog";
 const storageKey = "hoist.singleKeyShortcuts";
 
 /** Browsers that block site data throw on any access to localStorage. The choice then lasts until the page is reloaded. */
-function withStorage<T>(use: (storage: Storage) => T): T | undefined {
+export function withStorage<T>(use: (storage: Storage) => T): T | undefined {
   try {
     return use(localStorage);
   } catch {

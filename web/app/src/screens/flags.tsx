@@ -1,308 +1,209 @@
-// The flag list, with what each flag serves in each environment. It is virtualized to handle thousands of flags.
-import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
-import { navigate, href, query, screen } from "../address";
-import type { ServedSummary } from "../served";
+// The flag list: its filters, its selection and its bulk actions. It is the first screen, so its dialogs load on demand.
+import { signal } from "@preact/signals";
+import { useMemo, useState } from "preact/hooks";
+import { api } from "../api";
+import { navigate, href, query } from "../address";
+import { FirstRun } from "../first-run";
+import { changedAt, columnsOf, countValues, matcher, type Row, rowsOf, sortRows } from "../flag-rows";
+import { counted } from "../format";
+import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
-import { Ago, Icon, ServedLabel } from "../parts/basics";
+import { Icon } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
-import { kill, unkill } from "../switch";
-import { environments, flags, summarizeIn, currentEnv, rollouts } from "../store";
-import { ArchiveButton, choose, chosen, stale, useStale } from "./stale";
+import { LoadState } from "../parts/load-state";
+import { withStorage } from "../shortcuts";
+import { environment, environments, flags, summarizeIn, currentEnv, rollouts } from "../store";
+import { differsBetween, FlagTable, type Line } from "./flag-table";
 
-interface Row {
-  key: string;
-  /** The flag's state in the selected environment, or else in the first environment that has it. */
-  state: FlagStateJson;
-  inEnvironments: { env: string; gets?: ServedSummary; differs: boolean }[];
-  /** The searchable text, in lower case. */
-  text: string;
+const columnsKey = "hoist.flagColumns";
+
+/** The environments that the user chose as columns, or undefined for the default. The browser remembers them. */
+const chosenColumns = signal(withStorage((s) => s.getItem(columnsKey))?.split(" "));
+
+function chooseColumns(envs: string[] | undefined): void {
+  chosenColumns.value = envs;
+  withStorage((s) => (envs ? s.setItem(columnsKey, envs.join(" ")) : s.removeItem(columnsKey)));
 }
 
-/** columnsOf returns the environments to show: all if there are at most four, otherwise three that include the selected one. */
-function columnsOf() {
-  const all = environments.value;
-  const first = Math.max(0, all.findIndex((e) => e.key === currentEnv()) - 2);
-  return all.length <= 4 ? all : all.slice(first, first + 3);
+/** loadStale returns why each stale flag is stale, by key. */
+async function loadStale(env: string): Promise<ReadonlyMap<string, string>> {
+  const { flags: stale = [] } = await api.read("FlagService/Stale", { environment: env });
+  return new Map(stale.map((f) => [f.key ?? "", (f.reasons ?? []).join("; ")]));
 }
 
-function rowsOf(): Row[] {
-  const columns = new Set(columnsOf().map((e) => e.key));
-  const names = environments.value.map((e) => e.key ?? "");
-  const keys = new Set(names.flatMap((env) => [...(flags.value.get(env)?.keys() ?? [])]));
-  return [...keys].sort().flatMap((key) => {
-    const state = [currentEnv(), ...names].map((env) => flags.value.get(env)?.get(key)).find((s) => s !== undefined);
-    if (!state || state.flag?.archived) {
-      return [];
-    }
-    let before: string | undefined;
-    const inEnvironments = names.map((env) => {
-      const there = flags.value.get(env)?.get(key);
-      const served = there && summarizeIn(env, there);
-      const differs = before !== undefined && served !== undefined && served.text !== before;
-      before = served?.text ?? before;
-      return { env, gets: served, differs };
-    }).filter((e) => columns.has(e.env));
-    const { name, description } = state.flag ?? {};
-    return [{ key, state, inEnvironments, text: `${key} ${name ?? ""} ${description ?? ""}`.toLowerCase() }];
-  });
+/** A view is a tab of the list. Its rows are undefined until the data that it needs is loaded. */
+interface View {
+  name?: string;
+  label: string;
+  rows: Row[] | undefined;
 }
 
-const current = (row: Row) => row.inEnvironments.find((e) => e.env === currentEnv());
-
-/** Progress links to the flag's running rollout, and is highlighted if the rollout needs an operator. */
-function Progress({ flag }: { flag: string }) {
-  const r = rollouts.value.get(currentEnv())?.find((x) => x.flag === flag);
-  return r ? (
-    <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })}>
-      <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
-      {r.phase === "paused" ? "paused" : "rollout"}
-    </a>
-  ) : null;
+/** viewsOf sorts the rows into views. neighbor is the environment that the view Differs compares with. */
+function viewsOf(all: Row[], env: string, neighbor: string | undefined, stale: ReadonlyMap<string, string> | undefined): View[] {
+  const active = all.filter((r) => !r.state.flag?.archived);
+  const here = flags.value.get(env);
+  const running = rollouts.value.get(env);
+  return [
+    { label: "All", rows: here && active },
+    { name: "rolling", label: "Rolling out", rows: here && running && active.filter((r) => running.some((x) => x.flag === r.key)) },
+    { name: "killed", label: "Killed", rows: here && active.filter((r) => here.get(r.key)?.killed) },
+    { name: "stale", label: "Stale", rows: here && stale && active.filter((r) => stale.has(r.key)) },
+    { name: "differs", label: "Differs", rows: here && (!neighbor || flags.value.has(neighbor)) ? active.filter((r) => differsBetween(r.key, env, neighbor)) : undefined },
+    { name: "archived", label: "Archived", rows: here && all.filter((r) => r.state.flag?.archived) },
+  ];
 }
 
-const filters: Record<string, { words: string; fits: (row: Row) => boolean }> = {
-  rolling: { words: "Rolling out", fits: (r) => rollouts.value.get(currentEnv())?.some((x) => x.flag === r.key) ?? false },
-  killed: { words: "Killed", fits: (r) => current(r)?.gets?.shape === "killed" },
-  stale: { words: "Stale", fits: (r) => stale.value.has(r.key) && current(r)?.gets !== undefined },
-  differs: { words: "Differs", fits: (r) => current(r)?.differs ?? false },
-};
-
-/** matcher returns a filter that requires every search term to match. Terms can have the prefix owner: or tag:. */
-function matcher(text: string): (row: Row) => boolean {
-  const words = text.toLowerCase().split(/\s+/).filter(Boolean);
-  const tests = words.map((word): ((row: Row) => boolean) => {
-    const [, kind, value = ""] = /^(owner|tag):(.*)$/.exec(word) ?? [];
-    switch (kind) {
-      case "owner":
-        return (row) => (row.state.flag?.owner ?? "").toLowerCase().includes(value);
-      case "tag":
-        return (row) => (row.state.flag?.tags ?? []).some((t) => t.toLowerCase().includes(value));
-      default:
-        return (row) => row.text.includes(word);
-    }
-  });
-  return (row) => tests.every((test) => test(row));
+function sortBy(rows: Row[], sort: string): Row[] {
+  const column = sort.replace(/^-/, "");
+  const env = column.replace(/^env:/, "");
+  const served = (row: Row) => {
+    const state = flags.value.get(env)?.get(row.key);
+    return state && summarizeIn(env, state).text;
+  };
+  if (column === "key") {
+    return sort === column ? rows : [...rows].reverse();
+  }
+  return sortRows(rows, column === "changed" ? changedAt : column === "owner" ? (row) => row.state.flag?.owner : served, sort !== column);
 }
-
-type Line = { group: string; count: number } | Row;
 
 /** The size and maximum age of the "Recently changed" group. */
 const recent = { most: 5, days: 7 };
 
-function linesOf(rows: Row[], filtered: boolean): Line[] {
-  if (filtered) {
-    return rows;
-  }
+function linesOf(rows: Row[], grouped: boolean): Line[] {
+  const lines = rows.map((row) => ({ id: row.key, row }));
   const since = Date.now() - recent.days * 86_400_000;
-  const changed = rows
-    .filter((r) => Date.parse(r.state.updatedAt ?? "") > since)
-    .sort((a, b) => Date.parse(b.state.updatedAt ?? "") - Date.parse(a.state.updatedAt ?? ""))
-    .slice(0, recent.most);
-  return rows.length <= 2 * recent.most || changed.length === 0
-    ? rows
-    : [{ group: "Recently changed", count: changed.length }, ...changed, { group: "By key", count: rows.length }, ...rows];
+  const changed = grouped && rows.length > 2 * recent.most ? sortRows(rows.filter((r) => changedAt(r) > since), changedAt, true).slice(0, recent.most) : [];
+  return changed.length === 0
+    ? lines
+    : [{ id: ":recent", heading: "Recently changed", count: changed.length }, ...changed.map((row) => ({ id: `recent:${row.key}`, row })), { id: ":all", heading: "By key", count: rows.length }, ...lines];
 }
 
-/** useVisible virtualizes the list: only visible lines are rendered, and spacer rows replace the others. */
-function useVisible(lines: Line[]) {
-  const body = useRef<HTMLTableSectionElement>(null);
-  const [at, setAt] = useState({ first: 0, count: 60, height: 36 });
-  const measure = () => {
-    const top = body.current?.getBoundingClientRect().top ?? 0;
-    const height = body.current?.querySelector("tr.flag")?.getBoundingClientRect().height ?? 36;
-    setAt({ first: Math.max(0, Math.floor(-top / height) - 10), count: Math.ceil(innerHeight / height) + 20, height });
-  };
-  useLayoutEffect(measure, [lines.length]);
-  useEffect(() => {
-    addEventListener("scroll", measure, { passive: true });
-    addEventListener("resize", measure);
-    return () => {
-      removeEventListener("scroll", measure);
-      removeEventListener("resize", measure);
-    };
-  }, []);
-  const first = Math.min(at.first, Math.max(0, lines.length - at.count));
-  return { body, first, shown: lines.slice(first, first + at.count), above: first * at.height, below: Math.max(0, lines.length - first - at.count) * at.height };
+/** Picker filters by one exact value, which it keeps in the URL parameter name. */
+function Picker({ name, options }: { name: "tag" | "owner"; options: [string, number][] }) {
+  const value = query.value.get(name) ?? "";
+  return options.length === 0 && !value ? null : (
+    <select aria-label={`Filter by ${name}`} value={value} onChange={(e) => navigate(href({ [name]: e.currentTarget.value || undefined }), true)}>
+      <option value="">All {name}s</option>
+      {value && !options.some(([option]) => option === value) && <option value={value}>{value} (0)</option>}
+      {options.map(([option, count]) => <option key={option} value={option}>{option} ({count.toLocaleString("en")})</option>)}
+    </select>
+  );
 }
 
-// Avoid colspan: narrow screens hide some columns, and a cell that spans them would take width from the key column.
-const Gap = ({ height }: { height: number }) =>
-  height > 0 ? (
-    <tr class="gap" aria-hidden="true">
-      <td>
-        <svg width="1" height={height} />
-      </td>
-    </tr>
-  ) : null;
-
-function FlagRow({ row, pick }: { row: Row; pick: boolean }) {
-  const { flag, killed, updatedAt } = row.state;
+function BulkActions({ env, keys, archived, clear }: { env: string; keys: string[]; archived: boolean; clear: () => void }) {
+  const bulk = () => import("./flag-bulk");
   return (
-    <tr class="flag">
-      <th scope="row">
-        <div class="flag-name">
-          {pick && <input type="checkbox" aria-label={`Select ${row.key}`} checked={chosen.value.has(row.key)} onChange={(e) => choose([row.key], e.currentTarget.checked)} />}
-          <a href={screen({ flag: row.key })} title={row.key}>
-            {row.key}
-          </a>
-          <span class="muted" title={pick ? stale.value.get(row.key) : undefined}>
-            {pick ? stale.value.get(row.key) : flag?.name || flag?.description}
-          </span>
-        </div>
-      </th>
-      {row.inEnvironments.map((e) => (
-        <td key={e.env} class={e.env === currentEnv() ? "env here" : "env"}>
-          <span class="gets">
-            <span class="differs">
-              {e.differs && <span aria-hidden="true">≠</span>}
-              {e.differs && <span class="hide">differs: </span>}
-            </span>
-            {e.gets ? <ServedLabel gets={e.gets} /> : <span class="muted">{flags.value.has(e.env) ? "not defined" : "…"}</span>}
-            {e.env === currentEnv() && <Progress flag={row.key} />}
-          </span>
-        </td>
-      ))}
-      <td class="owner" title={flag?.owner}>
-        {flag?.owner}
-      </td>
-      <td class="last">
-        <div class="when">
-          <Ago at={updatedAt} />
-        </div>
-      </td>
-      <td class="num">
-        {!current(row)?.gets ? null : killed ? (
-          <ActionButton verb="flag.unkill" env={currentEnv()} class="btn quiet" label={`Unkill ${row.key}`} onClick={() => unkill(currentEnv(), row.key)}>
-            Unkill
-          </ActionButton>
-        ) : (
-          flag?.kind !== "config" && (
-            <ActionButton verb="flag.kill" env={currentEnv()} class="btn quiet row-kill" label={`Kill ${row.key}`} onClick={() => kill(currentEnv(), row.key, flag?.off)}>
-              Kill
-            </ActionButton>
-          )
-        )}
-      </td>
-    </tr>
+    <div class="bulk-actions" role="group" aria-label="Selected flags">
+      <b role="status">{keys.length.toLocaleString("en")} selected</b>
+      <ActionButton verb="flag.put" env={env} onClick={() => onDemand(async () => (await bulk()).editTags(env, keys, clear))}>
+        Edit tags
+      </ActionButton>
+      {!archived && environments.value.length > 1 && (
+        <button class="btn" type="button" onClick={() => onDemand(async () => (await bulk()).promoteFlags(env, keys, clear))}>
+          Promote
+        </button>
+      )}
+      <ActionButton verb="flag.archive" env={env} onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags(archived ? "unarchive" : "archive", env, keys, clear))}>
+        {archived ? "Unarchive" : "Archive"} {counted(keys.length, "flag")}
+      </ActionButton>
+      {archived && (
+        <ActionButton verb="flag.delete" env={env} onClick={() => onDemand(async () => (await import("./flag-removal")).removeFlags("delete", env, keys, clear))}>
+          Delete
+        </ActionButton>
+      )}
+      <button class="btn quiet" type="button" onClick={clear}>
+        Clear
+      </button>
+    </div>
+  );
+}
+
+function NoFlags({ none }: { none: boolean }) {
+  return (
+    <div class="empty">
+      <h3>{none ? "No flags yet" : `No flags match ${query.value.has("find") ? `“${query.value.get("find")}”` : "this filter"}`}</h3>
+      <p class="muted">{none ? "A flag controls which users get a feature." : "Try another environment or fewer filters."}</p>
+      {!none && (
+        <a class="btn" href={href({ find: undefined, only: undefined, tag: undefined, owner: undefined })}>
+          Show all flags
+        </a>
+      )}
+    </div>
   );
 }
 
 export function Flags() {
-  const all = useMemo(rowsOf, [flags.value, rollouts.value, environments.value, currentEnv()]);
-  const text = query.value.get("find") ?? "";
-  const only = filters[query.value.get("only") ?? ""];
-  const pick = only === filters.stale;
-  useStale(currentEnv());
-  const fits = matcher(text);
-  const rows = all.filter((r) => fits(r) && (!only || only.fits(r)));
-  const counts = useMemo(() => Object.values(filters).map((f) => all.filter(f.fits).length), [all, stale.value]);
-  const picked = pick ? rows.map((r) => r.key).filter((key) => chosen.value.has(key)) : [];
-  const lines = linesOf(rows, text !== "" || only !== undefined);
-  const { body, shown, first, above, below } = useVisible(lines);
-  const columns = columnsOf();
+  const env = currentEnv();
+  const names = environments.value.map((e) => e.key ?? "");
+  const columns = columnsOf(names, env, chosenColumns.value);
+  const compared = columns.length > 1 ? columns : names;
+  const neighbor = compared[compared.indexOf(env) - 1] ?? compared[1];
+  const stale = useLoaded(() => loadStale(env), env, environment.value?.revision);
+  const all = useMemo(() => rowsOf(flags.value, [env, ...names]), [flags.value, env, names.join()]);
+  const views = useMemo(() => viewsOf(all, env, neighbor, stale.data), [all, neighbor, rollouts.value, stale.data]);
+
+  const [text = "", tag, owner, only, sort = "key"] = ["find", "tag", "owner", "only", "sort"].map((name) => query.value.get(name) || undefined);
+  const view = views.find((v) => v.name === only) ?? views[0];
+  const tags = useMemo(() => countValues(view?.rows ?? [], (f) => f.tags ?? []), [view]);
+  const owners = useMemo(() => countValues(view?.rows ?? [], (f) => (f.owner ? [f.owner] : [])), [view]);
+  const { keys, lines } = useMemo(() => {
+    const fits = matcher(text);
+    const rows = sortBy((view?.rows ?? []).filter((r) => fits(r) && (!tag || r.state.flag?.tags?.includes(tag)) && (!owner || r.state.flag?.owner === owner)), sort);
+    return { keys: rows.map((r) => r.key), lines: linesOf(rows, !text && !tag && !owner && !view?.name && sort === "key") };
+  }, [view, text, tag, owner, sort]);
+
+  // A selection belongs to one environment, and actions apply only to the selected flags that pass the filters.
+  const [selection, setSelection] = useState({ env, keys: new Set<string>() });
+  const selected = selection.env === env ? selection.keys : new Set<string>();
+  const select = (changed: string[], on: boolean) => {
+    const next = new Set(selected);
+    changed.forEach((key) => (on ? next.add(key) : next.delete(key)));
+    setSelection({ env, keys: next });
+  };
+  const picked = keys.filter((key) => selected.has(key));
+  const loading = !view?.rows || (keys.length === 0 && names.some((name) => !flags.value.has(name)));
   return (
     <>
       <div class="title">
         <h1>Flags</h1>
-        <ActionButton verb="flag.put" env={currentEnv()} class="btn primary" onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(currentEnv()))}>
+        <ActionButton verb="flag.put" env={env} class="btn primary" onClick={() => onDemand(async () => (await import("./new-flag")).newFlag(env))}>
           <Icon name="plus" />
           New flag
         </ActionButton>
       </div>
-      <div class="filters">
+      <FirstRun />
+      <div class="filters flag-filters">
         <form class="find" role="search" aria-label="Flags" onSubmit={(e) => e.preventDefault()}>
           <Icon name="search" />
-          <input
-            id="filter"
-            type="search"
-            aria-label="Filter flags"
-            placeholder="Key, name, owner: tag:"
-            value={text}
-            onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)}
-          />
+          <input id="filter" type="search" aria-label="Filter flags" placeholder="Key, name, description or tag" value={text} onInput={(e) => navigate(href({ find: e.currentTarget.value || undefined }), true)} />
           <kbd>/</kbd>
         </form>
+        <Picker name="tag" options={tags} />
+        <Picker name="owner" options={owners} />
+        {names.length > 1 && (
+          <button class="btn choose-columns" type="button" onClick={() => onDemand(async () => (await import("./flag-columns")).openColumns(columns, chooseColumns))}>
+            Columns <span class="muted">{columns.length} of {names.length}</span>
+          </button>
+        )}
+      </div>
+      <div class="filters">
         <nav class="seg" aria-label="Filters">
-          <a href={href({ only: undefined })} aria-current={only ? undefined : "true"}>
-            All <span class="muted">{all.length.toLocaleString("en")}</span>
-          </a>
-          {Object.entries(filters).map(([name, f], i) => (
-            <a key={name} href={href({ only: name })} aria-current={f === only ? "true" : undefined}>
-              {f.words} <span class="muted">{counts[i]?.toLocaleString("en")}</span>
+          {views.map((v) => (
+            <a key={v.label} href={href({ only: v.name })} aria-current={v === view ? "true" : undefined}>
+              {v.label} <span class="muted">{v.rows?.length.toLocaleString("en") ?? (v.name === "stale" && stale.error ? "?" : "…")}</span>
             </a>
           ))}
         </nav>
-        {picked.length > 0 && <ArchiveButton env={currentEnv()} keys={picked} />}
+        {view?.name === "differs" && neighbor && <span class="muted small">Flags that {env} and {neighbor} serve differently</span>}
       </div>
-      {rows.length === 0 ? (
-        <div class="empty">
-          <h3>{all.length === 0 ? "No flags yet" : `No flags match ${text ? `“${text}”` : "this filter"}`}</h3>
-          <p class="muted">{all.length === 0 ? "A flag controls which users get a feature." : "Try another environment or fewer search terms."}</p>
-          {all.length === 0 ? (
-            <code class="small">hoist flag create new-checkout</code>
-          ) : (
-            <a class="btn" href={href({ find: undefined, only: undefined })}>
-              Show all flags
-            </a>
-          )}
-        </div>
+      {picked.length > 0 && <BulkActions env={env} keys={picked} archived={view?.name === "archived"} clear={() => setSelection({ env, keys: new Set() })} />}
+      {view?.name === "stale" && stale.error && <LoadState of={stale} what="stale flags" />}
+      {loading ? (
+        !(view?.name === "stale" && stale.error) && <p class="muted" aria-busy="true">Loading flags…</p>
+      ) : keys.length === 0 ? (
+        <NoFlags none={all.length === 0} />
       ) : (
-        <table class="table flags">
-          <caption class="hide">Flags and what they serve in each environment</caption>
-          <colgroup>
-            <col />
-            {columns.map((e) => (
-              <col key={e.key} class={e.key === currentEnv() ? "c-here" : "c-env"} />
-            ))}
-            <col class="c-owner" />
-            <col class="c-ago" />
-            <col class="c-act" />
-          </colgroup>
-          <thead>
-            <tr>
-              <th scope="col">
-                {pick ? (
-                  <label class="inline">
-                    <input type="checkbox" checked={picked.length === rows.length} onChange={(e) => choose(rows.map((r) => r.key), e.currentTarget.checked)} />
-                    Select all {rows.length.toLocaleString("en")}
-                  </label>
-                ) : (
-                  "Flag"
-                )}
-              </th>
-              {columns.map((e) => (
-                <th key={e.key} scope="col" class={e.key === currentEnv() ? "env here" : "env"} aria-current={e.key === currentEnv() ? "true" : undefined}>
-                  <span class="col">{e.key}</span>
-                </th>
-              ))}
-              <th scope="col" class="owner">
-                Owner
-              </th>
-              <th scope="col" class="last">
-                Changed
-              </th>
-              <th scope="col">
-                <span class="hide">Kill</span>
-              </th>
-            </tr>
-          </thead>
-          <tbody ref={body}>
-            <Gap height={above} />
-            {shown.map((line, i) =>
-              "group" in line ? (
-                <tr class="group" key={`group ${line.group}`}>
-                  <th scope="rowgroup">
-                    <b>{line.group}</b> {line.count.toLocaleString("en")}
-                  </th>
-                </tr>
-              ) : (
-                <FlagRow key={first + i} row={line} pick={pick} />
-              ),
-            )}
-            <Gap height={below} />
-          </tbody>
-        </table>
+        <FlagTable lines={lines} keys={keys} columns={columns} sort={sort} selected={selected} select={select} notes={view?.name === "stale" ? stale.data : undefined} />
       )}
     </>
   );

@@ -40,7 +40,7 @@ export async function loadComparison(source: string, target: string): Promise<Co
 }
 
 /** promote creates a promotion, and executes it if it needs no approval and both environments are still as compared. It returns the outcome. */
-async function promote({ source, target, sourceRevision, targetRevision }: Comparison, picked: Candidate[], notes: string): Promise<string> {
+export async function promote({ source, target, sourceRevision, targetRevision }: Comparison, picked: Candidate[], notes: string): Promise<string> {
   const keys = (kind: string) => picked.filter((c) => c.kind === kind).map((c) => c.key);
   const request = { sourceEnvironment: source, targetEnvironment: target, promotionType: "SELECTIVE", flagIds: keys("flag"), configIds: keys("config"), notes, validate: true };
   const { promotion: { id, validation, requiredApprovals } = {} } = await api.write("PromotionService/Create", request);

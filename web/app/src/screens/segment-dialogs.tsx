@@ -1,14 +1,14 @@
 // The dialogs that create a segment, edit its details and delete it.
 import { signal } from "@preact/signals";
 import { api, ApiError } from "../api";
-import type { SegmentJson, SegmentStateJson, SegmentSummaryJson } from "../api/hoist/v1/segment_pb";
+import type { SegmentJson, SegmentSummaryJson } from "../api/hoist/v1/segment_pb";
 import { navigate, screen } from "../address";
 import { isProtected, writeOrPropose } from "../approval";
 import { keepSegment } from "../draft";
-import { counted } from "../format";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { missingRole, outOfScope } from "../permissions";
+import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { whyNotAllowed } from "../permissions";
 import { environments } from "../store";
 import { checkKey } from "../values";
 import { receiptToast } from "./schedules";
@@ -88,78 +88,43 @@ export function editDetails(env: string, opened: SegmentJson, reload: () => Prom
   });
 }
 
-/** A segment in one environment, and why it cannot be deleted there. */
-interface Copy {
-  env: string;
-  state?: SegmentStateJson;
-  size?: number;
-  blocker?: string;
-}
-
-/** findCopy returns nothing if the environment has no such segment. */
-async function findCopy(env: string, key: string): Promise<Copy[]> {
+/** findCopy returns a segment's revision in one environment, or why it cannot be deleted there. */
+async function findCopy(env: string, key: string): Promise<{ env: string; revision?: string; unavailable?: string }> {
   try {
-    const { state, included } = (await findSegment(env, key)) ?? {};
-    const role = missingRole("segment.delete", env);
-    const users = state?.referrers?.map((name) => name.replace("/", " ")) ?? [];
-    const blocker = users.length > 0 ? `used by ${users.slice(0, 3).join(", ")}${users.length > 3 ? ` and ${users.length - 3} more` : ""}` : role ? `requires the ${role} role` : outOfScope(state?.segment ?? {}, env);
-    return state ? [{ env, state, size: included, blocker }] : [];
+    const { segment, revision, referrers = [] } = (await findSegment(env, key))?.state ?? {};
+    const users = `${referrers.slice(0, 3).join(", ").replaceAll("/", " ")}${referrers.length > 3 ? ` and ${referrers.length - 3} more` : ""}`;
+    return { env, revision, unavailable: !segment ? "Not defined" : users ? `Used by ${users}` : whyNotAllowed("segment.delete", env, segment) };
   } catch (e) {
-    return [{ env, blocker: `could not be checked: ${errorText(e)}` }];
+    return { env, unavailable: `Could not be checked: ${errorText(e)}` };
   }
 }
 
-/** deleteSegment offers every environment that has the segment. If some deletions fail, the dialog stays open for those. */
-export async function deleteSegment(env: string, key: string): Promise<void> {
-  const copies = (await Promise.all(environments.value.map((e) => findCopy(e.key ?? "", key)))).flat();
-  const outcomes = signal<ReadonlyMap<string, "deleted" | "proposed">>(new Map());
-  const available = () => copies.filter((c) => !c.blocker && !outcomes.value.has(c.env));
-  const chosen = signal([env]);
-  const selected = () => available().filter((c) => chosen.value.includes(c.env));
+/** deleteSegment offers every environment. If some deletions fail, the dialog stays open for those. */
+export async function deleteSegment(current: string, key: string): Promise<void> {
+  const copies = await Promise.all(environments.value.map((e) => findCopy(e.key ?? "", key)));
+  const outcomes = signal<Outcomes>(new Map());
+  const selected = signal([current]);
   openDialog({
     title: `Delete segment ${key}?`,
     text: "A segment can be deleted only where no flag or segment uses it. Its history is kept.",
-    more: () => (
-      <fieldset class="stack">
-        <legend class="hide">Environments</legend>
-        {available().length > 1 && (
-          <label class="inline">
-            <input type="checkbox" checked={selected().length === available().length} onChange={(e) => (chosen.value = e.currentTarget.checked ? copies.map((c) => c.env) : [])} />
-            {copies.some((c) => c.blocker) ? "All available environments" : "All environments"}
-          </label>
-        )}
-        {copies.map((c) => (
-          <label class="inline" key={c.env}>
-            <input type="checkbox" disabled={!available().includes(c)} checked={selected().includes(c)} onChange={(e) => (chosen.value = e.currentTarget.checked ? [...chosen.value, c.env] : chosen.value.filter((name) => name !== c.env))} />
-            <span>
-              <b>{c.env}</b> <span class="muted">{outcomes.value.get(c.env) ?? c.blocker ?? `${counted(c.size ?? 0, "key")}${isProtected(c.env) ? "; opens a change request" : ""}`}</span>
-            </span>
-          </label>
-        ))}
-      </fieldset>
-    ),
+    wide: true,
+    more: () => <EnvironmentChoice options={copies} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done="Deleted" />,
     action: "Delete",
     danger: true,
     act: async () => {
-      if (selected().length === 0) {
-        throw new Error(available().length > 0 ? "Choose at least one environment." : "The segment cannot be deleted in any environment.");
+      const targets = copies.filter((c) => !c.unavailable && selected.value.includes(c.env));
+      if (targets.length === 0) {
+        throw new Error("Select an environment in which the segment can be deleted.");
       }
-      const failures: string[] = [];
-      for (const c of selected()) {
-        try {
-          const { receipt } = await writeOrPropose(c.env, `Delete segment ${key}`, (write) => api.write("SegmentService/Delete", { environment: c.env, key, write: { ...write, expectedRevision: c.state?.revision } }));
-          outcomes.value = new Map(outcomes.value).set(c.env, receipt?.changeId ? "proposed" : "deleted");
-          keepSegment(c.env, key, undefined);
-        } catch (e) {
-          failures.push(`Not deleted in ${c.env}: ${errorText(e)}`);
-        }
-      }
-      if (failures.length > 0) {
-        throw new Error(failures.join(" "));
-      }
-      const where = (outcome: string) => [...outcomes.value].filter(([, o]) => o === outcome).map(([name]) => name).join(", ");
-      toast.value = { text: [where("deleted") && `Deleted ${key} in ${where("deleted")}.`, where("proposed") && `Change request opened for ${where("proposed")}; see Reviews.`].filter(Boolean).join(" ") };
-      if (outcomes.value.get(env) === "deleted") {
+      await writeInEach(targets.map((c) => c.env), outcomes, async (env) => {
+        const expectedRevision = targets.find((c) => c.env === env)?.revision;
+        const { receipt } = await writeOrPropose(env, `Delete segment ${key}`, (write) => api.write("SegmentService/Delete", { environment: env, key, write: { ...write, expectedRevision } }));
+        keepSegment(env, key, undefined);
+        return receipt;
+      });
+      toast.value = { text: summarizeOutcomes(`Deleted ${key}`, outcomes.value) };
+      const here = outcomes.value.get(current);
+      if (succeeded(here) && !here?.changeId) {
         navigate(screen({ at: "segments" }));
       }
     },

@@ -1,0 +1,85 @@
+// The rows of the flag list, and how they are searched, sorted and compared between environments.
+import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
+
+export type FlagsByEnvironment = ReadonlyMap<string, ReadonlyMap<string, FlagStateJson>>;
+
+export interface Row {
+  key: string;
+  /** The flag's state in the selected environment, or else in the first environment that has it. */
+  state: FlagStateJson;
+  /** The searchable text, in lower case. */
+  text: string;
+}
+
+/** rowsOf returns the flags of all environments, sorted by key. An environment that comes first supplies a row's state. */
+export function rowsOf(flags: FlagsByEnvironment, envs: string[]): Row[] {
+  const rows = new Map<string, Row>();
+  for (const env of envs) {
+    for (const [key, state] of flags.get(env) ?? []) {
+      if (!rows.has(key)) {
+        const { name = "", description = "", tags = [] } = state.flag ?? {};
+        rows.set(key, { key, state, text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase() });
+      }
+    }
+  }
+  return [...rows.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+/** matcher returns a filter that requires every search term to match. Terms can have the prefix owner: or tag:. */
+export function matcher(text: string): (row: Row) => boolean {
+  const words = text.toLowerCase().split(/\s+/).filter(Boolean);
+  const tests = words.map((word): ((row: Row) => boolean) => {
+    const [, kind, value = ""] = /^(owner|tag):(.*)$/.exec(word) ?? [];
+    switch (kind) {
+      case "owner":
+        return (row) => (row.state.flag?.owner ?? "").toLowerCase().includes(value);
+      case "tag":
+        return (row) => (row.state.flag?.tags ?? []).some((t) => t.toLowerCase().includes(value));
+      default:
+        return (row) => row.text.includes(word);
+    }
+  });
+  return (row) => tests.every((test) => test(row));
+}
+
+const collator = new Intl.Collator("en", { numeric: true });
+
+/** sortRows sorts by a value. Rows without one come last in both directions, and equal rows keep their order. */
+export function sortRows(rows: Row[], valueOf: (row: Row) => string | number | undefined, descending: boolean): Row[] {
+  const valued = rows.map((row) => ({ row, value: valueOf(row) }));
+  const compare = (a: string | number, b: string | number) => (typeof a === "number" ? a - Number(b) : collator.compare(a, String(b)));
+  return valued.sort(({ value: a }, { value: b }) => (a && b ? (descending ? -1 : 1) * compare(a, b) : Number(!a) - Number(!b))).map(({ row }) => row);
+}
+
+export const changedAt = (row: Row): number => Date.parse(row.state.updatedAt ?? "") || 0;
+
+/** countValues returns the distinct values of the rows, sorted, with the number of rows that have each. */
+export function countValues(rows: Row[], valuesOf: (flag: FlagJson) => string[]): [string, number][] {
+  const counts = new Map<string, number>();
+  for (const value of rows.flatMap((row) => valuesOf(row.state.flag ?? {}))) {
+    counts.set(value, (counts.get(value) ?? 0) + 1);
+  }
+  return [...counts].sort(([a], [b]) => collator.compare(a, b));
+}
+
+const targetings = new WeakMap<FlagJson, string>();
+
+/** targetingOf returns a string that is equal for flags with the same targeting. It omits salts and ranges, which each environment sets itself. */
+export function targetingOf(flag: FlagJson): string {
+  let text = targetings.get(flag);
+  if (text === undefined) {
+    const rules = flag.rules?.map((r) => [r.if, r.then?.variant, r.then?.split?.by, r.then?.split?.weights]);
+    text = JSON.stringify([flag.value, flag.variants, flag.off, flag.enabled && [flag.prerequisites, rules, flag.default?.variant, flag.default?.split?.by, flag.default?.split?.weights]]);
+    targetings.set(flag, text);
+  }
+  return text;
+}
+
+/** columnsOf returns the environments to show, in their order. The selected one is always included. By default there are at most four. */
+export function columnsOf(all: string[], selected: string, chosen: string[] | undefined): string[] {
+  if (chosen) {
+    return all.filter((env) => env === selected || chosen.includes(env));
+  }
+  const first = Math.max(0, all.indexOf(selected) - 2);
+  return all.length <= 4 ? all : all.slice(first, first + 3);
+}

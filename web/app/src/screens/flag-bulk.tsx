@@ -1,0 +1,148 @@
+// The dialogs that tag and promote the selected flags of the flag list.
+import { signal } from "@preact/signals";
+import { api } from "../api";
+import { writeOrPropose } from "../approval";
+import { counted } from "../format";
+import { policyOf } from "../inbox";
+import { Fact } from "../parts/basics";
+import { errorText, openDialog, toast } from "../parts/dialog";
+import { ErrorMessage, ListField } from "../parts/fields";
+import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
+import { whyNotAllowed } from "../permissions";
+import { targetsOf } from "../promotion-plan";
+import { environments, flags } from "../store";
+import { ItemList } from "./differences";
+import { type Comparison, loadComparison, promote } from "./promote";
+
+const flagsIn = (env: string, keys: string[]) => keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []);
+
+const listKeys = (keys: string[]) => `${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${keys.length - 5} more` : ""}`;
+
+/** editTags adds and removes tags. Each environment gets one atomic write, or one change request. */
+export function editTags(current: string, keys: string[], done: () => void): void {
+  const add = signal<string[]>([]);
+  const remove = signal<string[]>([]);
+  const selected = signal([current]);
+  const outcomes = signal<Outcomes>(new Map());
+  const unavailable = (env: string) => {
+    const found = flagsIn(env, keys);
+    return !flags.value.has(env) ? "Loading…" : found.length === 0 ? "Not defined" : found.map((flag) => whyNotAllowed("flag.put", env, flag)).find(Boolean);
+  };
+  const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: unavailable(env) }));
+  const targets = () => selected.value.filter((env) => !unavailable(env));
+  const existingTags = () => [...new Set(targets().flatMap((env) => flagsIn(env, keys).flatMap((f) => f.tags ?? [])))].sort();
+  const subject = counted(keys.length, "flag");
+  openDialog({
+    title: `Edit the tags of ${subject}`,
+    text: listKeys(keys),
+    wide: true,
+    more: () => (
+      <>
+        <ListField id="add-tags" label="Tags to add, one per line" rows={2} items={add.value} change={(items) => (add.value = items)} />
+        {existingTags().length > 0 && (
+          <fieldset class="tag-choice">
+            <legend class="label">Tags to remove</legend>
+            {existingTags().map((tag) => (
+              <label class="inline" key={tag}>
+                <input type="checkbox" checked={remove.value.includes(tag)} onChange={(e) => (remove.value = e.currentTarget.checked ? [...remove.value, tag] : remove.value.filter((t) => t !== tag))} />
+                {tag}
+              </label>
+            ))}
+          </fieldset>
+        )}
+        <EnvironmentChoice options={options()} selected={selected.value} change={(envs) => (selected.value = envs)} outcomes={outcomes.value} done="Saved" />
+        {targets().some((env) => flagsIn(env, keys).length < keys.length) && <p class="small muted">Some of the flags are not defined in every selected environment. They are skipped there.</p>}
+      </>
+    ),
+    action: "Save",
+    act: async () => {
+      if (add.value.length + remove.value.length === 0) {
+        throw new Error("Enter a tag to add, or choose one to remove.");
+      } else if (targets().length === 0 && ![...outcomes.value.values()].some(succeeded)) {
+        throw new Error("Select at least one environment.");
+      }
+      await writeInEach(targets(), outcomes, async (env) => {
+        const request = { environment: env, keys: flagsIn(env, keys).map((f) => f.key ?? ""), add: add.value, remove: remove.value };
+        return (await writeOrPropose(env, `Edit the tags of ${subject}`, (write) => api.write("FlagService/EditTags", { ...request, write }))).receipt;
+      });
+      done();
+      toast.value = { text: summarizeOutcomes("Tags saved", outcomes.value) };
+    },
+  });
+}
+
+/** promoteFlags shows what a promotion of the flags would change in a target environment, and then promotes them. */
+export function promoteFlags(source: string, keys: string[], done: () => void): void {
+  const others = environments.value.map((e) => e.key ?? "").filter((env) => env !== source);
+  const target = signal(targetsOf(environments.value, source)[0] ?? "");
+  const result = signal<{ comparison?: Comparison; error?: string }>({});
+  const wanted = new Set(keys);
+  const picked = () => result.value.comparison?.candidates.filter((c) => wanted.has(c.key)) ?? [];
+  const compare = async () => {
+    const requested = target.value;
+    result.value = {};
+    const loaded = await loadComparison(source, requested).then((comparison) => ({ comparison }), (e: unknown) => ({ error: errorText(e) }));
+    if (target.value === requested) {
+      result.value = loaded;
+    }
+  };
+  const Preview = () => {
+    const { comparison, error } = result.value;
+    if (!comparison) {
+      return error ? <ErrorMessage text={`Could not compare the environments: ${error}`} /> : target.value ? <p class="muted" aria-busy="true">Comparing…</p> : null;
+    }
+    const promoted = new Set(picked().map((c) => c.key));
+    const skipped = keys.filter((key) => !promoted.has(key));
+    return (
+      <>
+        {skipped.length > 0 && (
+          <ul class="facts">
+            <Fact icon="minus">Skipped, because {source} has no change to promote: {listKeys(skipped)}</Fact>
+          </ul>
+        )}
+        <ItemList items={[...new Set(picked().flatMap((c) => c.items))]} env={target.value} linked={false} />
+      </>
+    );
+  };
+  if (target.value) {
+    void compare();
+  }
+  openDialog({
+    title: `Promote ${counted(keys.length, "flag")} from ${source}`,
+    text: "The flags and the segments that they use change atomically. You can revert the promotion.",
+    field: { label: "Reason" },
+    wide: true,
+    more: () => (
+      <>
+        <div class="field">
+          <label for="promotion-target">Target environment</label>
+          <select id="promotion-target" required value={target.value} onChange={(e) => ((target.value = e.currentTarget.value), void compare())}>
+            <option value="" disabled>Choose an environment</option>
+            {others.map((env) => <option key={env}>{env}</option>)}
+          </select>
+        </div>
+        <Preview />
+      </>
+    ),
+    get action() {
+      return policyOf(target.value)?.requiredApprovals ? "Propose" : "Promote";
+    },
+    act: async (reason) => {
+      const { comparison, error } = result.value;
+      const denied = whyNotAllowed("promotion.open", target.value);
+      if (denied || !comparison || picked().length === 0) {
+        if (error) {
+          void compare();
+        }
+        throw new Error(denied ?? (comparison ? "There is nothing to promote." : "Wait for the comparison, then submit again."));
+      }
+      try {
+        toast.value = { text: await promote(comparison, picked(), reason) };
+      } catch (e) {
+        await compare();
+        throw e;
+      }
+      done();
+    },
+  });
+}

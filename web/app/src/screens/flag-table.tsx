@@ -1,0 +1,223 @@
+// The table of the flag list. It is virtualized to handle thousands of flags.
+import type { ComponentChildren } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { href, navigate, screen } from "../address";
+import { type Row, targetingOf } from "../flag-rows";
+import { ActionButton } from "../parts/act";
+import { actorName, Ago, Icon, ServedLabel } from "../parts/basics";
+import { currentEnv, flags, rollouts, summarizeIn } from "../store";
+import { kill, unkill } from "../switch";
+
+/** A line is a row or a heading. A row can appear under two headings, so id identifies the line. */
+export type Line = { id: string; row: Row } | { id: string; heading: string; count: number };
+
+/** differsBetween reports whether two environments both have a flag and serve it differently. */
+export function differsBetween(key: string, env: string, other: string | undefined): boolean {
+  const [a, b] = [flags.value.get(env)?.get(key), flags.value.get(other ?? "")?.get(key)];
+  return Boolean(other && a?.flag && b?.flag && (targetingOf(a.flag) !== targetingOf(b.flag) || summarizeIn(env, a).text !== summarizeIn(other, b).text));
+}
+
+/** useVisible virtualizes the list: only visible lines are rendered, and spacer rows replace the others. */
+function useVisible(lines: Line[]) {
+  const body = useRef<HTMLTableSectionElement>(null);
+  const [at, setAt] = useState({ first: 0, count: 40, height: 36 });
+  const measure = () => {
+    const top = body.current?.getBoundingClientRect().top ?? 0;
+    const height = body.current?.querySelector("tr.flag")?.getBoundingClientRect().height ?? 36;
+    setAt({ first: Math.max(0, Math.floor(-top / height) - 10), count: Math.ceil(innerHeight / height) + 20, height });
+  };
+  useLayoutEffect(measure, [lines.length]);
+  useEffect(() => {
+    addEventListener("scroll", measure, { passive: true });
+    addEventListener("resize", measure);
+    return () => {
+      removeEventListener("scroll", measure);
+      removeEventListener("resize", measure);
+    };
+  }, []);
+  const first = Math.min(at.first, Math.max(0, lines.length - at.count));
+  return { body, shown: lines.slice(first, first + at.count), above: first * at.height, below: Math.max(0, lines.length - first - at.count) * at.height };
+}
+
+// Avoid colspan: narrow screens hide some columns, and a cell that spans them would take width from the key column.
+const Gap = ({ height }: { height: number }) =>
+  height > 0 ? (
+    <tr class="gap" aria-hidden="true">
+      <td>
+        <svg width="1" height={height} />
+      </td>
+    </tr>
+  ) : null;
+
+/** Progress links to the flag's running rollout, and is highlighted if the rollout needs an operator. */
+function Progress({ flag }: { flag: string }) {
+  const r = rollouts.value.get(currentEnv())?.find((x) => x.flag === flag);
+  return r ? (
+    <a class={r.needsHuman ? "badge wait" : "badge live"} href={screen({ rollout: r.id })}>
+      <Icon name={r.phase === "paused" ? "pause" : "rollout"} />
+      {r.phase === "paused" ? "paused" : "rollout"}
+    </a>
+  ) : null;
+}
+
+/** The number of characters at the end of a long key that are never cut, because similar keys usually differ there. */
+const keyTail = 10;
+
+function KeyLink({ flag }: { flag: string }) {
+  return flag.length <= 2 * keyTail ? (
+    <a href={screen({ flag })} title={flag}>{flag}</a>
+  ) : (
+    <a class="long-key" href={screen({ flag })} title={flag} aria-label={flag}>
+      <span>{flag.slice(0, -keyTail)}</span>
+      {flag.slice(-keyTail)}
+    </a>
+  );
+}
+
+function ServedCell({ flag, env, previous }: { flag: string; env: string; previous: string | undefined }) {
+  const state = flags.value.get(env)?.get(flag);
+  return (
+    <td class={env === currentEnv() ? "env here" : "env"}>
+      <span class="gets">
+        <span class="differs">
+          {differsBetween(flag, env, previous) && (
+            <>
+              <span aria-hidden="true" title={`Differs from ${previous}`}>≠</span>
+              <span class="hide">differs: </span>
+            </>
+          )}
+        </span>
+        {state ? <ServedLabel gets={summarizeIn(env, state)} /> : <span class="muted">{flags.value.has(env) ? "not defined" : "loading…"}</span>}
+        {env === currentEnv() && <Progress flag={flag} />}
+      </span>
+    </td>
+  );
+}
+
+function KillButton({ flag: key }: { flag: string }) {
+  const env = currentEnv();
+  const { flag, killed } = flags.value.get(env)?.get(key) ?? {};
+  if (killed) {
+    return <ActionButton verb="flag.unkill" env={env} of={flag} class="btn quiet" label={`Unkill ${key}`} onClick={() => unkill(env, key)}>Unkill</ActionButton>;
+  }
+  return !flag || flag.archived || flag.kind === "config" ? null : (
+    <ActionButton verb="flag.kill" env={env} class="btn quiet row-kill" label={`Kill ${key}`} onClick={() => kill(env, key, flag.off)}>Kill</ActionButton>
+  );
+}
+
+interface Props {
+  lines: Line[];
+  /** The keys of all rows, without repetitions. */
+  keys: string[];
+  columns: string[];
+  /** The sorted column, with a leading minus if it descends. */
+  sort: string;
+  selected: ReadonlySet<string>;
+  select: (keys: string[], on: boolean) => void;
+  /** Replaces the names of flags, by key. */
+  notes?: ReadonlyMap<string, string>;
+}
+
+const maxTags = 2;
+
+function FlagRow({ row: { key, state }, columns, selected, select, notes }: Props & { row: Row }) {
+  const { name, description, owner, tags = [] } = state.flag ?? {};
+  const note = notes?.get(key) ?? (name || description);
+  const author = state.updatedBy && actorName(state.updatedBy);
+  return (
+    <tr class="flag">
+      <th scope="row">
+        <div class="flag-name">
+          <label class="select-row">
+            <input type="checkbox" aria-label={`Select ${key}`} checked={selected.has(key)} onChange={(e) => select([key], e.currentTarget.checked)} />
+          </label>
+          <KeyLink flag={key} />
+          <span class="muted" title={note}>{note}</span>
+          {tags.length > 0 && (
+            <span class="row-tags" title={tags.join(", ")}>
+              {tags.slice(0, maxTags).map((tag) => <span key={tag} class="tag">{tag}</span>)}
+              {tags.length > maxTags && <span class="tag more">+{tags.length - maxTags}</span>}
+            </span>
+          )}
+        </div>
+      </th>
+      {columns.map((env, i) => <ServedCell key={env} flag={key} env={env} previous={columns[i - 1]} />)}
+      <td class="owner" title={owner}>{owner}</td>
+      <td class="last">
+        <div class="when">
+          <Ago at={state.updatedAt} />
+          <span title={author}>{author}</span>
+        </div>
+      </td>
+      <td class="num">
+        <KillButton flag={key} />
+      </td>
+    </tr>
+  );
+}
+
+/** SortHeader sorts by its column on a click, and reverses the order on the next. Times start with the newest. */
+function SortHeader({ column, sort, kind, label, children }: { column: string; sort: string; kind?: string; label: string; children?: ComponentChildren }) {
+  const first = column === "changed" ? `-${column}` : column;
+  const next = sort === column ? `-${column}` : sort === `-${column}` ? column : first;
+  return (
+    <th scope="col" class={kind} aria-sort={sort === column ? "ascending" : sort === `-${column}` ? "descending" : undefined}>
+      <div>
+        {children}
+        <button class="sort" type="button" title={`Sort by ${label}`} onClick={() => navigate(href({ sort: next === "key" ? undefined : next }), true)}>
+          {label}
+        </button>
+      </div>
+    </th>
+  );
+}
+
+export function FlagTable(props: Props) {
+  const { lines, keys, columns, sort, selected, select } = props;
+  const { body, shown, above, below } = useVisible(lines);
+  const count = selected.size === 0 ? 0 : keys.filter((key) => selected.has(key)).length;
+  return (
+    <div class={columns.length > 4 ? "scroll many-envs" : undefined}>
+      <table class="table flags">
+        <caption class="hide">Flags and what they serve in each environment</caption>
+        <colgroup>
+          <col class="c-key" />
+          {columns.map((env) => <col key={env} class={env === currentEnv() ? "c-here" : "c-env"} />)}
+          <col class="c-owner" />
+          <col class="c-when" />
+          <col class="c-act" />
+        </colgroup>
+        <thead>
+          <tr>
+            <SortHeader column="key" sort={sort} label="Flag">
+              <label class="select-row">
+                <input type="checkbox" aria-label={`Select all ${keys.length.toLocaleString("en")}`} checked={count === keys.length} indeterminate={count > 0 && count < keys.length} onChange={(e) => select(keys, e.currentTarget.checked)} />
+              </label>
+            </SortHeader>
+            {columns.map((env) => <SortHeader key={env} column={`env:${env}`} sort={sort} kind={env === currentEnv() ? "env here" : "env"} label={env} />)}
+            <SortHeader column="owner" sort={sort} kind="owner" label="Owner" />
+            <SortHeader column="changed" sort={sort} kind="last" label="Last change" />
+            <th scope="col">
+              <span class="hide">Kill</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody ref={body}>
+          <Gap height={above} />
+          {shown.map((line) =>
+            "row" in line ? (
+              <FlagRow key={line.id} {...props} row={line.row} />
+            ) : (
+              <tr class="group" key={line.id}>
+                <th scope="rowgroup">
+                  <b>{line.heading}</b> {line.count.toLocaleString("en")}
+                </th>
+              </tr>
+            ),
+          )}
+          <Gap height={below} />
+        </tbody>
+      </table>
+    </div>
+  );
+}

@@ -225,7 +225,7 @@ func (s notificationService) list(ctx context.Context, state *fsm.State, tenant 
 	if _, ok := state.TenantName(tenant); !ok {
 		return nil, &model.Error{Kind: model.KindNotFound, Op: "list", Target: model.Target{Tenant: tenant}.String(), Detail: "tenant not found; correct --tenant or X-Tenant-ID"}
 	}
-	out := &hoistv1.ListNotificationTargetsResponse{Position: s.position(state)}
+	out := &hoistv1.ListNotificationTargetsResponse{SecretsKeyMissing: s.keys() == nil, Position: s.position(state)}
 	if targets := state.NotificationTargets(tenant); len(targets) > 0 {
 		servers := s.serverKeys(ctx)
 		for _, t := range targets {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
 // hidden is part of every URL and secret in these tests. No output or file may contain it.
@@ -112,6 +114,12 @@ func TestNotification_ServerNeedsKeyAndAllowlist(t *testing.T) {
 	strict, _ := hoisttest.RunServer(t, "--insecure-no-auth", "--secrets-key-file", file(t, "key", strings.Repeat("ab", 32)))
 	mustFail(t, failure.ExitFailed, "notification_allowlist", create(strict, working)...)
 	require.Empty(t, got.String())
+	for address, missing := range map[string]bool{keyless: true, strict: false} {
+		client := hoistv1connect.NewNotificationServiceClient(http.DefaultClient, "http://"+strings.TrimPrefix(address, "http://"))
+		list, err := client.List(t.Context(), &hoistv1.ListNotificationTargetsRequest{})
+		require.NoError(t, err)
+		require.Equal(t, missing, list.GetSecretsKeyMissing())
+	}
 
 	mustFail(t, failure.ExitFailed, "expected 64 hex digits", "config", "check", "--secrets-key-file", file(t, "key", "short"))
 	mustFail(t, failure.ExitFailed, "notification_allowlist: invalid entry", "config", "check", "--notification-allowlist", "10.0.0.0/8,host:80")

@@ -794,11 +794,13 @@ func (x *ListNotificationTargetsRequest) GetRead() *ReadOptions {
 }
 
 type ListNotificationTargetsResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Targets       []*NotificationTarget  `protobuf:"bytes,1,rep,name=targets,proto3" json:"targets,omitempty"`
-	Position      *Position              `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Targets []*NotificationTarget  `protobuf:"bytes,1,rep,name=targets,proto3" json:"targets,omitempty"`
+	// The server that responds has no secrets_key_file, so it rejects new URLs and secrets.
+	SecretsKeyMissing bool      `protobuf:"varint,2,opt,name=secrets_key_missing,json=secretsKeyMissing,proto3" json:"secrets_key_missing,omitempty"`
+	Position          *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *ListNotificationTargetsResponse) Reset() {
@@ -836,6 +838,13 @@ func (x *ListNotificationTargetsResponse) GetTargets() []*NotificationTarget {
 		return x.Targets
 	}
 	return nil
+}
+
+func (x *ListNotificationTargetsResponse) GetSecretsKeyMissing() bool {
+	if x != nil {
+		return x.SecretsKeyMissing
+	}
+	return false
 }
 
 func (x *ListNotificationTargetsResponse) GetPosition() *Position {
@@ -1355,9 +1364,10 @@ const file_hoist_v1_notification_proto_rawDesc = "" +
 	"deliveries\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"K\n" +
 	"\x1eListNotificationTargetsRequest\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x89\x01\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xb9\x01\n" +
 	"\x1fListNotificationTargetsResponse\x126\n" +
 	"\atargets\x18\x01 \x03(\v2\x1c.hoist.v1.NotificationTargetR\atargets\x12.\n" +
+	"\x13secrets_key_missing\x18\x02 \x01(\bR\x11secretsKeyMissing\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"a\n" +
 	"\x1fDeleteNotificationTargetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +

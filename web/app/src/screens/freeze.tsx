@@ -5,11 +5,13 @@ import { api } from "../api";
 import type { FreezeJson } from "../api/hoist/v1/rollout_pb";
 import { ActionButton } from "../parts/act";
 import { Icon, actorName, When } from "../parts/basics";
+import { CheckField, formState, SelectField } from "../parts/choices";
 import { openDialog, toast } from "../parts/dialog";
-import { cluster, environment } from "../store";
+import { TextField } from "../parts/fields";
+import { cluster, environment, self } from "../store";
 
 /** Incremented by each freeze or unfreeze in this tab to force a reload, because neither changes the environment's revision. */
-const freezeChanges = signal(0);
+export const freezeChanges = signal(0);
 
 export function useFreezes(env: string): FreezeJson[] {
   const [freezes, setFreezes] = useState<FreezeJson[]>([]);
@@ -27,34 +29,55 @@ export function useFreezes(env: string): FreezeJson[] {
   return freezes;
 }
 
-export const freeze = (env: string) =>
+type Extent = Pick<FreezeJson, "of" | "flag">;
+
+/** freezeSubject names what a freeze covers. */
+export const freezeSubject = (env: string, { of, flag }: Extent): string => (of === "cluster" ? "all tenants" : of === "tenant" ? "all environments" : of === "flag" ? `${flag} in ${env}` : env);
+
+export function freeze(env: string): void {
+  const form = formState({ of: "", flag: "", length: "", planned: false });
+  const extents = ["", "tenant", ...(self.value?.token?.everywhere ? ["cluster"] : [])].map((of) => [of, freezeSubject(env, { of })] as const);
   openDialog({
     title: `Freeze ${env}?`,
     text: "Until the freeze ends, no rollout starts or advances and no schedule runs. Kill and Abort still work.",
     field: { label: "Reason", value: "Incident", required: true },
+    more: () => (
+      <details>
+        <summary>Duration and extent</summary>
+        <div class="stack freeze-options">
+          <TextField id="freeze-length" label="Duration, such as 2h" placeholder="Until it is unfrozen" value={form.value.length} change={(length) => form.set({ length })} />
+          <SelectField id="freeze-of" label="Covers" options={[...extents, ["flag", "one flag"]]} value={form.value.of} change={(of) => form.set({ of })} />
+          {form.value.of === "flag" && <TextField id="freeze-flag" label="Flag key" value={form.value.flag} change={(flag) => form.set({ flag })} />}
+          <CheckField id="freeze-planned" label="Planned window, not an incident" value={form.value.planned} change={(planned) => form.set({ planned })} />
+        </div>
+      </details>
+    ),
     action: "Freeze",
     icon: "pause",
     act: async (reason) => {
-      await api.write("RolloutService/Freeze", { environment: env, reason });
+      const { of, flag, length, planned } = form.value;
+      const extent = { of, flag: of === "flag" ? flag.trim() : "" };
+      await api.write("RolloutService/Freeze", { environment: env, reason, ...extent, for: length.trim(), kind: planned ? "window" : "" });
       freezeChanges.value++;
-      toast.value = { text: `${env} is frozen.` };
+      toast.value = { text: `Frozen: ${freezeSubject(env, extent)}` };
     },
   });
+}
 
-export const unfreeze = (env: string) =>
+export const unfreeze = (env: string, { of, flag }: Extent = {}) =>
   openDialog({
-    title: `Unfreeze ${env}?`,
+    title: `Unfreeze ${freezeSubject(env, { of, flag })}?`,
     text: "Rollouts continue from their current step.",
     action: "Unfreeze",
     act: async () => {
-      await api.write("RolloutService/Unfreeze", { environment: env });
+      const { freeze: remaining } = await api.write("RolloutService/Unfreeze", { environment: env, of, flag });
       freezeChanges.value++;
-      toast.value = { text: `${env} is unfrozen.` };
+      toast.value = remaining ? { text: `This freeze has ended, but another one still covers ${freezeSubject(env, remaining)}.`, harm: true } : { text: `Unfrozen: ${freezeSubject(env, { of, flag })}` };
     },
   });
 
-/** manualFreezes returns the freezes that an operator set on this whole environment. Unfreeze ends only those. */
-export const manualFreezes = (freezes: FreezeJson[]) => freezes.filter((f) => !f.of && !f.kind);
+/** manualFreezes returns the freezes that an operator set on this whole environment. By default, unfreeze ends only those. */
+export const manualFreezes = (freezes: FreezeJson[]) => freezes.filter((f) => !f.of && f.kind !== "budget");
 
 export function FreezeButton({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
   return manualFreezes(freezes).length > 0 ? (

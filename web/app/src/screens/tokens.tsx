@@ -1,33 +1,34 @@
-// The token list in Settings, and the dialog that creates a token.
-import { signal } from "@preact/signals";
-import { useEffect, useState } from "preact/hooks";
+// What members, keys and triggers share, because all of them are tokens: common fields, creation and revocation.
+import type { ComponentChildren } from "preact";
 import { api } from "../api";
 import type { CreateTokenRequestJson, TokenJson } from "../api/hoist/v1/token_pb";
 import { ActionButton } from "../parts/act";
-import { openDialog, errorText, toast } from "../parts/dialog";
-import { ListField, TextField } from "../parts/fields";
-import { missingRole } from "../permissions";
-import { environments, currentEnv, self } from "../store";
+import { CheckField, CheckList, TermsField } from "../parts/choices";
+import { CopyButton } from "../parts/copy";
+import { openDialog } from "../parts/dialog";
+import { TextField } from "../parts/fields";
+import { self } from "../store";
 import { numberIn } from "../values";
+import { environmentKeys, flagOwners, type Loaded, settingsChanged, useSettings } from "./settings-section";
 
-const kinds: Record<string, string> = { adm: "admin: manages flags", srv: "server: evaluates in backends", cli: "client: evaluates in browsers and apps", edg: "edge", brk: "break-glass" };
+export const useTokens = (): Loaded<TokenJson[]> => useSettings(async () => (await api.read("TokenService/List", {})).tokens ?? [], "tokens", "token.read");
 
-const roles = ["viewer", "editor", "approver", "operator", "admin"];
+export const tokenName = (token: TokenJson): string => token.name || token.id || "";
 
-interface TokenForm {
-  kind: string;
-  role: string;
-  environment: string;
-  owner: string;
-  email: string;
-  groups: string[];
-  origins: string[];
-  rate: string;
-  days: string;
+export const tokenEnvironments = (token: TokenJson): string => (token.everywhere ? "all tenants" : token.environments?.join(", ") || "all environments");
+
+export function Expiry({ token: { expires } }: { token: TokenJson }) {
+  return expires ? (
+    <time dateTime={expires} title={new Date(expires).toLocaleString()}>
+      {new Date(expires).toLocaleDateString([], { dateStyle: "medium" })}
+    </time>
+  ) : (
+    <span class="muted">never</span>
+  );
 }
 
 /** countIn returns the positive integer in a field, or 0 if the field is empty. */
-function countIn(field: string, text: string, max: number): number {
+export function countIn(field: string, text: string, max: number): number {
   const count = text.trim() ? numberIn(field, text) : undefined;
   if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count <= max)) {
     throw new Error(`${field}: enter a whole number from 1 to ${max}, or leave the field empty.`);
@@ -35,173 +36,100 @@ function countIn(field: string, text: string, max: number): number {
   return count ?? 0;
 }
 
-/** tokenRequest returns the request for the fields that the dialog shows for the chosen kind. */
-function tokenRequest(name: string, { kind, role, environment, owner, email, groups, origins, rate, days }: TokenForm): CreateTokenRequestJson {
-  const common = { kind, name, environments: environment ? [environment] : [], expiresInMs: String(countIn("Expiry", days, 36_500) * 86_400_000) };
-  if (kind !== "adm") {
-    return { ...common, origins: kind === "cli" ? origins : [], rate: countIn("Rate limit", rate, 2 ** 32 - 1) };
+export const expiryOf = (days: string): string => String(countIn("Expiry", days, 36_500) * 86_400_000);
+
+export const ExpiryField = ({ days, change }: { days: string; change: (days: string) => void }) => <TextField id="token-days" label="Expiry, in days" placeholder="Never" value={days} change={change} />;
+
+/** callerScope returns the caller's scope. A scoped admin can create only tokens within it, so forms start with it. */
+export const callerScope = (): string[] => self.value?.token?.scope ?? [];
+
+export function ScopeField({ id = "token-scope", label = "Scope", effect, scope, change }: { id?: string; label?: string; effect?: string; scope: string[]; change: (scope: string[]) => void }) {
+  const hint = effect && `${effect} Use terms such as owner:payments or key:checkout.*. Empty means all.`;
+  return <TermsField id={id} label={label} hint={hint} value={scope} change={change} suggestions={flagOwners().map((owner) => `owner:${owner}`)} />;
+}
+
+export interface Access {
+  role: string;
+  /** Undefined means all environments, including future ones. */
+  environments: string[] | undefined;
+}
+
+const roles = [
+  ["viewer", "Viewer", "Reads everything and changes nothing."],
+  ["editor", "Editor", "Also edits flags and segments, and runs rollouts and experiments."],
+  ["approver", "Approver", "Also approves the changes of other users."],
+  ["operator", "Operator", "Also kills flags, freezes environments and skips rollout steps."],
+  ["admin", "Admin", "Also manages environments, policies, members, keys and integrations."],
+] as const;
+
+export const roleName = (role: string | undefined): string => roles.find(([key]) => key === role)?.[1] ?? role ?? "";
+
+export function RoleField({ role, change }: { role: string; change: (role: string) => void }) {
+  return (
+    <fieldset class="field roles">
+      <legend class="label">Role</legend>
+      {roles.map(([key, name, allows]) => (
+        <CheckField key={key} id={`role-${key}`} group="role" label={name} hint={allows} value={role === key} change={() => change(key)} />
+      ))}
+    </fieldset>
+  );
+}
+
+export function EnvironmentsField({ chosen, change }: { chosen: Access["environments"]; change: (chosen: Access["environments"]) => void }) {
+  return (
+    <>
+      <CheckField id="token-everywhere" label="All environments, including future ones" value={!chosen} change={(all) => change(all ? undefined : [])} />
+      {chosen && <CheckList id="token-environments" label="Environments" options={environmentKeys()} value={chosen} change={change} />}
+    </>
+  );
+}
+
+/** environmentsOf returns the list for a request. There an empty list means all environments, so an empty choice is an error. */
+export function environmentsOf(chosen: Access["environments"]): string[] {
+  if (chosen?.length === 0) {
+    throw new Error("Environments: choose at least one, or all environments.");
   }
-  if (!owner.trim()) {
-    throw new Error("Owner: enter the user who will use this token."); // the server's default is the caller
-  }
-  return { ...common, role, owner: owner.trim(), email: email.trim(), groups };
+  return chosen ?? [];
 }
 
 /** newSeed returns the bytes that the server derives the secret from, so that a retried request returns the same secret. */
 const newSeed = (): string => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))));
 
-function createToken(then: () => void): void {
-  const form = signal<TokenForm>({ kind: "srv", role: "editor", environment: currentEnv(), owner: "", email: "", groups: [], origins: [], rate: "", days: "" });
-  const set = (changes: Partial<TokenForm>) => (form.value = { ...form.value, ...changes });
+export function Secret({ text, label }: { text: string; label: string }) {
+  return (
+    <div class="secret-row">
+      <code class="secret">{text}</code>
+      <CopyButton text={text} label={label} />
+    </div>
+  );
+}
+
+/** createToken creates a token, and shows its secret after the current dialog has closed. */
+export async function createToken(request: CreateTokenRequestJson, title: string, show: (secret: string) => ComponentChildren): Promise<void> {
+  const { secret = "" } = await api.write("TokenService/Create", { ...request, seed: newSeed() });
+  settingsChanged();
+  openDialog({ title, text: "Copy it now. It is not shown again.", wide: true, more: () => show(secret), action: "Done", cancel: false, act: () => Promise.resolve() });
+}
+
+function revoke(token: TokenJson, name: string): void {
+  const own = token.id === self.value?.token?.id ? "You are signed in with this token, and will be signed out. " : "";
   openDialog({
-    title: "New token",
-    text: "The secret is shown only once.",
-    field: { label: "Name, such as checkout-service", required: true },
-    more: () => {
-      const { kind, role, environment, owner, email, groups, origins, rate, days } = form.value;
-      const own = owner.trim() === self.value?.actor?.id;
-      return (
-        <>
-          <div class="field">
-            <label for="token-kind">Kind</label>
-            <select id="token-kind" value={kind} onChange={(e) => set({ kind: e.currentTarget.value, environment: environment || currentEnv() })}>
-              {["adm", "srv", "cli"].map((k) => (
-                <option key={k} value={k}>
-                  {kinds[k]}
-                </option>
-              ))}
-            </select>
-          </div>
-          {kind === "adm" && (
-            <>
-              <TextField
-                id="token-owner"
-                label="Owner"
-                required
-                value={owner}
-                hint={own ? "This token acts as you, so it cannot approve your change requests." : "The user name that the token acts as, in approvals and in the audit log."}
-                change={(text) => set({ owner: text })}
-              />
-              <TextField id="token-email" label="Email of the owner (optional)" value={email} change={(text) => set({ email: text })} />
-              <ListField id="token-groups" label="Approver groups, one per line (optional)" rows={2} items={groups} change={(items) => set({ groups: items })} />
-              <div class="field">
-                <label for="token-role">Role</label>
-                <select id="token-role" value={role} onChange={(e) => set({ role: e.currentTarget.value })}>
-                  {roles.map((r) => (
-                    <option key={r}>{r}</option>
-                  ))}
-                </select>
-              </div>
-            </>
-          )}
-          <div class="field">
-            <label for="token-env">Environment</label>
-            <select id="token-env" value={environment} onChange={(e) => set({ environment: e.currentTarget.value })}>
-              {kind === "adm" && <option value="">every environment</option>}
-              {environments.value.map((e) => (
-                <option key={e.key}>{e.key}</option>
-              ))}
-            </select>
-          </div>
-          {kind === "cli" && <ListField id="token-origins" label="Allowed origins, one per line (optional)" placeholder="https://app.example.com" rows={2} items={origins} change={(items) => set({ origins: items })} />}
-          {kind !== "adm" && <TextField id="token-rate" label="Rate limit, in evaluations per second and server (optional)" value={rate} change={(text) => set({ rate: text })} />}
-          <TextField id="token-days" label="Expiry, in days; empty means never" value={days} change={(text) => set({ days: text })} />
-        </>
-      );
-    },
-    action: "Create",
-    act: async (name) => {
-      const { secret } = await api.write("TokenService/Create", { ...tokenRequest(name, form.value), seed: newSeed() });
-      then();
-      showSecret(name, secret ?? "");
+    title: `Revoke ${name}?`,
+    text: `${own}Requests with this token are rejected within seconds. This cannot be undone.`,
+    field: { label: "Reason" },
+    action: "Revoke",
+    danger: true,
+    act: async (reason) => {
+      await api.write("TokenService/Revoke", { id: token.id, reason });
+      settingsChanged(`Revoked: ${name}`);
     },
   });
 }
 
-const showSecret = (name: string, secret: string) =>
-  openDialog({
-    title: `Token ${name}`,
-    text: <code class="secret">{secret}</code>,
-    action: "Copy",
-    act: () => navigator.clipboard.writeText(secret),
-  });
-
-export function Tokens() {
-  const [list, setList] = useState<TokenJson[]>([]);
-  const [error, setError] = useState("");
-  const role = missingRole("token.read");
-  const load = () =>
-    api
-      .read("TokenService/List", {})
-      .then(({ tokens }) => setList(tokens ?? []))
-      .catch((e: unknown) => setError(errorText(e)));
-  useEffect(() => void (role ?? load()), [role]);
-  const revoke = (t: TokenJson) =>
-    openDialog({
-      title: `Revoke ${t.name || t.id}?`,
-      text: "Requests with this token are rejected within seconds. This cannot be undone.",
-      field: { label: "Reason" },
-      action: "Revoke",
-      danger: true,
-      act: async (why) => {
-        await api.write("TokenService/Revoke", { id: t.id, reason: why });
-        await load();
-        toast.value = { text: `${t.name || t.id} is revoked.` };
-      },
-    });
+export function RevokeButton({ token, name = tokenName(token) }: { token: TokenJson; name?: string }) {
   return (
-    <section class="stack" aria-labelledby="tokens">
-      <div class="head">
-        <h2 id="tokens">Tokens</h2>
-        <div class="btns">
-          <ActionButton verb="token.create" onClick={() => createToken(() => void load())}>
-            New token
-          </ActionButton>
-        </div>
-      </div>
-      {role || error ? (
-        <p class="muted">{role ? `Listing tokens requires the ${role} role in all environments.` : error}</p>
-      ) : (
-        <div class="scroll" role="region" tabIndex={0} aria-label="Tokens">
-          <table class="table">
-            <thead>
-              <tr>
-                <th scope="col">Token</th>
-                <th scope="col">Owner</th>
-                <th scope="col">Role or kind</th>
-                <th scope="col" class="who">
-                  Environments
-                </th>
-                <th scope="col" class="who">
-                  Expires
-                </th>
-                <th scope="col">
-                  <span class="hide">Actions</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {list.map((t) => (
-                <tr key={t.id}>
-                  <th scope="row">{t.name || t.id}</th>
-                  <td>
-                    {t.owner}
-                    <span class="muted small what">{[t.email, ...(t.groups ?? [])].filter(Boolean).join(", ")}</span>
-                  </td>
-                  <td>{t.role ? t.role : (kinds[t.kind ?? ""] ?? t.kind)}</td>
-                  <td class="who">{t.environments?.join(", ") || "everywhere"}</td>
-                  <td class="who">{t.expires ? <time dateTime={t.expires}>{new Date(t.expires).toLocaleString([], { dateStyle: "medium", timeStyle: "short" })}</time> : <span class="muted">never</span>}</td>
-                  <td class="num">
-                    <ActionButton verb="token.revoke" class="btn quiet" label={`Revoke ${t.name || t.id}`} onClick={() => revoke(t)}>
-                      Revoke
-                    </ActionButton>
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
-      )}
-    </section>
+    <ActionButton verb="token.revoke" class="btn quiet" label={`Revoke ${name}`} onClick={() => revoke(token, name)}>
+      Revoke
+    </ActionButton>
   );
 }

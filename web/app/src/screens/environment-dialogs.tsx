@@ -1,0 +1,199 @@
+// The dialogs that create, clone, reorder and delete environments.
+import { navigate, screen } from "../address";
+import { api } from "../api";
+import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
+import { requiresChangeRequest } from "../approval";
+import { sameValue } from "../field-save";
+import { CheckField, formState } from "../parts/choices";
+import { errorText, openDialog, toast } from "../parts/dialog";
+import { TextField } from "../parts/fields";
+import { policyLabels, policyValue } from "../policy";
+import { flags, poll } from "../store";
+import { readEnvironment, readEnvironments } from "./policy-form";
+import { countOf, environmentKeys, settingsChanged } from "./settings-section";
+
+const NameField = ({ name, change }: { name: string; change: (name: string) => void }) => <TextField id="environment-name" label="Display name (optional)" value={name} change={change} />;
+
+export function createEnvironment(): void {
+  const form = formState({ name: "" });
+  openDialog({
+    title: "New environment",
+    text: "The environment starts without flags, and comes last in the promotion order. Its key cannot be changed.",
+    field: { label: "Key, such as staging", required: true },
+    more: () => <NameField name={form.value.name} change={(name) => form.set({ name })} />,
+    action: "Create",
+    act: async (key) => {
+      await api.write("EnvironmentService/Create", { key, name: form.value.name.trim() });
+      await poll();
+      settingsChanged(`Created: ${key}`);
+    },
+  });
+}
+
+/**
+ * copyContent copies flags, segments and templates into an empty environment, and returns a sentence on the result. Kills are not part of a
+ * manifest, so it repeats them.
+ */
+async function copyContent(source: string, target: string): Promise<string> {
+  const { manifest: { flags: definitions = [], segments = [], templates = [] } = {} } = await api.read("ManifestService/Export", { environment: source });
+  if (definitions.length + segments.length + templates.length === 0) {
+    return `Created: ${target}`;
+  }
+  const request = { environment: target, manifest: { flags: definitions, segments, templates } };
+  const killed = [...(flags.value.get(source) ?? [])].filter(([, state]) => state.killed).map(([key]) => key);
+  try {
+    await api.write("ManifestService/Apply", request);
+  } catch (e) {
+    if (!requiresChangeRequest(e)) {
+      throw e;
+    }
+    await api.write("ManifestService/Apply", { ...request, write: { changeTitle: `Clone ${source}` } });
+    return `${target} is protected, so a change request with the copy was opened.${killed.length > 0 ? ` It does not include the kills of ${killed.join(", ")}.` : ""}`;
+  }
+  for (const key of killed) {
+    await api.write("FlagService/Kill", { environment: target, key, reason: `Killed in ${source}` });
+  }
+  return `Cloned ${source} to ${target}: ${countOf(definitions.length, "flag")} and ${countOf(segments.length, "segment")}.`;
+}
+
+async function copyPolicy(source: string, target: string): Promise<void> {
+  const { policy = {} } = await readEnvironment(source);
+  const fields = [...new Set([...Object.keys(policy), "protected", "requiredApprovals"])]; // a response omits false and 0, which are not always the defaults
+  await api.write("EnvironmentService/SetPolicy", { environment: target, policy, fields });
+}
+
+export function cloneEnvironment(source: string): void {
+  const form = formState({ name: "", withPolicy: false });
+  // Cloning takes several writes. After a failure, the next attempt continues with the step that failed.
+  const done = new Map<string, { copied?: string }>();
+  openDialog({
+    title: `Clone ${source}`,
+    text: "The new environment gets the same flags, segments and rollout templates. Killed flags stay killed. Rollouts, schedules, experiments, metrics, the error budget and keys are not copied.",
+    field: { label: "Key of the new environment", required: true },
+    more: () => (
+      <>
+        <NameField name={form.value.name} change={(name) => form.set({ name })} />
+        <CheckField id="clone-policy" label="Copy the policy too" value={form.value.withPolicy} change={(withPolicy) => form.set({ withPolicy })} />
+      </>
+    ),
+    action: "Clone",
+    act: async (key) => {
+      const progress = done.get(key) ?? {};
+      if (!done.has(key)) {
+        await api.write("EnvironmentService/Create", { key, name: form.value.name.trim() });
+        done.set(key, progress);
+      }
+      try {
+        progress.copied ??= await copyContent(source, key);
+        if (form.value.withPolicy) {
+          await copyPolicy(source, key);
+        }
+      } catch (e) {
+        throw new Error(`${key} was created, but the copy is incomplete. Choose Clone to continue. ${errorText(e)}`, { cause: e });
+      }
+      await poll();
+      navigate(screen({ at: "settings", environment: key }));
+      settingsChanged(progress.copied);
+    },
+  });
+}
+
+/** defaultsChanged describes the policy fields that have changed because their defaults depend on the order. */
+function defaultsChanged(before: EnvironmentJson[], after: EnvironmentJson[]): string[] {
+  return after.flatMap(({ key, policy = {} }) => {
+    const earlier = before.find((e) => e.key === key)?.policy ?? {};
+    const fields = (["requiredApprovals", "allowFrom"] as const).filter((field) => !sameValue(earlier[field], policy[field]));
+    return fields.length > 0 ? [`${key}: ${fields.map((field) => `${policyLabels[field].toLowerCase()} now ${policyValue(field, policy)}`).join(", ")}`] : [];
+  });
+}
+
+function OrderList({ order, change }: { order: string[]; change: (order: string[]) => void }) {
+  const moveButton = (key: string, to: number, direction: "up" | "down") => {
+    const blocked = to < 0 || to >= order.length;
+    const move = (button: HTMLElement) => {
+      const others = order.filter((other) => other !== key);
+      change([...others.slice(0, to), key, ...others.slice(to)]);
+      requestAnimationFrame(() => button.focus()); // an element loses the focus when it is moved
+    };
+    return (
+      <button type="button" class="btn quiet" aria-label={`Move ${key} ${direction}`} aria-disabled={blocked} onClick={(e) => blocked || move(e.currentTarget)}>
+        {direction === "up" ? "Up" : "Down"}
+      </button>
+    );
+  };
+  return (
+    <ol class="order-list">
+      {order.map((key, i) => (
+        <li key={key}>
+          <span class="muted">{i + 1}</span>
+          <b>{key}</b>
+          {moveButton(key, i - 1, "up")}
+          {moveButton(key, i + 1, "down")}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+export function orderEnvironments(): void {
+  const initial = environmentKeys();
+  const form = formState({ opened: initial, order: initial });
+  openDialog({
+    title: "Promotion order",
+    text: "Unless its policy names other sources, an environment accepts promotions from the preceding one.",
+    more: () => {
+      const { opened, order } = form.value;
+      return (
+        <>
+          <OrderList order={order} change={(next) => form.set({ order: next })} />
+          {order[0] !== opened[0] && <p class="note harm">As the first environment, {order[0]} requires no approvals unless its policy sets a number.</p>}
+        </>
+      );
+    },
+    action: "Save",
+    act: async () => {
+      const before = await readEnvironments();
+      const current = before.map((e) => e.key ?? "");
+      if (!sameValue(current, form.value.opened)) {
+        form.set({ opened: current, order: current });
+        throw new Error("Not saved: another user changed the environments. The list now shows their current order.");
+      }
+      const { environments: after = [] } = await api.write("EnvironmentService/Order", { environments: form.value.order });
+      await poll();
+      settingsChanged(["Saved the order.", ...defaultsChanged(before, after)].join("\n"));
+    },
+  });
+}
+
+/** blockerText replaces the CLI commands in the server's reasons with the corresponding settings. */
+const blockerText = (e: unknown): string =>
+  errorText(e)
+    .replace(/run hoist env policy \S+ --protected=false first/, "turn off Protected in its policy first")
+    .replace("name another source with hoist env policy --allow-from", "choose other promotion sources in their policies");
+
+/** deleteEnvironment first makes a dry run, so that the user need not confirm a deletion that the server would reject. */
+export async function deleteEnvironment({ key = "", flags: flagCount, segments }: EnvironmentJson): Promise<void> {
+  try {
+    await api.write("EnvironmentService/Delete", { key, write: { dryRun: true } });
+  } catch (e) {
+    toast.value = { text: blockerText(e), harm: true };
+    return;
+  }
+  openDialog({
+    title: `Delete ${key}?`,
+    text: `This deletes ${countOf(flagCount, "flag")} and ${countOf(segments, "segment")} with their history. Only the audit log remains. This cannot be undone.`,
+    confirm: key,
+    action: "Delete",
+    danger: true,
+    act: async () => {
+      await api.write("EnvironmentService/Delete", { key });
+      const next = new URLSearchParams(screen({ at: "settings" }));
+      if (next.get("env") === key) {
+        next.delete("env");
+      }
+      navigate(`?${next}`, true);
+      await poll();
+      settingsChanged(`Deleted: ${key}`);
+    },
+  });
+}

@@ -46,17 +46,17 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
   await t.test("protecting an environment turns it on, and turning it off shows the gap", async () => {
     const [dialog, row, gap] = [page.getByRole("dialog"), page.getByRole("row", { name: /^dev/ }), "Protection does not cover rollouts"];
     const rollouts = dialog.getByLabel("Starting a rollout");
-    await button(page, "Edit the approval policy of dev").click();
+    await button(page, "Edit the policy of dev").click();
     await typeInto(dialog.getByLabel("Required approvals"), "1");
     await dialog.getByLabel("Protected").check();
-    assert.equal(await rollouts.isChecked(), true);
-    await rollouts.uncheck();
+    assert.equal(await rollouts.inputValue(), "approval");
+    await rollouts.selectOption("direct");
     await dialog.getByText(gap).waitFor();
     await button(dialog, "Save").click();
     await row.getByText(gap).waitFor();
     assert.equal((await policy()).rollouts, "direct");
-    await button(page, "Edit the approval policy of dev").click();
-    await rollouts.check();
+    await button(page, "Edit the policy of dev").click();
+    await rollouts.selectOption("approval");
     await button(dialog, "Save").click();
     await row.getByText("Rollouts and experiments need approval").waitFor();
     assert.equal((await policy()).rollouts, "approval");

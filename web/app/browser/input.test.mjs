@@ -71,9 +71,13 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["audit time-field", "at=audit", [], 4],
     ["incident-user", "at=incident&user=", [], 2, "main form"],
     ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
-    ["settings", "at=settings", ["Edit the approval policy of dev"], 1],
-    ["tokens", "at=settings", ["New token", choose("Kind", "adm")], 5],
-    ["tokens", "at=settings", ["New token", choose("Kind", "cli")], 4],
+    ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6],
+    ["environment-dialogs", "at=settings", ["New environment"], 2],
+    ["freeze", "at=settings", ["Freeze dev", () => page.getByText("Duration and extent").click(), choose("Covers", "flag")], 3],
+    ["budget", "at=settings&environment=dev", ["Set budget"], 6],
+    ["members tokens", "at=settings&section=members", ["Add member"], 5],
+    ["keys", "at=settings&section=keys", ["New SDK key"], 4],
+    ["integration-form", "at=settings&section=integrations", ["Add integration"], 6],
   ];
   const textFields = ":is(textarea, input:not([type=checkbox], [type=radio])):visible";
   // The default text has a space that trimming would drop, and a dot that number formatting would drop, at the halfway refresh.
@@ -324,39 +328,4 @@ test("rollout form: typed guards are part of the plan, and unreadable input bloc
   const { rollout } = await hoist.call("RolloutService/Get", { environment: "dev", id: new URL(page.url()).searchParams.get("rollout") });
   assert.deepEqual(rollout.plan.analysis.background.metrics.map((m) => [m.name, m.failureCondition]), [["errors", "result[0] > 0.2"], ["errors-2", "result[0] > 0.01"]]);
   assert.equal(rollout.plan.steps[0].setWeight, 0.5);
-});
-
-test("token dialog: a token for a colleague acts as that colleague", async (t) => {
-  const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: { ...boolean, key: "approved" }, write: { changeTitle: "New flag" } });
-  const page = await open(t, "at=settings");
-  const create = async (kind, fields) => {
-    for (const [label, text] of Object.entries(fields)) {
-      await typeInto(page.getByRole("dialog").getByLabel(label), text);
-    }
-    await button(page, "Create").click();
-    const secret = await page.locator(".secret").innerText();
-    await button(page, "Cancel").click();
-    return { secret, ...(await hoist.call("TokenService/List", {})).tokens.find((token) => token.kind === kind && token.name === "t") };
-  };
-  await button(page, "New token").click();
-  await page.getByLabel("Kind").selectOption("adm");
-  await page.getByLabel("Role").selectOption("approver");
-  await page.getByRole("dialog").getByLabel("Environment").selectOption("every environment");
-  await typeInto(page.getByLabel("Name, such as"), "t");
-  await typeInto(page.getByLabel(/^Owner/), " ");
-  await button(page, "Create").click();
-  await page.getByRole("alert").getByText("Owner: enter the user").waitFor();
-  await typeInto(page.getByLabel(/^Owner/), "bob");
-  const token = await create("adm", { "Email of the owner": "b@x.example", "Approver groups": "sre\nqa", Expiry: "30" });
-  assert.deepEqual([token.owner, token.email, token.groups.sort()], ["bob", "b@x.example", ["qa", "sre"]]);
-  assert.equal(Math.round((Date.parse(token.expires) - Date.parse(token.createdAt)) / 86_400_000), 30);
-  await page.getByRole("columnheader", { name: "Owner" }).waitFor();
-  await page.getByRole("cell", { name: /^bob/ }).waitFor();
-  const { change } = await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve" }, token.secret);
-  assert.equal(change.approvals[0].by.id, "bob");
-
-  await button(page, "New token").click();
-  await page.getByLabel("Kind").selectOption("cli");
-  const client = await create("cli", { "Name, such as": "t", "Allowed origins": "https://a.example", "Rate limit": "200" });
-  assert.deepEqual([client.origins, client.rate, client.expires], [["https://a.example"], 200, undefined]);
 });

@@ -362,16 +362,6 @@ test("Now: kill and freeze on a phone", async (t) => {
   await page.getByRole("button", { name: "Freeze dev", exact: true }).waitFor();
 });
 
-test("tokens: shows the secret of a new token", async (t) => {
-  const { page } = await open(t, "?env=dev&at=settings");
-  await page.getByRole("button", { name: "New token" }).click();
-  await typeInto(page.getByLabel("Name, such as"), "my-service");
-  await page.getByRole("button", { name: "Create" }).click();
-  assert.match(await page.locator(".secret").innerText(), /^hst_srv_/);
-  await page.getByRole("button", { name: "Cancel" }).click();
-  await page.getByRole("button", { name: "Revoke my-service" }).waitFor();
-});
-
 test("permissions: a viewer sees disabled buttons with the required role", async (t) => {
   const { secret } = await call("TokenService/Create", { kind: "adm", role: "viewer", owner: "vera", name: "vera" });
   const { page } = await open(t, "?env=dev&flag=checkout", { token: secret });
@@ -385,8 +375,9 @@ test("permissions: a viewer sees disabled buttons with the required role", async
   assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), "the names of the roles make the page wider than a phone");
   await page.setViewportSize({ width: 1440, height: 900 });
   await page.getByRole("link", { name: "Settings" }).click();
-  await page.getByText("Listing tokens requires the admin role").waitFor();
   await page.getByRole("button", { name: "New environment needs admin" }).waitFor();
+  await page.getByRole("link", { name: "Members" }).click();
+  await page.getByText("Listing members requires the admin role").waitFor();
 });
 
 test("permissions: the UI's role table matches the server's", async () => {
@@ -424,7 +415,8 @@ test("audit log: shows sign-ins and tokens, with markup as text", async (t) => {
   await page.getByRole("cell", { name: "Signed in" }).first().waitFor();
   await page.getByRole("cell", { name: "Token created" }).first().waitFor();
   await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Settings" }).click();
-  await page.getByRole("button", { name: `Revoke ${markup}` }).waitFor();
+  await page.getByRole("link", { name: "Members" }).click();
+  await page.getByRole("button", { name: `Offboard ${markup}` }).waitFor();
   assert.equal(await page.locator("img").count(), 0);
 });
 

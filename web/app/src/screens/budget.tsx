@@ -34,7 +34,7 @@ function budgetDocument({ objective, source, address, ...rest }: BudgetForm): st
 }
 
 function SourceField({ source, change }: { source: string; change: (source: string) => void }) {
-  const { known = [], error } = useSettings(async () => (await api.read("RolloutService/ListMetricSources", {})).names ?? [], "sources");
+  const { data: known = [], error } = useSettings(async () => (await api.read("RolloutService/ListMetricSources", {})).names ?? [], "sources");
   const options = [...new Set(["", ...known, source])].map((name) => [name, name || "Another Prometheus server"] as const);
   return <SelectField id="budget-source" label={labels.source} options={options} hint={error && `Could not load the metric sources: ${error}`} value={source} change={change} />;
 }

@@ -4,13 +4,14 @@ import { api } from "../api";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
 import { requiresChangeRequest } from "../approval";
 import { sameValue } from "../field-save";
+import { counted } from "../format";
 import { CheckField, formState } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { policyLabels, policyValue } from "../policy";
-import { flags, poll } from "../store";
+import { poll } from "../store";
 import { readEnvironment, readEnvironments } from "./policy-form";
-import { countOf, environmentKeys, settingsChanged } from "./settings-section";
+import { environmentKeys, settingsChanged } from "./settings-section";
 
 const NameField = ({ name, change }: { name: string; change: (name: string) => void }) => <TextField id="environment-name" label="Display name (optional)" value={name} change={change} />;
 
@@ -30,6 +31,17 @@ export function createEnvironment(): void {
   });
 }
 
+async function killedFlags(environment: string): Promise<string[]> {
+  const keys: string[] = [];
+  let pageToken: string | undefined;
+  do {
+    const page = await api.read("FlagService/List", { environment, killed: true, includeArchived: true, pageSize: 1000, pageToken });
+    keys.push(...(page.flags ?? []).map((state) => state.flag?.key ?? ""));
+    pageToken = page.nextPageToken;
+  } while (pageToken);
+  return keys;
+}
+
 /**
  * copyContent copies flags, segments and templates into an empty environment, and returns a sentence on the result. Kills are not part of a
  * manifest, so it repeats them.
@@ -40,7 +52,7 @@ async function copyContent(source: string, target: string): Promise<string> {
     return `Created: ${target}`;
   }
   const request = { environment: target, manifest: { flags: definitions, segments, templates } };
-  const killed = [...(flags.value.get(source) ?? [])].filter(([, state]) => state.killed).map(([key]) => key);
+  const killed = await killedFlags(source);
   try {
     await api.write("ManifestService/Apply", request);
   } catch (e) {
@@ -53,7 +65,7 @@ async function copyContent(source: string, target: string): Promise<string> {
   for (const key of killed) {
     await api.write("FlagService/Kill", { environment: target, key, reason: `Killed in ${source}` });
   }
-  return `Cloned ${source} to ${target}: ${countOf(definitions.length, "flag")} and ${countOf(segments.length, "segment")}.`;
+  return `Cloned ${source} to ${target}: ${counted(definitions.length, "flag")} and ${counted(segments.length, "segment")}.`;
 }
 
 async function copyPolicy(source: string, target: string): Promise<void> {
@@ -172,7 +184,7 @@ const blockerText = (e: unknown): string =>
     .replace("name another source with hoist env policy --allow-from", "choose other promotion sources in their policies");
 
 /** deleteEnvironment first makes a dry run, so that the user need not confirm a deletion that the server would reject. */
-export async function deleteEnvironment({ key = "", flags: flagCount, segments }: EnvironmentJson): Promise<void> {
+export async function deleteEnvironment({ key = "", flags = 0, segments = 0 }: EnvironmentJson): Promise<void> {
   try {
     await api.write("EnvironmentService/Delete", { key, write: { dryRun: true } });
   } catch (e) {
@@ -181,7 +193,7 @@ export async function deleteEnvironment({ key = "", flags: flagCount, segments }
   }
   openDialog({
     title: `Delete ${key}?`,
-    text: `This deletes ${countOf(flagCount, "flag")} and ${countOf(segments, "segment")} with their history. Only the audit log remains. This cannot be undone.`,
+    text: `This deletes ${counted(flags, "flag")} and ${counted(segments, "segment")} with their history. Only the audit log remains. This cannot be undone.`,
     confirm: key,
     action: "Delete",
     danger: true,

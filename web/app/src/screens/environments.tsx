@@ -4,6 +4,7 @@ import { api } from "../api";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
 import type { FreezeJson, GetBudgetResponseJson } from "../api/hoist/v1/rollout_pb";
 import { rolloutsNeedApproval } from "../approval";
+import { counted } from "../format";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, When } from "../parts/basics";
 import { type Policy, policyLabels, policyValue } from "../policy";
@@ -12,13 +13,13 @@ import { Budget, BudgetBadge } from "./budget";
 import { cloneEnvironment, createEnvironment, deleteEnvironment, orderEnvironments } from "./environment-dialogs";
 import { freeze, freezeChanges, freezeSubject, manualFreezes, unfreeze } from "./freeze";
 import { editPolicy, policyGaps, resetPolicy } from "./policy-form";
-import { countOf, Detail, environmentKeys, LoadState, Section, SettingsTable, useSettings } from "./settings-section";
+import { Detail, environmentKeys, SettingsState, Section, SettingsTable, useSettings } from "./settings-section";
 
 const readStatus = (environment: string) => api.read("RolloutService/GetBudget", { environment });
 
 function PolicySummary({ policy = {} }: { policy: Policy | undefined }) {
   const { requiredApprovals, approvers } = policy;
-  const approvals = requiredApprovals && `${countOf(requiredApprovals, "approval")}${approvers?.length ? ` from ${approvers.join(", ")}` : ""}${policy.protected ? "" : " for promotions"}.`;
+  const approvals = requiredApprovals && `${counted(requiredApprovals, "approval")}${approvers?.length ? ` from ${approvers.join(", ")}` : ""}${policy.protected ? "" : " for promotions"}.`;
   return (
     <>
       {policy.protected ? <b>Protected. </b> : "Edits apply immediately. "}
@@ -41,7 +42,7 @@ function EnvironmentStatus({ env, status }: { env: string; status: GetBudgetResp
       ) : (
         <a class="badge wait" href={screen({ at: "settings", environment: env })} title={whole?.reason}>
           <Icon name="pause" />
-          {whole ? "Frozen" : `${countOf(freezes.length, "flag")} frozen`}
+          {whole ? "Frozen" : `${counted(freezes.length, "flag")} frozen`}
         </a>
       )}
       {budget && <BudgetBadge budget={budget} />}
@@ -68,7 +69,7 @@ function RowActions({ environment, freezes = [] }: { environment: EnvironmentJso
 function EnvironmentList() {
   const keys = environmentKeys();
   const statuses = useSettings(async () => new Map(await Promise.all(keys.map(async (key) => [key, await readStatus(key)] as const))), `${keys.join()} ${freezeChanges.value}`);
-  const statusOf = ({ key = "" }: EnvironmentJson) => statuses.known?.get(key);
+  const statusOf = ({ key = "" }: EnvironmentJson) => statuses.data?.get(key);
   const actions = (
     <>
       {keys.length > 1 && (
@@ -83,7 +84,7 @@ function EnvironmentList() {
   );
   return (
     <Section title="Environments" about="Listed in promotion order. Open an environment to set its error budget, or to clone or delete it." actions={actions}>
-      {statuses.error && <LoadState of={statuses} noun="freezes and error budgets" />}
+      {statuses.error && <SettingsState of={statuses} noun="freezes and error budgets" />}
       <SettingsTable
         label="Environments"
         rows={environments.value}
@@ -95,13 +96,13 @@ function EnvironmentList() {
             cell: (e) => (
               <>
                 <a href={screen({ at: "settings", environment: e.key })}>{e.key}</a>
-                <Detail>{[e.name !== e.key && e.name, countOf(e.flags, "flag")].filter(Boolean).join(", ")}</Detail>
+                <Detail>{[e.name !== e.key && e.name, counted(e.flags ?? 0, "flag")].filter(Boolean).join(", ")}</Detail>
               </>
             ),
           },
           { title: "Policy", cell: (e) => <PolicySummary policy={e.policy} /> },
           { title: policyLabels.allowFrom, cell: (e) => e.policy?.allowFrom?.join(", ") || <span class="muted">none</span> },
-          { title: "Status", cell: (e) => (statuses.known || statuses.error) && <EnvironmentStatus env={e.key ?? ""} status={statusOf(e)} /> },
+          { title: "Status", cell: (e) => (statuses.data || statuses.error) && <EnvironmentStatus env={e.key ?? ""} status={statusOf(e)} /> },
         ]}
         actions={(e) => <RowActions environment={e} freezes={statusOf(e)?.freezes} />}
       />
@@ -143,7 +144,7 @@ function Freezes({ env, freezes }: { env: string; freezes: FreezeJson[] }) {
 }
 
 function Environment({ environment }: { environment: EnvironmentJson }) {
-  const { key = "", name, flags, segments, policy = {} } = environment;
+  const { key = "", name, flags = 0, segments = 0, policy = {} } = environment;
   const status = useSettings(() => readStatus(key), `${key} ${freezeChanges.value}`);
   const environmentActions = (
     <>
@@ -167,15 +168,15 @@ function Environment({ environment }: { environment: EnvironmentJson }) {
   );
   return (
     <div class="stack environment-settings">
-      <Section title={key} about={[name !== key && name, countOf(flags, "flag"), countOf(segments, "segment")].filter(Boolean).join(", ")} actions={environmentActions} />
+      <Section title={key} about={[name !== key && name, counted(flags, "flag"), counted(segments, "segment")].filter(Boolean).join(", ")} actions={environmentActions} />
       <Section title="Policy" about={policyGaps(policy).join(" ")} actions={policyActions}>
         <dl class="pairs settings-pairs">
           {(Object.keys(policyLabels) as (keyof Policy)[]).flatMap((field) => [<dt key={field}>{policyLabels[field]}</dt>, <dd key={`${field} value`}>{policyValue(field, policy)}</dd>])}
         </dl>
       </Section>
-      <LoadState of={status} noun="freezes and error budget" />
-      {status.known && <Freezes env={key} freezes={status.known.freezes ?? []} />}
-      {status.known && <Budget env={key} budget={status.known.budget} />}
+      <SettingsState of={status} noun="freezes and error budget" />
+      {status.data && <Freezes env={key} freezes={status.data.freezes ?? []} />}
+      {status.data && <Budget env={key} budget={status.data.budget} />}
     </div>
   );
 }

@@ -46,7 +46,7 @@ function SecretField({ secret, stored, change }: { secret: string; stored: boole
         <button type="button" class="btn" onClick={() => change(newSecret())}>
           Generate
         </button>
-        {secret && <CopyButton text={secret} label="signing secret" />}
+        {secret && <CopyButton text={secret} label="the signing secret" />}
       </div>
     </div>
   );

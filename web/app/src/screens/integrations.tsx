@@ -3,12 +3,13 @@ import { useState } from "preact/hooks";
 import { navigate, query, screen } from "../address";
 import { api } from "../api";
 import type { NotificationDeliveryJson, NotificationSettingsJson, NotificationTargetJson } from "../api/hoist/v1/notification_pb";
+import { counted } from "../format";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, type IconName, When } from "../parts/basics";
 import { CodeBlock } from "../parts/copy";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { editIntegration, formats } from "./integration-form";
-import { countOf, Detail, LoadState, Section, settingsChanged, SettingsTable, useSettings } from "./settings-section";
+import { Detail, SettingsState, Section, settingsChanged, SettingsTable, useSettings } from "./settings-section";
 
 const addressOf = (integration?: string) => screen({ at: "settings", section: "integrations", integration });
 
@@ -75,7 +76,7 @@ function TestButton({ target: { key }, quiet }: { target: NotificationTargetJson
 function deleteIntegration({ key, status }: NotificationTargetJson): void {
   openDialog({
     title: `Delete ${key}?`,
-    text: `It receives no further notifications${status?.queued ? `, and loses ${countOf(status.queued, "queued notification")}` : ""}. Its URL and secret cannot be recovered.`,
+    text: `It receives no further notifications${status?.queued ? `, and loses ${counted(Number(status.queued), "queued notification")}` : ""}. Its URL and secret cannot be recovered.`,
     action: "Delete",
     danger: true,
     act: async () => {
@@ -88,7 +89,7 @@ function deleteIntegration({ key, status }: NotificationTargetJson): void {
 
 function Integration({ name }: { name: string }) {
   const loaded = useSettings(() => api.read("NotificationService/Get", { key: name }), name, "notification.read");
-  const { target, deliveries = [] } = loaded.known ?? {};
+  const { target, deliveries = [] } = loaded.data ?? {};
   const { state, error, delivered, queued, dropped, droppedReason } = target?.status ?? {};
   const actions = target && (
     <>
@@ -104,7 +105,7 @@ function Integration({ name }: { name: string }) {
   return (
     <>
       <Section title={name} about={target?.settings?.description} actions={actions}>
-        <LoadState of={loaded} noun={loaded.role ? "integrations" : "integration"} />
+        <SettingsState of={loaded} noun={loaded.role ? "integrations" : "integration"} />
         {target && (
           <dl class="pairs settings-pairs">
             <dt>Status</dt>
@@ -155,14 +156,14 @@ const MissingKey = () => (
     <p>
       hoist encrypts webhook URLs, and this server has no key for that. An operator must create one key, copy it to every server, and start each server with <code>--secrets-key-file secrets.key</code>.
     </p>
-    <CodeBlock text="openssl rand -hex 32 > secrets.key" label="command" />
+    <CodeBlock text="openssl rand -hex 32 > secrets.key" label="the command" />
   </div>
 );
 
 function IntegrationList() {
   const loaded = useSettings(() => api.read("NotificationService/List", {}), "integrations", "notification.read");
-  const keyless = loaded.known?.secretsKeyMissing;
-  const targets = loaded.known && (loaded.known.targets ?? (keyless ? undefined : []));
+  const keyless = loaded.data?.secretsKeyMissing;
+  const targets = loaded.data && (loaded.data.targets ?? (keyless ? undefined : []));
   return (
     <Section
       title="Integrations"
@@ -173,7 +174,7 @@ function IntegrationList() {
         </ActionButton>
       }
     >
-      <LoadState of={loaded} noun="integrations" />
+      <SettingsState of={loaded} noun="integrations" />
       {keyless && <MissingKey />}
       <SettingsTable
         label="Integrations"

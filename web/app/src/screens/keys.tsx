@@ -6,7 +6,7 @@ import { CheckField, formState, SelectField, TermsField } from "../parts/choices
 import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { currentEnv, self } from "../store";
-import { type Column, Detail, environmentKeys, LoadState, Section, SettingsTable } from "./settings-section";
+import { type Column, Detail, environmentKeys, SettingsState, Section, SettingsTable } from "./settings-section";
 import { type Access, callerScope, countIn, createToken, EnvironmentsField, environmentsOf, Expiry, ExpiryField, expiryOf, RevokeButton, RoleField, roleName, ScopeField, Secret, tokenEnvironments, tokenName, useTokens } from "./tokens";
 
 const sdkKinds = new Map([
@@ -55,7 +55,7 @@ export function createSdkKey(initialKind = "srv", env = currentEnv()): void {
     act: async (name) => {
       const { kind, environment, scope, origins, rate, days } = form.value;
       const request = { kind, name, environments: [environment], scope, origins: kind === "cli" ? origins : [], rate: countIn("Rate limit", rate, 2 ** 32 - 1), expiresInMs: expiryOf(days) };
-      await createToken(request, `SDK key ${name}`, (secret) => <Secret text={secret} label="SDK key" />);
+      await createToken(request, `SDK key ${name}`, (secret) => <Secret text={secret} label="the SDK key" />);
     },
   });
 }
@@ -97,7 +97,7 @@ function createServiceToken(): void {
       }
       const permissions = kind === "adm" ? { role, groups, actAs, everywhere, scope: everywhere ? [] : scope } : {};
       const request = { kind, name, owner: owner.trim() || name, environments: clusterWide() ? [] : environmentsOf(environments), expiresInMs: expiryOf(days), ...permissions };
-      await createToken(request, `Service token ${name}`, (secret) => <Secret text={secret} label="token" />);
+      await createToken(request, `Service token ${name}`, (secret) => <Secret text={secret} label="the token" />);
     },
   });
 }
@@ -141,8 +141,8 @@ export function Keys() {
           </ActionButton>
         }
       >
-        <LoadState of={tokens} noun="SDK keys" />
-        <SettingsTable label="SDK keys" rows={tokens.known?.filter((token) => sdkKinds.has(token.kind ?? ""))} columns={sdkColumns} empty="No SDK keys yet. Create one for each application." {...common} />
+        <SettingsState of={tokens} noun="SDK keys" />
+        <SettingsTable label="SDK keys" rows={tokens.data?.filter((token) => sdkKinds.has(token.kind ?? ""))} columns={sdkColumns} empty="No SDK keys yet. Create one for each application." {...common} />
       </Section>
       <Section
         title="Service tokens"
@@ -153,8 +153,8 @@ export function Keys() {
           </ActionButton>
         }
       >
-        <LoadState of={tokens} noun="service tokens" />
-        <SettingsTable label="Service tokens" rows={tokens.known?.filter(isServiceToken)} columns={serviceColumns} empty="No service tokens." {...common} />
+        <SettingsState of={tokens} noun="service tokens" />
+        <SettingsTable label="Service tokens" rows={tokens.data?.filter(isServiceToken)} columns={serviceColumns} empty="No service tokens." {...common} />
       </Section>
     </>
   );

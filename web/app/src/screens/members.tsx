@@ -10,7 +10,7 @@ import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { environments, self } from "../store";
 import { offboard } from "./offboard";
-import { Detail, LoadState, Section, SettingsTable, useSettings } from "./settings-section";
+import { Detail, SettingsState, Section, SettingsTable, useSettings } from "./settings-section";
 import { callerScope, createToken, EnvironmentsField, environmentsOf, Expiry, ExpiryField, expiryOf, RevokeButton, RoleField, roleName, ScopeField, Secret, tokenEnvironments, tokenName } from "./tokens";
 
 /** personalTokens returns the tokens with which a member signs in. The SDK keys and triggers that the member owns have their own sections. */
@@ -73,7 +73,7 @@ function addMember(members: TenantMemberJson[], member?: TenantMemberJson): void
       const request = { kind: "adm", owner, email: email.trim(), role, environments: environmentsOf(chosen), scope, groups, expiresInMs: expiryOf(days) };
       await createToken(request, `Token for ${owner}`, (secret) => (
         <>
-          <Secret text={secret} label="token" />
+          <Secret text={secret} label="the token" />
           <p>
             Send it to <b>{owner}</b> over a private channel. They sign in with it at <code>{new URL(".", location.href).href}</code>, or set it as <code>HOIST_TOKEN</code> for the CLI.
           </p>
@@ -148,7 +148,7 @@ const LastActivity = ({ at }: { at: string | undefined }) =>
 export function Members() {
   const [former, setFormer] = useState(false);
   const loaded = useSettings(async () => (await api.read("MemberService/List", { all: former })).members ?? [], String(former), "token.read");
-  const members = loaded.known?.filter((member) => former || !member.tokens?.length || personalTokens(member).length > 0);
+  const members = loaded.data?.filter((member) => former || !member.tokens?.length || personalTokens(member).length > 0);
   return (
     <Section
       title="Members"
@@ -159,7 +159,7 @@ export function Members() {
         </ActionButton>
       }
     >
-      <LoadState of={loaded} noun="members" />
+      <SettingsState of={loaded} noun="members" />
       <SettingsTable
         label="Members"
         rows={members}

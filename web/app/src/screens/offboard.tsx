@@ -2,9 +2,10 @@
 import { api } from "../api";
 import type { OffboardReportJson, PendingItemJson } from "../api/hoist/v1/member_pb";
 import type { TokenJson } from "../api/hoist/v1/token_pb";
+import { counted } from "../format";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { self } from "../store";
-import { countOf, settingsChanged } from "./settings-section";
+import { settingsChanged } from "./settings-section";
 import { roleName, tokenEnvironments, tokenName } from "./tokens";
 
 const kinds = new Map(Object.entries({ srv: "server-side SDK key", cli: "client-side SDK key", edg: "edge token", brk: "break-glass token", trg: "trigger" }));
@@ -27,7 +28,7 @@ function Effects({ title, items }: { title: string; items: string[] | undefined 
 }
 
 function Report({ report }: { report: OffboardReportJson }) {
-  const sessions = report.endedSessions?.length ? [countOf(report.endedSessions.length, "session")] : [];
+  const sessions = report.endedSessions?.length ? [counted(report.endedSessions.length, "session")] : [];
   const revoked = [...(report.revokedTokens ?? []).map(describeToken), ...sessions];
   return (
     <>

@@ -1,8 +1,9 @@
 // What the sections of Settings share: loading, headings, tables and their empty and failed states.
 import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import type { Loaded } from "../loaded";
 import { toast } from "../parts/dialog";
-import { ErrorMessage } from "../parts/fields";
+import { LoadState } from "../parts/load-state";
 import { missingRole, type Verb } from "../permissions";
 import { usePolled } from "../polled";
 import { environments, flags } from "../store";
@@ -17,26 +18,22 @@ export function settingsChanged(message?: string): void {
   }
 }
 
-export interface Loaded<T> {
-  known: T | undefined;
-  error: string;
+export interface Polled<T> extends Loaded<T> {
   /** The role that the caller lacks for the read. */
   role?: string;
 }
 
 /** useSettings loads settings, which change rarely, every five seconds and after each write. It sends no request that the caller may not make. */
-export function useSettings<T>(load: () => Promise<T>, about: string, verb?: Verb): Loaded<T> {
+export function useSettings<T>(load: () => Promise<T>, about: string, verb?: Verb): Polled<T> {
   const role = verb && missingRole(verb);
   const { known, error } = usePolled(async () => (role ? undefined : load()), `${about} ${role}`, { intervalMs: 5000, version: writes.value });
-  return { known, error, role };
+  return { data: known, error, role, reload: () => settingsChanged() };
 }
 
 export const environmentKeys = (): string[] => environments.value.map((e) => e.key ?? "");
 
 /** flagOwners returns the owners of the flags in all environments, sorted. */
 export const flagOwners = (): string[] => [...new Set([...flags.value.values()].flatMap((all) => [...all.values()].map((state) => state.flag?.owner ?? "")))].filter(Boolean).sort();
-
-export const countOf = (count: number | string | undefined, noun: string): string => `${Number(count ?? 0).toLocaleString("en")} ${noun}${Number(count) === 1 ? "" : "s"}`;
 
 interface SectionProps {
   title: string;
@@ -60,15 +57,9 @@ export function Section({ title, about, actions, children }: SectionProps) {
   );
 }
 
-/** LoadState explains why data is missing or outdated. It renders nothing while the data is current. */
-export function LoadState({ of: { known, error, role }, noun }: { of: Loaded<unknown>; noun: string }) {
-  if (role) {
-    return <p class="note">{`Listing ${noun} requires the ${role} role in all environments.`}</p>;
-  }
-  if (error) {
-    return <ErrorMessage text={`Could not ${known ? "refresh" : "load"} the ${noun}: ${error}`} />;
-  }
-  return known ? null : <span class="bone short" role="img" aria-label={`Loading the ${noun}`} />;
+/** SettingsState explains why data is missing or outdated. It renders nothing while the data is current. */
+export function SettingsState({ of, noun }: { of: Polled<unknown>; noun: string }) {
+  return of.role ? <p class="note">{`Listing ${noun} requires the ${of.role} role in all environments.`}</p> : <LoadState of={of} what={`the ${noun}`} />;
 }
 
 export interface Column<T> {

@@ -9,9 +9,9 @@ import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
 import { self } from "../store";
 import { numberIn } from "../values";
-import { environmentKeys, flagOwners, type Loaded, settingsChanged, useSettings } from "./settings-section";
+import { environmentKeys, flagOwners, type Polled, settingsChanged, useSettings } from "./settings-section";
 
-export const useTokens = (): Loaded<TokenJson[]> => useSettings(async () => (await api.read("TokenService/List", {})).tokens ?? [], "tokens", "token.read");
+export const useTokens = (): Polled<TokenJson[]> => useSettings(async () => (await api.read("TokenService/List", {})).tokens ?? [], "tokens", "token.read");
 
 export const tokenName = (token: TokenJson): string => token.name || token.id || "";
 
@@ -108,7 +108,7 @@ export function Secret({ text, label }: { text: string; label: string }) {
 export async function createToken(request: CreateTokenRequestJson, title: string, show: (secret: string) => ComponentChildren): Promise<void> {
   const { secret = "" } = await api.write("TokenService/Create", { ...request, seed: newSeed() });
   settingsChanged();
-  openDialog({ title, text: "Copy it now. It is not shown again.", wide: true, more: () => show(secret), action: "Done", cancel: false, act: () => Promise.resolve() });
+  openDialog({ title, text: "Copy it now. It is not shown again.", wide: true, more: () => show(secret), action: "Done", informs: true, act: () => Promise.resolve() });
 }
 
 function revoke(token: TokenJson, name: string): void {

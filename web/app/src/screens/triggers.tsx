@@ -9,7 +9,7 @@ import { CodeBlock } from "../parts/copy";
 import { openDialog } from "../parts/dialog";
 import { usePolled } from "../polled";
 import { currentEnv, flags } from "../store";
-import { Detail, environmentKeys, LoadState, Section, SettingsTable } from "./settings-section";
+import { Detail, environmentKeys, SettingsState, Section, SettingsTable } from "./settings-section";
 import { createToken, Expiry, ExpiryField, expiryOf, RevokeButton, Secret, tokenName, useTokens } from "./tokens";
 
 const actions = new Map([
@@ -22,9 +22,9 @@ function TriggerUsage({ secret }: { secret: string }) {
   const endpoint = new URL("../api/v1/trigger", location.href).href;
   return (
     <>
-      <Secret text={`${endpoint}?token=${secret}`} label="URL" />
+      <Secret text={`${endpoint}?token=${secret}`} label="the URL" />
       <p>Let your alerting system send a POST request to this URL. If it can set headers, send the token as below instead, because proxies may log URLs. This dry run tests the trigger and changes nothing:</p>
-      <CodeBlock text={`curl -X POST '${endpoint}?dryRun=true' \\\n  -H 'Authorization: Bearer ${secret}'`} label="dry run" />
+      <CodeBlock text={`curl -X POST '${endpoint}?dryRun=true' \\\n  -H 'Authorization: Bearer ${secret}'`} label="the dry run" />
     </>
   );
 }
@@ -93,7 +93,7 @@ function TriggerFlags({ trigger }: { trigger: TokenJson }) {
 /** Triggers lists all triggers of the tenant or, with env and flag, those that act on one flag. */
 export function Triggers({ env, flag }: { env?: string; flag?: string }) {
   const tokens = useTokens();
-  const rows = tokens.known?.filter((token) => token.kind === "trg" && (!flag || (token.environments?.[0] === env && token.flags?.includes(flag))));
+  const rows = tokens.data?.filter((token) => token.kind === "trg" && (!flag || (token.environments?.[0] === env && token.flags?.includes(flag))));
   return (
     <Section
       title="Triggers"
@@ -104,7 +104,7 @@ export function Triggers({ env, flag }: { env?: string; flag?: string }) {
         </ActionButton>
       }
     >
-      <LoadState of={tokens} noun="triggers" />
+      <SettingsState of={tokens} noun="triggers" />
       <SettingsTable
         label="Triggers"
         rows={rows}

@@ -18,6 +18,10 @@ import (
 // reveal their attributes. Without this permission a caller gets only counts.
 var viewPreviewKeys = auth.Right{Verb: fsm.VerbReadTokens}
 
+// minUsersPerValue is how many users must share an attribute value before a caller without viewPreviewKeys sees it. A rarer value, such as
+// an email address, could identify a user.
+const minUsersPerValue = 10
+
 // Turn is a semaphore; its capacity is the number of concurrent holders.
 type Turn chan struct{}
 
@@ -40,8 +44,11 @@ type previewer struct {
 	turn   Turn
 }
 
-// run compares the results for the cluster's recent contexts. prepare is called when it is the caller's turn.
-func (p previewer) run(ctx context.Context, who auth.Caller, scope model.Scope, prepare func() (impact.Comparison, error)) (*hoistv1.PreviewResponse, error) {
+// sampleReport computes a response from recent contexts.
+type sampleReport func(context.Context, impact.Sample) (*hoistv1.PreviewResponse, error)
+
+// withContexts checks the permission, calls prepare when it is the caller's turn, and runs the report on the cluster's recent contexts.
+func (p previewer) withContexts(ctx context.Context, who auth.Caller, scope model.Scope, prepare func() (sampleReport, error)) (*hoistv1.PreviewResponse, error) {
 	if err := who.May(auth.Right{Verb: fsm.VerbPreview}, scope.Environment); err != nil {
 		return nil, err
 	}
@@ -53,7 +60,7 @@ func (p previewer) run(ctx context.Context, who auth.Caller, scope model.Scope, 
 		return nil, err
 	}
 	defer p.turn.release()
-	comparison, err := prepare()
+	report, err := prepare()
 	if err != nil {
 		return nil, err
 	}
@@ -61,12 +68,32 @@ func (p previewer) run(ctx context.Context, who auth.Caller, scope model.Scope, 
 	if place.People == nil {
 		return &hoistv1.PreviewResponse{Off: true, Position: positionMessage(at)}, nil
 	}
-	comparison.Examples = who.May(viewPreviewKeys, scope.Environment) == nil
-	out, err := comparison.Run(ctx, impact.GatherContexts(ctx, p.peers, scope))
+	out, err := report(ctx, impact.GatherContexts(ctx, p.peers, scope))
 	if err == nil {
 		out.Position = positionMessage(at)
 	}
 	return out, err
+}
+
+// run compares the results for the cluster's recent contexts. prepare is called when it is the caller's turn.
+func (p previewer) run(ctx context.Context, who auth.Caller, scope model.Scope, prepare func() (impact.Comparison, error)) (*hoistv1.PreviewResponse, error) {
+	return p.withContexts(ctx, who, scope, func() (sampleReport, error) {
+		comparison, err := prepare()
+		comparison.Examples = who.May(viewPreviewKeys, scope.Environment) == nil
+		return comparison.Run, err
+	})
+}
+
+// listValues returns the recent values of an attribute.
+func (p previewer) listValues(ctx context.Context, who auth.Caller, scope model.Scope, attribute string) (*hoistv1.PreviewResponse, error) {
+	minUsers := minUsersPerValue
+	if who.May(viewPreviewKeys, scope.Environment) == nil {
+		minUsers = 1
+	}
+	report := func(_ context.Context, sample impact.Sample) (*hoistv1.PreviewResponse, error) {
+		return &hoistv1.PreviewResponse{Values: sample.Values(attribute, minUsers), Gaps: sample.Gaps}, nil
+	}
+	return p.withContexts(ctx, who, scope, func() (sampleReport, error) { return report, nil })
 }
 
 // runDraft previews a draft flag alone, or every flag that a change request or promotion affects.
@@ -87,7 +114,8 @@ func compareAll(before, after *evaluator.Snapshot) impact.Comparison {
 	return impact.Comparison{Before: before, After: after, Flags: impact.Affected(before, after)}
 }
 
-// Preview reports which recently evaluated users would get a different result from a draft flag or a change request.
+// Preview reports which recently evaluated users would get a different result from a draft flag or a change request, or
+// which values of an attribute they have.
 func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewRequest) (*hoistv1.PreviewResponse, error) {
 	input, err := s.prepareEvaluation(ctx, r.GetEnvironment(), nil, r.GetRead())
 	if err != nil {
@@ -97,11 +125,18 @@ func (s EvaluationService) Preview(ctx context.Context, r *hoistv1.PreviewReques
 	if err != nil {
 		return nil, err
 	}
+	previews := previewer{s.Places, s.Peers, s.Previews}
+	if r.GetAttribute() != "" {
+		if r.GetFlag() != nil || r.GetChangeId() != "" {
+			return nil, evaluator.Problems{{Field: "/attribute", Code: "preview.subject", Message: "cannot be combined with flag or changeId; send only one of them"}}
+		}
+		return previews.listValues(ctx, who, input.place.Scope, r.GetAttribute())
+	}
 	draft, err := draftOf(r)
 	if err != nil {
 		return nil, err
 	}
-	return previewer{s.Places, s.Peers, s.Previews}.runDraft(ctx, who, input.place.Scope, draft)
+	return previews.runDraft(ctx, who, input.place.Scope, draft)
 }
 
 func draftOf(r *hoistv1.PreviewRequest) (draft source.Draft, err error) {

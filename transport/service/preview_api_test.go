@@ -106,3 +106,42 @@ func TestPreview_RejectsInvalidDraft(t *testing.T) {
 	require.Equal(t, 403, ask(viewer, `"default":{"variant":"on"}`).Status, "it names people")
 	require.Contains(t, ask(editor, `"default":{"variant":"on"}`).Body, `"off":true`)
 }
+
+func TestPreview_ListsAttributeValues(t *testing.T) {
+	n := apitest.NewNode(t)
+	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	app := n.Token(t, "backend", apitest.ServerGrant())
+	for i := range 21 {
+		plan := []string{"pro", "free"}[i%2]
+		context := fmt.Sprintf(`{"targetingKey":"user-%d","plan":%q,"account":{"a/b":%d},"roles":["staff",true,null,{}]}`, i, plan, i/9)
+		require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":`+context+`}`, apitest.Bearer(app)...).Status)
+	}
+	repeated := `{"context":{"targetingKey":"pat","plan":["x","x","x","x","x","x","x","x","x","x"]}}`
+	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", repeated, apitest.Bearer(app)...).Status)
+	tokens := map[model.Role]string{}
+	for _, role := range []model.Role{model.RoleViewer, model.RoleEditor, model.RoleAdmin} {
+		tokens[role] = n.Token(t, string(role), model.Grant{Role: role})
+	}
+	for _, c := range []struct {
+		role   model.Role
+		fields string
+		status int
+		want   []string
+	}{
+		{model.RoleAdmin, `"attribute":"plan"`, 200, []string{"pro", "free", "x"}},
+		{model.RoleAdmin, `"attribute":"/account/a~1b"`, 200, []string{"0", "1", "2"}},
+		{model.RoleAdmin, `"attribute":"/plan/name"`, 200, nil},
+		{model.RoleEditor, `"attribute":"plan"`, 200, []string{"pro", "free"}},
+		{model.RoleEditor, `"attribute":"roles"`, 200, []string{"staff", "true"}},
+		{model.RoleEditor, `"attribute":"/account/a~1b"`, 200, nil}, // nine users share each value
+		{model.RoleEditor, `"attribute":"targetingKey"`, 200, nil},
+		{model.RoleViewer, `"attribute":"plan"`, 403, nil},
+		{model.RoleAdmin, `"attribute":"plan","changeId":"c"`, 400, nil},
+	} {
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev",`+c.fields+`}`, apitest.Bearer(tokens[c.role])...)
+		require.Equal(t, c.status, a.Status, a.Body)
+		var got struct{ Values []string }
+		require.NoError(t, json.Unmarshal([]byte(a.Body), &got))
+		require.Equal(t, c.want, got.Values, "%s: %s", c.role, c.fields)
+	}
+}

@@ -132,6 +132,7 @@ test("targeting toggle: confirms with a preview and the dependent flags, and Try
 });
 
 test("targeting: individual targets precede the rules, and a rule can be defined fully", async (t) => {
+  await hoist.served("search", { country: "NZ" });
   const page = await open(t, "flag=search");
   await typeInto(field(page, "Add to Targets of on"), "acme");
   await button(page, "Serve off by default").click();
@@ -139,6 +140,8 @@ test("targeting: individual targets precede the rules, and a rule can be defined
   await typeInto(page.getByLabel("Add to Values"), "de, fr");
   await button(page, "Split at commas").click();
   await typeInto(field(page, "Attribute"), "country");
+  await page.locator('datalist option[value="country"][label^="string, sent by"]').first().waitFor({ state: "attached" });
+  await page.locator('datalist option[value="NZ"]').waitFor({ state: "attached" });
   await field(page, "Ignore case").check();
   await typeInto(field(page, "Rule name"), "eu");
   await typeInto(field(page, "Rule description"), "Pilot");

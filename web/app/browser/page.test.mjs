@@ -123,7 +123,7 @@ test("split editor: serve 10 % in 2 steps", async (t) => {
   await click(page.getByRole("button", { name: "Edit the percentages" }));
   await fill(page.getByLabel("Percentage of on"), "10");
   await page.keyboard.press("Enter");
-  await page.getByText("Default: off from 100 to 90").waitFor();
+  await page.getByText("Saved: checkout").waitFor();
   assert.ok(steps() <= 2);
   let on = 0;
   for (let i = 0; i < 300; i++) {
@@ -132,13 +132,12 @@ test("split editor: serve 10 % in 2 steps", async (t) => {
   assert.ok(on > 5 && on < 70, `${on} of 300`);
 });
 
-test("rule editor: target one user in 3 steps", async (t) => {
+test("individual targets: target one user in 2 steps", async (t) => {
   const { page, click, fill, steps } = await open(t, "?env=dev&flag=search");
-  await click(page.getByRole("button", { name: "Add a rule" }));
-  await fill(page.getByLabel("Add to Values of targetingKey"), "acme");
+  await fill(page.getByLabel("Add to Targets of on"), "acme");
   await click(page.getByRole("button", { name: "Save" }));
-  await page.getByText("New rule: acme").waitFor();
-  assert.ok(steps() <= 3);
+  await page.getByText("Saved: search").waitFor();
+  assert.ok(steps() <= 2);
   assert.deepEqual([await served("search", { targetingKey: "acme" }), await served("search")], ["on", "off"]);
 });
 
@@ -165,7 +164,7 @@ test("rule editor: reorders by keyboard and merges a concurrent save", async (t)
   await page.getByText("admin changed this flag while you were editing: Turned off").waitFor();
   await page.getByRole("button", { name: "Merge" }).click();
   await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("Rules reordered").waitFor();
+  await page.getByText("Saved: ordered").waitFor();
   const { state } = await call("FlagService/Get", { environment: "dev", key: "ordered" });
   assert.deepEqual(state.flag.rules.map((r) => r.id), ["second", "first"]);
   assert.equal(state.flag.enabled ?? false, false);

@@ -2,6 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { api } from "./api";
 import type { ClauseJson } from "./api/hoist/v1/flag_pb";
+import { missingRole } from "./permissions";
 import { valueText } from "./served";
 import { currentEnv, flags } from "./store";
 
@@ -65,8 +66,13 @@ export function useIsUnreported(attribute: string): boolean {
 /** useValueSuggestions returns the segments for a segment clause, and otherwise the known values of the clause's attribute. */
 export function useValueSuggestions({ operator, attribute = "" }: ClauseJson): Suggestion[] {
   const segments = useShared(operator === "segment" ? "segments" : "", (environment) => api.read("SegmentService/List", { environment, pageSize: 1000 }));
+  // Only reported attributes are requested, so that typing a name does not send a request per key.
+  const reported = useReported().some((a) => a.name === topLevel(attribute));
+  const readable = reported && operator !== "exists" && operator !== "prerequisite" && !missingRole("flag.preview", currentEnv());
+  const recent = useShared(readable ? `values of ${attribute}` : "", (environment) => api.read("EvaluationService/Preview", { environment, attribute }));
   if (operator === "segment") {
     return (segments?.segments ?? []).map((s) => ({ value: s.state?.segment?.key ?? "", hint: s.state?.segment?.name }));
   }
-  return combine([], usedClauses().flatMap((c) => (c.attribute === attribute && c.operator === operator ? (c.values ?? []).slice(0, maxSuggestions).map(valueText) : [])));
+  const sent = (recent?.values ?? []).map((value) => ({ value, hint: "sent in the last hour" }));
+  return combine(sent, usedClauses().flatMap((c) => (c.attribute === attribute && c.operator === operator ? (c.values ?? []).slice(0, maxSuggestions).map(valueText) : [])));
 }

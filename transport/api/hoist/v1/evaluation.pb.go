@@ -838,7 +838,9 @@ type PreviewRequest struct {
 	Flag *Flag `protobuf:"bytes,2,opt,name=flag,proto3" json:"flag,omitempty"`
 	// Alternative to flag: a pending change request or promotion in this environment. Every flag that
 	// it affects is compared, including through segments and prerequisites.
-	ChangeId      string       `protobuf:"bytes,3,opt,name=change_id,json=changeId,proto3" json:"change_id,omitempty"`
+	ChangeId string `protobuf:"bytes,3,opt,name=change_id,json=changeId,proto3" json:"change_id,omitempty"`
+	// Alternative to flag and change_id: the name or JSON pointer of a context attribute whose recent values are returned.
+	Attribute     string       `protobuf:"bytes,4,opt,name=attribute,proto3" json:"attribute,omitempty"`
 	Read          *ReadOptions `protobuf:"bytes,15,opt,name=read,proto3" json:"read,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -895,6 +897,13 @@ func (x *PreviewRequest) GetChangeId() string {
 	return ""
 }
 
+func (x *PreviewRequest) GetAttribute() string {
+	if x != nil {
+		return x.Attribute
+	}
+	return ""
+}
+
 func (x *PreviewRequest) GetRead() *ReadOptions {
 	if x != nil {
 		return x.Read
@@ -920,7 +929,10 @@ type PreviewResponse struct {
 	// The applications whose users were compared, most users first; at most 200.
 	Applications []*PreviewedApplication `protobuf:"bytes,7,rep,name=applications,proto3" json:"applications,omitempty"`
 	// Why the sample or the report is incomplete, for example because a server did not respond. One sentence each.
-	Gaps          []string  `protobuf:"bytes,8,rep,name=gaps,proto3" json:"gaps,omitempty"`
+	Gaps []string `protobuf:"bytes,8,rep,name=gaps,proto3" json:"gaps,omitempty"`
+	// For a request with attribute: its 100 most frequent values, with numbers and booleans as JSON. They are untrusted text. Only admins of
+	// the whole tenant get values that fewer than 10 users share.
+	Values        []string  `protobuf:"bytes,9,rep,name=values,proto3" json:"values,omitempty"`
 	Position      *Position `protobuf:"bytes,15,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1008,6 +1020,13 @@ func (x *PreviewResponse) GetApplications() []*PreviewedApplication {
 func (x *PreviewResponse) GetGaps() []string {
 	if x != nil {
 		return x.Gaps
+	}
+	return nil
+}
+
+func (x *PreviewResponse) GetValues() []string {
+	if x != nil {
+		return x.Values
 	}
 	return nil
 }
@@ -1523,12 +1542,13 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x04from\x18\x06 \x01(\x04R\x04from\x12\x0e\n" +
 	"\x02to\x18\a \x01(\x04R\x02to\x12\x18\n" +
 	"\avariant\x18\b \x01(\tR\avariant\x12\x18\n" +
-	"\aprofile\x18\t \x01(\tR\aprofile\"\x9e\x01\n" +
+	"\aprofile\x18\t \x01(\tR\aprofile\"\xbc\x01\n" +
 	"\x0ePreviewRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\"\n" +
 	"\x04flag\x18\x02 \x01(\v2\x0e.hoist.v1.FlagR\x04flag\x12\x1b\n" +
-	"\tchange_id\x18\x03 \x01(\tR\bchangeId\x12)\n" +
-	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\xf5\x02\n" +
+	"\tchange_id\x18\x03 \x01(\tR\bchangeId\x12\x1c\n" +
+	"\tattribute\x18\x04 \x01(\tR\tattribute\x12)\n" +
+	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"\x8d\x03\n" +
 	"\x0fPreviewResponse\x12\x16\n" +
 	"\x06people\x18\x01 \x01(\rR\x06people\x12\x18\n" +
 	"\achanged\x18\x02 \x01(\rR\achanged\x120\n" +
@@ -1537,7 +1557,8 @@ const file_hoist_v1_evaluation_proto_rawDesc = "" +
 	"\x03off\x18\x05 \x01(\bR\x03off\x12-\n" +
 	"\x05flags\x18\x06 \x03(\v2\x17.hoist.v1.PreviewedFlagR\x05flags\x12B\n" +
 	"\fapplications\x18\a \x03(\v2\x1e.hoist.v1.PreviewedApplicationR\fapplications\x12\x12\n" +
-	"\x04gaps\x18\b \x03(\tR\x04gaps\x12.\n" +
+	"\x04gaps\x18\b \x03(\tR\x04gaps\x12\x16\n" +
+	"\x06values\x18\t \x03(\tR\x06values\x12.\n" +
 	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"Q\n" +
 	"\rPreviewedFlag\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x16\n" +

@@ -88,10 +88,10 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
   );
 }
 
-/** flagOf returns the key of the flag that an item changes. Schedules, routes, rollouts and experiments name it in their record. */
+/** flagOf returns the key of the flag that an item changes. Routes, rollouts and experiments name it in their record. */
 function flagOf({ kind, key, before, after }: ChangedItemJson): string | undefined {
-  if (kind === "flag" || kind === "config") {
-    return key;
+  if (kind === "flag" || kind === "config" || kind === "schedule") {
+    return key?.split("/")[0]; // the key of a schedule is FLAG or FLAG/RULE
   }
   const record = kind === "segment" ? undefined : after || before;
   return record && (JSON.parse(atob(record)) as { flag?: string }).flag; // keys are ASCII, so other text need not be decoded

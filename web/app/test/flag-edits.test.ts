@@ -1,0 +1,66 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { FlagJson, RuleJson } from "../src/api/hoist/v1/flag_pb";
+import { parseContext } from "../src/context";
+import { deriveRuleId, draftProblems, type DraftRule, finalizeDraft } from "../src/draft";
+import { dependentsOf, keyFromName, renameVariant, targetRules, variantUses, withTargets } from "../src/flag-edits";
+import { describeClause } from "../src/sentence";
+
+const weights = [{ variant: "on", weight: 10_000 }, { variant: "off", weight: 90_000 }];
+const rule: RuleJson = { id: "r", if: [{ attribute: "a", operator: "exists" }], then: { split: { missing: "on", weights, ranges: [{ variant: "on", to: "9" }] } } };
+const flag: FlagJson = { key: "f", variants: [{ key: "on" }, { key: "off" }], off: "off", rules: [rule], default: { variant: "off" } };
+const ids = (rules: RuleJson[] = []) => rules.map((r) => r.id);
+
+test("withTargets: puts targets before the rules, and leaves no trace when they are removed", () => {
+  const both = withTargets(withTargets(flag, "on", ["a", "a"]), "off", ["b"]);
+  assert.deepEqual([ids(both.rules), both.rules?.[0]?.if?.[0]?.values], [["targets-on", "targets-off", "r"], ["a"]]);
+  assert.deepEqual(withTargets(withTargets(both, "on", []), "off", []), flag);
+  assert.deepEqual(draftProblems(withTargets(both, "off", ["a"]), flag).map((p) => p.field), ["/rules/1"]);
+});
+
+test("targetRules: ignores rules that are not plain lists of keys at the top", () => {
+  const target = withTargets(flag, "on", ["a"]).rules?.[0] ?? {};
+  const negated = { ...target, if: [{ ...target.if?.[0], negate: true }] };
+  assert.deepEqual([[rule, target], [negated], [{ ...target, id: "vip" }]].flatMap((rules) => targetRules({ rules })), []);
+  assert.deepEqual(ids(withTargets({ rules: [negated] }, "on", ["b"]).rules), ["targets-on-2", "targets-on"]);
+});
+
+test("renameVariant: renames every use, including bucket ranges", () => {
+  assert.equal(JSON.stringify(renameVariant(flag, "on", "new")), JSON.stringify(flag).replaceAll('"on"', '"new"'));
+  assert.deepEqual(variantUses(renameVariant(flag, "off", "old"), "old"), ["off variant", "rule 1", "default"]);
+});
+
+test("draftProblems: rejects a rename together with new percentages", () => {
+  const renamed: DraftRule = { ...rule, newId: "s" };
+  const then = { split: { weights } };
+  const fields = (draft: FlagJson) => draftProblems(draft, flag).map((p) => p.field);
+  assert.deepEqual([fields({ ...flag, rules: [renamed] }), fields(renameVariant(flag, "on", "new")), fields({ ...flag, rules: [{ ...rule, then }] })], [[], [], []]);
+  assert.deepEqual(fields({ ...flag, rules: [{ ...renamed, then }] }), ["/rules/0/then"]);
+  assert.deepEqual(fields(renameVariant({ ...flag, rules: [{ ...rule, then }] }, "on", "new")), ["/rules/0/then"]);
+  assert.deepEqual(finalizeDraft({ flag: { ...flag, rules: [renamed] }, base: { flag }, problems: [] }).rules, [{ ...rule, id: "s" }]);
+});
+
+test("dependentsOf: follows prerequisites and nested clauses, and skips archived flags", () => {
+  const needs = (key: string, other: string): FlagJson => ({ key, prerequisites: [{ flag: other }] });
+  const nested = { key: "c", rules: [{ if: [{ operator: "any", clauses: [{ operator: "prerequisite", attribute: "b" }] }] }] };
+  assert.deepEqual(dependentsOf("a", [nested, needs("b", "a"), { ...needs("d", "a"), archived: true }, needs("e", "d")]), ["b", "c"]);
+});
+
+test("keyFromName: returns a valid key or nothing", () => {
+  assert.deepEqual(["Größe der Box", " _Shop's checkout (v2.1)! ", "検索"].map(keyFromName), ["grosse-der-box", "shops-checkout-v2.1", ""]);
+});
+
+test("deriveRuleId: names the attribute and the operator", () => {
+  const clauses = [{ attribute: "beta", operator: "in", values: [true] }, { attribute: "age", operator: "gte", values: [18] }, { operator: "segment", negate: true, values: ["staff"] }];
+  assert.deepEqual(clauses.map((c) => deriveRuleId({ if: [c] })), ["beta-true", "age-gte-18", "not-staff"]);
+});
+
+test("describeClause: quotes a value that contains a comma", () => {
+  assert.deepEqual(describeClause({ attribute: "country", operator: "in", values: ["DE, FR"] }).at(-1), { value: "“DE, FR”" });
+});
+
+test("parseContext: accepts only an object", () => {
+  assert.deepEqual(parseContext('{"context": {"a": 1}}'), { a: 1 });
+  assert.deepEqual(parseContext('{"context": {"a": 1}, "targetingKey": "k"}'), { context: { a: 1 }, targetingKey: "k" });
+  assert.throws(() => parseContext("[1]"), /expected a JSON object/);
+});

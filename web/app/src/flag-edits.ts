@@ -1,8 +1,6 @@
 // Edits of a flag definition that affect several of its fields: variants and individual targets.
 import type { ClauseJson, FlagJson, RuleJson, ServeJson } from "./api/hoist/v1/flag_pb";
-
-/** The ID prefix of the rules that hold individual targets. */
-const targetPrefix = "targets-";
+import { targetPrefix } from "./served";
 
 function isTargetRule({ id = "", if: [clause, ...others] = [], then, description }: RuleJson): boolean {
   const { attribute, operator, values = [], ...options }: ClauseJson = clause ?? {};

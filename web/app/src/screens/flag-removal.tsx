@@ -39,11 +39,21 @@ const maxChecked = 20;
 function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys: string[] }) {
   const [warnings, setWarnings] = useState<string[]>();
   useEffect(() => {
-    const check = (key: string) =>
-      writeOrPropose(env, "Validation", (write) => send(removal, env, key, { ...write, dryRun: true })).then(
+    const all = [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []);
+    const check = async (key: string): Promise<string[]> => {
+      const dependents = dependentsOf(key, all);
+      const blocking = dependents.filter((other) => !keys.includes(other));
+      if (blocking.length > 0) {
+        return [`${key} cannot be ${removal}d while other flags depend on it: ${blocking.slice(0, 10).join(", ")}${blocking.length > 10 ? ", …" : ""}. Remove the dependency first.`];
+      }
+      if (dependents.length > 0) {
+        return [`${key} was not checked for use, because selected flags depend on it.`]; // its dry run would fail
+      }
+      return writeOrPropose(env, "Validation", (write) => send(removal, env, key, { ...write, dryRun: true })).then(
         ({ receipt }) => receipt?.warnings ?? [],
         (e: unknown) => [errorText(e)],
       );
+    };
     const unchecked = keys.length > maxChecked ? [`Only the first ${maxChecked} of ${keys.length} flags were checked for use.`] : [];
     void Promise.all(keys.slice(0, maxChecked).map(check)).then((found) => setWarnings([...new Set(found.flat()), ...unchecked]));
   }, []);

@@ -16,18 +16,25 @@ import { describeSchedule } from "./schedules";
 export const experimentOf = (state: FlagStateJson) => state.exposures?.find((e) => e.owner?.startsWith("experiment/"))?.owner?.slice("experiment/".length);
 
 export function EnvironmentSummaries({ env, flag }: { env: string; flag: string }) {
+  const all = environments.value.map(({ key = "" }) => key);
+  const absent = all.filter((key) => flags.value.get(key)?.has(flag) === false);
   return (
     <dl class="envs">
-      {environments.value.map(({ key = "" }) => {
-        const loaded = flags.value.get(key);
-        const there = loaded?.get(flag);
+      {all.filter((key) => !absent.includes(key)).map((key) => {
+        const there = flags.value.get(key)?.get(flag);
         return (
           <div key={key} class={key === env ? "here" : undefined}>
             <dt>{key}</dt>
-            <dd>{there ? <ServedLabel gets={summarizeIn(key, there)} /> : <span class="muted">{loaded ? "not defined" : "loading…"}</span>}</dd>
+            <dd>{there ? <ServedLabel gets={summarizeIn(key, there)} /> : "loading…"}</dd>
           </div>
         );
       })}
+      {absent.length > 0 && (
+        <div title={absent.join(", ")}>
+          <dt>{absent.length > 3 ? `${absent.length} others` : absent.join(", ")}</dt>
+          <dd>not defined</dd>
+        </div>
+      )}
     </dl>
   );
 }

@@ -37,6 +37,9 @@ const count = (n: number | undefined) => (n ?? 0).toLocaleString("en");
 /** The maximum number of example users to list. The counts include all users. */
 const maxExamples = 20;
 
+/** Labels for the groups that neither a rule nor the default decides. */
+const reasons: Record<string, string> = { DISABLED: "Targeting is off", PREREQUISITE_FAILED: "Prerequisite not met" };
+
 /** Impact shows the affected users, grouped by rule if flag is given, and otherwise by flag. */
 export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJson }) {
   const { people = 0, changed = 0, groups = [], examples = [] } = answer;
@@ -57,9 +60,10 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
       <div class="answer" aria-live="polite">
         <output>{count(changed)}</output>
         <span>
-          of the last {count(people)} {people === 1 ? "user gets" : "users get"} a different result
+          {people === 1 ? "of 1 recent user" : `of the last ${count(people)} users`} {changed === 1 && people === 1 ? "gets" : "get"} a different result
         </span>
       </div>
+      {answer.gaps && <p class="small muted">Partial data: {answer.gaps.join("; ")}.</p>}
       {groups.length > 0 && (
         <table class="table">
           <thead>
@@ -75,7 +79,7 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
             {groups.slice(0, 6).map((g) => (
               <tr key={`${g.flag} ${g.ruleId} ${g.before} ${g.after}`}>
                 <th scope="row" class="why">
-                  {flag ? who(g.ruleId) : g.flag}
+                  {flag ? (reasons[g.reason ?? ""] ?? who(g.ruleId)) : g.flag}
                   {!flag && g.ruleId && <span class="muted what"> by the rule {g.ruleId}</span>}
                 </th>
                 <td>

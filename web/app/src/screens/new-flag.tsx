@@ -97,7 +97,7 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
       {variants.map((v, i) => (
         <div key={i}>
           <input aria-label={`Key of variant ${i + 1}`} placeholder="Key" autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/key`))} value={v.key} onInput={(e) => put(i, { key: e.currentTarget.value })} />
-          <Value aria-label={`Value of variant ${i + 1}`} placeholder="Value" autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))} value={v.text} onInput={(e: { currentTarget: { value: string } }) => put(i, { text: e.currentTarget.value })} />
+          <Value aria-label={`Value of variant ${i + 1}`} placeholder={form.type === "string" ? "Empty string" : "Value"} autocomplete="off" aria-invalid={Boolean(messageAt(problems, `/variants/${i}/value`))} value={v.text} onInput={(e: { currentTarget: { value: string } }) => put(i, { text: e.currentTarget.value })} />
           {variants.length > 1 && (
             <button class="btn quiet" type="button" aria-label={`Remove variant ${i + 1}`} onClick={() => remove(i)}>
               ×

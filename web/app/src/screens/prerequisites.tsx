@@ -55,7 +55,7 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
     const step = steps.find((s) => s.kind === "prerequisite" && s.id === p.flag);
     const choose = (variant: string, checked: boolean) => change({ prerequisites: list.map((old) => (old === p ? { ...p, variants: checked ? [...chosen, variant] : chosen.filter((v) => v !== variant) } : old)) });
     return (
-      <li key={p.flag} class={step?.outcome === "no-match" ? "rule decides" : "rule"}>
+      <li key={p.flag} class={step?.outcome === "no-match" ? "rule prerequisite decides" : "rule prerequisite"}>
         <Icon name="link" />
         <div class="body">
           <fieldset class="inline" aria-label={`Required variants of ${p.flag}`} disabled={Boolean(readOnly)}>
@@ -71,7 +71,7 @@ export function Prerequisites({ editor, steps }: { editor: FlagEditor; steps: Ex
           </fieldset>
           {required && (
             <div class="verdict">
-              Now: <ServedLabel gets={summarizeIn(env, required)} />
+              <span>Now:</span> <ServedLabel gets={summarizeIn(env, required)} />
             </div>
           )}
           {step?.outcome === "no-match" && <p class="verdict">Not met: {unmetReason(step)}</p>}

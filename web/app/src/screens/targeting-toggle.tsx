@@ -44,7 +44,12 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
   const shown = () => flags.value.get(env)?.get(key) ?? opened; // the dialog follows concurrent saves
   openDialog({
     title: `Turn targeting ${word} for ${key}?`,
-    text: `${enabled ? `The rules apply in ${env}.` : `All users in ${env} get ${off || "the default in your code"}. The rules are kept.`}${isProtected(env) ? " This needs approval." : ""}`,
+    text: (
+      <>
+        {enabled ? `The rules apply in ${env}.` : <>All users in {env} get <b>{off || "the default in your code"}</b>. The rules are kept.</>}
+        {isProtected(env) && (enabled ? " This needs approval." : " This needs approval; Kill does not.")}
+      </>
+    ),
     field: { label: "Reason" },
     more: () => <Consequences env={env} flag={{ ...shown().flag, enabled }} />,
     action: isProtected(env) ? "Propose" : `Turn ${word}`,
@@ -71,7 +76,7 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, readOnly, change } = editor;
   const { enabled = false, off, archived } = state.flag ?? {};
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
-  const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : `Serves ${off || "the default in your code"} to everyone.`;
+  const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : <>Serves <b>{off || "the default in your code"}</b> to everyone.</>;
   return (
     <section class="toggle" aria-labelledby="targeting">
       <button class="switch" type="button" role="switch" aria-label="Targeting" aria-checked={enabled} aria-disabled={Boolean(denied)} title={denied} onClick={() => (denied ? (toast.value = { text: denied }) : confirmToggle(editor))} />
@@ -88,7 +93,7 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
           <option value="">default in code</option>
         </select>
       </label>
-      <p class="small muted">In an emergency, use Kill: it serves the off variant at once, without approval, and also stops rollouts and schedules.</p>
+      <p class="small muted">In an emergency use Kill. It needs no approval, and also stops rollouts and schedules.</p>
     </section>
   );
 }

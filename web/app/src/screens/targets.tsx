@@ -28,7 +28,7 @@ export function Targets({ editor, steps }: { editor: FlagEditor; steps: ExplainS
     <fieldset class="stack" aria-labelledby="targets" disabled={Boolean(readOnly)} title={readOnly}>
       <div class="head">
         <h3 id="targets">Individual targets</h3>
-        <span class="muted small long">Targeting keys that get a variant before any rule applies</span>
+        <span class="muted small long">They take precedence over the rules below</span>
         {shown.length < variants.length && (
           <select class="end add" aria-label="Add targets for a variant" value="" onChange={(e) => show(e.currentTarget.value)}>
             <option value="">Add targets for…</option>
@@ -45,7 +45,9 @@ export function Targets({ editor, steps }: { editor: FlagEditor; steps: ExplainS
         const matches = steps.some((s) => s.kind === "rule" && s.id === rules[i]?.id && s.outcome === "match");
         return (
           <div key={variant} class="target">
-            <b>{variant}</b>
+            <div>
+              <b>{variant}</b> {i >= 0 && <span class="small muted">rule {i + 1}</span>}
+            </div>
             <Chips
               label={`Targets of ${variant}`}
               placeholder="Add a targeting key"

@@ -115,6 +115,7 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
             </button>
           </Fact>
         )}
+        {draft.base.flag?.clientVisible && !flag.clientVisible && <Fact icon="warn">Browsers and mobile apps will get the default in their code. The preview does not count them.</Fact>}
       </ul>
       {touched && <Impact flag={flag} answer={touched} />}
       {overtaken && <ConcurrentEdit env={env} draft={draft} state={state} />}

@@ -40,6 +40,9 @@ func (StartRollout) descriptor() *descriptor      { return &startRolloutDescript
 func (c StartRollout) in(s model.Scope) batchable { c.Scope = s; return c }
 func (c StartRollout) apply(d *draft) error       { return d.rollouts().start(c) }
 
+// sinceUnits is the state version that introduced the unit of a plan's metric.
+const sinceUnits = 4
+
 // since returns the first state version that accepts the command's fields and the plan's gates and metric providers.
 func (c StartRollout) since() int {
 	version := OldestStateVersion
@@ -59,6 +62,9 @@ func (c StartRollout) since() int {
 	for _, m := range c.Plan.Metrics() {
 		if m.Outcomes != nil && (m.NoData != "" || m.NoDataTimeout != 0) {
 			version = max(version, model.VersionTotals)
+		}
+		if m.Unit != "" {
+			version = max(version, sinceUnits)
 		}
 	}
 	return version

@@ -165,7 +165,7 @@ func TestCreateToken_ValidatesTrigger(t *testing.T) {
 	n.do(create(triggerGrant(model.TriggerAbort, "limit")))
 }
 
-func TestKnows_TriggersAndSourcesNeedVersion4(t *testing.T) {
+func TestKnows_TriggersSourcesAndUnitsNeedVersion4(t *testing.T) {
 	old := oldNode(t)
 	old.raise(3)
 	metric := func(provider string) fsm.Command {
@@ -175,6 +175,7 @@ func TestKnows_TriggersAndSourcesNeedVersion4(t *testing.T) {
 		fsm.CreateToken{Grant: triggerGrant(model.TriggerKill, "a")}, fsm.FireTrigger{},
 		metric(`"prometheus":{"source":"s"}`), metric(`"burnRate":{"source":"s"}`), metric(`"web":{"source":"s"}`),
 		metric(`"web":{"url":"http://h","body":"{}"}`), metric(`"web":{"url":"http://h","method":"GET"}`), metric(`"web":{"url":"http://h?t={{time.unix}}"}`),
+		metric(`"unit":"ms","web":{"url":"http://h"}`),
 		fsm.StartRollout{Plan: plan(t, `{"steps":[{"gates":[{"web":{"source":"s"}}]}]}`)},
 		fsm.PutBudget{Budget: &model.Budget{Source: "s"}}, fsm.PutMetric{Metric: &model.OutcomeMetric{Prometheus: model.Counters{Source: "s"}}},
 	} {

@@ -193,6 +193,7 @@ type Metric struct {
 	MinMeasurements         *int        `json:"minMeasurements,omitzero"`         // Successes that a hold needs after each raise. Default: 1.
 	Scope                   string      `json:"scope,omitempty"`                  // Declares that the query deliberately covers all cohorts.
 	GuardStable             bool        `json:"guardStable,omitzero"`             // Measures the stable cohort too.
+	Unit                    string      `json:"unit,omitempty"`                   // For display, such as ms. With ratio, 0.02 is shown as 2 %.
 	Prometheus              *Prometheus `json:"prometheus,omitzero"`
 	Web                     *Web        `json:"web,omitzero"`
 	BurnRate                *BurnRate   `json:"burnRate,omitzero"`

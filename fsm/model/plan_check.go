@@ -14,6 +14,7 @@ const (
 	maxPlanName = 80
 	maxSteps    = 200
 	maxRings    = 20
+	maxUnit     = 16      // bytes of a metric's unit
 	maxQuery    = 8 << 10 // bytes of a query or a condition
 )
 

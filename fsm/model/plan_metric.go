@@ -19,6 +19,7 @@ func (c *planCheck) checkMetrics(at string, metrics []Metric) {
 			c.add(one+"/name", "plan.duplicate", "two metrics of one analysis are called %q", m.Name)
 		}
 		c.metrics[at+m.Name] = true
+		c.problems = append(c.problems, CheckText(one+"/unit", m.Unit, maxUnit)...)
 		c.checkCounts(one, m)
 		c.checkConditions(one, m)
 		c.checkProvider(one, m)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,7 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		HoldEnd: optionalMillis(r.HoldEnd), EndedAt: optionalMillis(r.EndedAt), By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
 		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: encodeSteps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
 		Gates: encodeGates(r.Gates), Value: encodeOptional(r.Plan().Target.Value), Template: r.Template,
+		Metrics: encodeCurrentMetrics(r), EndEvent: encodeEndEvent(r),
 	}
 	if r.Phase.Live() {
 		m.EvidenceMissing, m.Proxies = r.EvidenceMissing(), env.RoutesLack(r.Flag)
@@ -53,6 +55,35 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		m.Events = append(m.Events, encodeEvent(r, &r.History()[i]))
 	}
 	return m, nil
+}
+
+// encodeCurrentMetrics returns the metrics of the runs that apply to the current step, each with only its newest measurement.
+func encodeCurrentMetrics(r *model.Rollout) (out []*hoistv1.RolloutMetric) {
+	for _, kind := range []model.RunKind{model.RunInline, model.RunBackground} {
+		run := r.LastRun(kind)
+		if run == nil {
+			continue
+		}
+		for _, state := range run.Metrics {
+			state.Last = state.Last[max(0, len(state.Last)-1):]
+			out = append(out, encodeMetric(r.Metric(run, &state), &state))
+		}
+	}
+	return out
+}
+
+// encodeEndEvent returns the event that ended a rollout, without its evidence, or nil for a live rollout.
+func encodeEndEvent(r *model.Rollout) *hoistv1.RolloutEvent {
+	if r.Phase.Live() {
+		return nil
+	}
+	for _, e := range slices.Backward(r.History()) {
+		if e.Move != model.MoveDismiss { // a preview is dismissed after the end
+			e.Evidence = nil
+			return encodeEvent(r, &e)
+		}
+	}
+	return nil
 }
 
 // EncodeRecords returns the records of a rollout's events and the head of their hash chain.
@@ -107,9 +138,37 @@ func encodeSteps(list []model.Step) (out []*hoistv1.RolloutStep) {
 		if s := &list[i]; s.SetWeight != nil {
 			weight = *s.SetWeight
 		}
-		out = append(out, &hoistv1.RolloutStep{Text: stepText(&list[i]), Weight: percent(weight)})
+		m := encodeStep(&list[i])
+		m.Text, m.Weight = stepText(&list[i]), percent(weight)
+		out = append(out, m)
 	}
 	return out
+}
+
+// encodeStep returns the kind of a step and the fields of that kind.
+func encodeStep(s *model.Step) *hoistv1.RolloutStep {
+	m := &hoistv1.RolloutStep{}
+	switch {
+	case s.SetWeight != nil:
+		m.Kind = "setWeight"
+	case s.SetRing != "":
+		m.Kind, m.Names = "setRing", []string{s.SetRing}
+	case s.Hold != nil:
+		m.Kind, m.HoldSeconds = "hold", s.Hold.For.Of().Seconds()
+	case s.Approval != nil:
+		m.Kind, m.Approvals = "approval", int32(s.Approval.Needed())
+	case s.Gates != nil:
+		m.Kind = "gates"
+		for _, g := range *s.Gates {
+			m.Names = append(m.Names, g.Name)
+		}
+	default:
+		m.Kind = "analysis"
+		for _, metric := range s.Analysis.Metrics {
+			m.Names = append(m.Names, metric.Name)
+		}
+	}
+	return m
 }
 
 // stepText returns a short description of a step, using the plan's field names.
@@ -125,18 +184,10 @@ func stepText(s *model.Step) string {
 		return "hold " + s.Hold.For.String()
 	case s.Approval != nil:
 		return fmt.Sprintf("approval by %d", max(1, s.Approval.Count))
+	case s.Gates != nil:
+		return "gates " + strings.Join(encodeStep(s).GetNames(), ", ")
 	}
-	var names []string
-	if s.Gates != nil {
-		for _, g := range *s.Gates {
-			names = append(names, g.Name)
-		}
-		return "gates " + strings.Join(names, ", ")
-	}
-	for _, m := range s.Analysis.Metrics {
-		names = append(names, m.Name)
-	}
-	return "analysis of " + strings.Join(names, ", ")
+	return "analysis of " + strings.Join(encodeStep(s).GetNames(), ", ")
 }
 
 func encodeGates(list model.GateVerdicts) (out []*hoistv1.RolloutGate) {
@@ -162,7 +213,11 @@ func encodeMetric(by *model.Metric, s *model.MetricState) *hoistv1.RolloutMetric
 	m := &hoistv1.RolloutMetric{Name: s.Name, DryRun: s.DryRun, Phase: string(s.Phase), Query: s.Query, Count: int32(s.Count),
 		Successful: int32(s.Successful), Failed: int32(s.Failed), Inconclusive: int32(s.Inconclusive), Errors: int32(s.Errors),
 		NoData: int32(s.NoData), ConsecutiveErrors: int32(s.ConsecutiveErrors), ConsecutiveSuccess: int32(s.ConsecutiveSuccess),
-		SuccessCondition: by.SuccessCondition, FailureCondition: by.FailureCondition}
+		SuccessCondition: by.SuccessCondition, FailureCondition: by.FailureCondition, FailureLimit: int32(by.FailureLimit), Unit: by.Unit,
+		Provider: by.Provider().Name, Global: by.Scope == model.ScopeGlobal}
+	if by.Outcomes != nil { // its values are fractions of users
+		m.Unit = cmp.Or(m.Unit, "ratio")
+	}
 	for _, x := range s.Last {
 		m.Measurements = append(m.Measurements, &hoistv1.RolloutMeasurement{At: millis(x.At), Verdict: string(x.Verdict),
 			Value: x.Value, Stable: x.Stable, Detail: x.Detail, Digest: x.Digest})

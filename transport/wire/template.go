@@ -16,7 +16,8 @@ func EncodeTemplate(r *fsm.TemplateRecord) (*hoistv1.Template, error) {
 		return nil, fmt.Errorf("template %s: %w", t.Key, err)
 	}
 	m := &hoistv1.Template{Key: t.Key, Description: t.Description, Default: t.Default, Plan: fields.GetFields()["plan"].GetStructValue(),
-		Steps: StepTexts(t.Plan), Revision: r.Revision, UpdatedAt: millis(r.UpdatedAt), UpdatedBy: EncodeActor(r.UpdatedBy)}
+		Steps: StepTexts(t.Plan), Revision: r.Revision, UpdatedAt: millis(r.UpdatedAt), UpdatedBy: EncodeActor(r.UpdatedBy),
+		ExpandedSteps: encodeSteps(t.Plan.Ladder())}
 	for _, metric := range t.Plan.Metrics() {
 		m.Metrics = append(m.Metrics, metric.Name)
 	}

@@ -89,7 +89,11 @@ type Rollout struct {
 	// For a config: the value that is rolled out. The variants are then "candidate" and "stable".
 	Value *structpb.Value `protobuf:"bytes,38,opt,name=value,proto3" json:"value,omitempty"`
 	// The template whose unchanged plan the rollout was started with.
-	Template      string `protobuf:"bytes,39,opt,name=template,proto3" json:"template,omitempty"`
+	Template string `protobuf:"bytes,39,opt,name=template,proto3" json:"template,omitempty"`
+	// The metrics of the analysis runs that apply to the current step, each with only its newest measurement. Lists include them.
+	Metrics []*RolloutMetric `protobuf:"bytes,40,rep,name=metrics,proto3" json:"metrics,omitempty"`
+	// The transition that ended the rollout, without its evidence. Unset while the rollout is live. Lists include it.
+	EndEvent      *RolloutEvent `protobuf:"bytes,41,opt,name=end_event,json=endEvent,proto3" json:"end_event,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -397,6 +401,20 @@ func (x *Rollout) GetTemplate() string {
 	return ""
 }
 
+func (x *Rollout) GetMetrics() []*RolloutMetric {
+	if x != nil {
+		return x.Metrics
+	}
+	return nil
+}
+
+func (x *Rollout) GetEndEvent() *RolloutEvent {
+	if x != nil {
+		return x.EndEvent
+	}
+	return nil
+}
+
 // RolloutGate is the status of one gate.
 type RolloutGate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -659,7 +677,15 @@ type RolloutStep struct {
 	// "setWeight 10%", "hold 10m0s", "hold until promoted", "approval by 2", "analysis of errors", "setRing internal".
 	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
 	// The candidate's weight after the step, in percent.
-	Weight        float64 `protobuf:"fixed64,2,opt,name=weight,proto3" json:"weight,omitempty"`
+	Weight float64 `protobuf:"fixed64,2,opt,name=weight,proto3" json:"weight,omitempty"`
+	// The step's field in the plan: setWeight, setRing, hold, approval, analysis or gates.
+	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// For a hold: its duration. 0 means that it lasts until an operator promotes.
+	HoldSeconds float64 `protobuf:"fixed64,4,opt,name=hold_seconds,json=holdSeconds,proto3" json:"hold_seconds,omitempty"`
+	// For an approval: the required number of approvers.
+	Approvals int32 `protobuf:"varint,5,opt,name=approvals,proto3" json:"approvals,omitempty"`
+	// The name of the ring, or the names of the metrics or gates.
+	Names         []string `protobuf:"bytes,6,rep,name=names,proto3" json:"names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -706,6 +732,34 @@ func (x *RolloutStep) GetWeight() float64 {
 		return x.Weight
 	}
 	return 0
+}
+
+func (x *RolloutStep) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RolloutStep) GetHoldSeconds() float64 {
+	if x != nil {
+		return x.HoldSeconds
+	}
+	return 0
+}
+
+func (x *RolloutStep) GetApprovals() int32 {
+	if x != nil {
+		return x.Approvals
+	}
+	return 0
+}
+
+func (x *RolloutStep) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
 }
 
 // RolloutRun is one analysis run.
@@ -830,8 +884,16 @@ type RolloutMetric struct {
 	Measurements     []*RolloutMeasurement `protobuf:"bytes,13,rep,name=measurements,proto3" json:"measurements,omitempty"`
 	SuccessCondition string                `protobuf:"bytes,14,opt,name=success_condition,json=successCondition,proto3" json:"success_condition,omitempty"`
 	FailureCondition string                `protobuf:"bytes,15,opt,name=failure_condition,json=failureCondition,proto3" json:"failure_condition,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The number of failed measurements to tolerate; -1 is unlimited.
+	FailureLimit int32 `protobuf:"varint,16,opt,name=failure_limit,json=failureLimit,proto3" json:"failure_limit,omitempty"`
+	// The plan's display unit, or "ratio" for an outcomes metric. A ratio is shown as a percentage.
+	Unit string `protobuf:"bytes,17,opt,name=unit,proto3" json:"unit,omitempty"`
+	// The provider's field in the plan, such as prometheus or outcomes.
+	Provider string `protobuf:"bytes,18,opt,name=provider,proto3" json:"provider,omitempty"`
+	// True if the query covers all users instead of one cohort.
+	Global        bool `protobuf:"varint,19,opt,name=global,proto3" json:"global,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RolloutMetric) Reset() {
@@ -967,6 +1029,34 @@ func (x *RolloutMetric) GetFailureCondition() string {
 		return x.FailureCondition
 	}
 	return ""
+}
+
+func (x *RolloutMetric) GetFailureLimit() int32 {
+	if x != nil {
+		return x.FailureLimit
+	}
+	return 0
+}
+
+func (x *RolloutMetric) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *RolloutMetric) GetProvider() string {
+	if x != nil {
+		return x.Provider
+	}
+	return ""
+}
+
+func (x *RolloutMetric) GetGlobal() bool {
+	if x != nil {
+		return x.Global
+	}
+	return false
 }
 
 // RolloutMeasurement is the result of one metric query.
@@ -3181,8 +3271,7 @@ var File_hoist_v1_rollout_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\n" +
-	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xb8\n" +
-	"\n" +
+	"\x16hoist/v1/rollout.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x14hoist/v1/audit.proto\x1a\x15hoist/v1/common.proto\"\xa0\v\n" +
 	"\aRollout\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -3226,7 +3315,9 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\aproxies\x18$ \x01(\tR\aproxies\x12+\n" +
 	"\x05gates\x18% \x03(\v2\x15.hoist.v1.RolloutGateR\x05gates\x12,\n" +
 	"\x05value\x18& \x01(\v2\x16.google.protobuf.ValueR\x05value\x12\x1a\n" +
-	"\btemplate\x18' \x01(\tR\btemplate\"\x84\x01\n" +
+	"\btemplate\x18' \x01(\tR\btemplate\x121\n" +
+	"\ametrics\x18( \x03(\v2\x17.hoist.v1.RolloutMetricR\ametrics\x123\n" +
+	"\tend_event\x18) \x01(\v2\x16.hoist.v1.RolloutEventR\bendEvent\"\x84\x01\n" +
 	"\vRolloutGate\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -3248,10 +3339,14 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\vdropped_why\x18\x06 \x01(\tR\n" +
 	"droppedWhy\x12\x18\n" +
 	"\afailing\x18\a \x01(\tR\afailing\x12?\n" +
-	"\rfailing_since\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\ffailingSince\"9\n" +
+	"\rfailing_since\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\ffailingSince\"\xa4\x01\n" +
 	"\vRolloutStep\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x16\n" +
-	"\x06weight\x18\x02 \x01(\x01R\x06weight\"\xab\x02\n" +
+	"\x06weight\x18\x02 \x01(\x01R\x06weight\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\x12!\n" +
+	"\fhold_seconds\x18\x04 \x01(\x01R\vholdSeconds\x12\x1c\n" +
+	"\tapprovals\x18\x05 \x01(\x05R\tapprovals\x12\x14\n" +
+	"\x05names\x18\x06 \x03(\tR\x05names\"\xab\x02\n" +
 	"\n" +
 	"RolloutRun\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x05R\x02id\x12\x12\n" +
@@ -3261,7 +3356,7 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\astarted\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\astarted\x120\n" +
 	"\x05ended\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\x05ended\x124\n" +
 	"\roverridden_by\x18\a \x01(\v2\x0f.hoist.v1.ActorR\foverriddenBy\x121\n" +
-	"\ametrics\x18\b \x03(\v2\x17.hoist.v1.RolloutMetricR\ametrics\"\x87\x04\n" +
+	"\ametrics\x18\b \x03(\v2\x17.hoist.v1.RolloutMetricR\ametrics\"\xf4\x04\n" +
 	"\rRolloutMetric\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x14\n" +
@@ -3280,7 +3375,11 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x13consecutive_success\x18\f \x01(\x05R\x12consecutiveSuccess\x12@\n" +
 	"\fmeasurements\x18\r \x03(\v2\x1c.hoist.v1.RolloutMeasurementR\fmeasurements\x12+\n" +
 	"\x11success_condition\x18\x0e \x01(\tR\x10successCondition\x12+\n" +
-	"\x11failure_condition\x18\x0f \x01(\tR\x10failureCondition\"\xb8\x01\n" +
+	"\x11failure_condition\x18\x0f \x01(\tR\x10failureCondition\x12#\n" +
+	"\rfailure_limit\x18\x10 \x01(\x05R\ffailureLimit\x12\x12\n" +
+	"\x04unit\x18\x11 \x01(\tR\x04unit\x12\x1a\n" +
+	"\bprovider\x18\x12 \x01(\tR\bprovider\x12\x16\n" +
+	"\x06global\x18\x13 \x01(\bR\x06global\"\xb8\x01\n" +
 	"\x12RolloutMeasurement\x12*\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
 	"\averdict\x18\x02 \x01(\tR\averdict\x12\x14\n" +
@@ -3539,89 +3638,91 @@ var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	2,  // 12: hoist.v1.Rollout.waits:type_name -> hoist.v1.RolloutWait
 	1,  // 13: hoist.v1.Rollout.gates:type_name -> hoist.v1.RolloutGate
 	42, // 14: hoist.v1.Rollout.value:type_name -> google.protobuf.Value
-	40, // 15: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
-	39, // 16: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
-	39, // 17: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
-	39, // 18: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
-	39, // 19: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
-	39, // 20: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
-	40, // 21: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
-	6,  // 22: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
-	7,  // 23: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
-	39, // 24: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
-	39, // 25: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
-	40, // 26: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
-	9,  // 27: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
-	1,  // 28: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
-	6,  // 29: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
-	40, // 30: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
-	39, // 31: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
-	39, // 32: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
-	39, // 33: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	43, // 34: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 35: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	44, // 36: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 37: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 38: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	10, // 39: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	46, // 40: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	19, // 41: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	43, // 42: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	42, // 43: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	38, // 44: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
-	0,  // 45: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	20, // 46: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	44, // 47: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 48: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 49: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 50: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	45, // 51: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	26, // 52: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	46, // 53: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	47, // 54: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	45, // 55: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 56: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	46, // 57: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	43, // 58: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 59: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	44, // 60: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 61: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 62: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	43, // 63: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	44, // 64: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	43, // 65: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 66: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	10, // 67: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	44, // 68: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	18, // 69: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	22, // 70: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	27, // 71: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	29, // 72: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	31, // 73: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	24, // 74: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	33, // 75: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	35, // 76: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	36, // 77: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	14, // 78: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	16, // 79: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	12, // 80: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	21, // 81: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	23, // 82: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	28, // 83: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	30, // 84: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	32, // 85: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	25, // 86: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	34, // 87: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	37, // 88: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	37, // 89: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	15, // 90: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	17, // 91: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	13, // 92: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	81, // [81:93] is the sub-list for method output_type
-	69, // [69:81] is the sub-list for method input_type
-	69, // [69:69] is the sub-list for extension type_name
-	69, // [69:69] is the sub-list for extension extendee
-	0,  // [0:69] is the sub-list for field type_name
+	6,  // 15: hoist.v1.Rollout.metrics:type_name -> hoist.v1.RolloutMetric
+	8,  // 16: hoist.v1.Rollout.end_event:type_name -> hoist.v1.RolloutEvent
+	40, // 17: hoist.v1.RolloutWait.by:type_name -> hoist.v1.Actor
+	39, // 18: hoist.v1.RolloutWait.since:type_name -> google.protobuf.Timestamp
+	39, // 19: hoist.v1.NoticeReceiver.dropped_at:type_name -> google.protobuf.Timestamp
+	39, // 20: hoist.v1.NoticeReceiver.failing_since:type_name -> google.protobuf.Timestamp
+	39, // 21: hoist.v1.RolloutRun.started:type_name -> google.protobuf.Timestamp
+	39, // 22: hoist.v1.RolloutRun.ended:type_name -> google.protobuf.Timestamp
+	40, // 23: hoist.v1.RolloutRun.overridden_by:type_name -> hoist.v1.Actor
+	6,  // 24: hoist.v1.RolloutRun.metrics:type_name -> hoist.v1.RolloutMetric
+	7,  // 25: hoist.v1.RolloutMetric.measurements:type_name -> hoist.v1.RolloutMeasurement
+	39, // 26: hoist.v1.RolloutMeasurement.at:type_name -> google.protobuf.Timestamp
+	39, // 27: hoist.v1.RolloutEvent.at:type_name -> google.protobuf.Timestamp
+	40, // 28: hoist.v1.RolloutEvent.actor:type_name -> hoist.v1.Actor
+	9,  // 29: hoist.v1.RolloutEvent.evidence:type_name -> hoist.v1.RolloutEvidence
+	1,  // 30: hoist.v1.RolloutEvent.gates:type_name -> hoist.v1.RolloutGate
+	6,  // 31: hoist.v1.RolloutEvidence.metric:type_name -> hoist.v1.RolloutMetric
+	40, // 32: hoist.v1.Freeze.by:type_name -> hoist.v1.Actor
+	39, // 33: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
+	39, // 34: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
+	39, // 35: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
+	43, // 36: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	11, // 37: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	44, // 38: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 39: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 40: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	10, // 41: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	46, // 42: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	19, // 43: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
+	43, // 44: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	42, // 45: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	38, // 46: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	0,  // 47: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	20, // 48: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
+	44, // 49: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 50: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 51: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 52: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	45, // 53: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	26, // 54: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	46, // 55: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	47, // 56: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	45, // 57: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 58: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	46, // 59: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	43, // 60: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 61: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	44, // 62: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 63: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 64: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	43, // 65: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	44, // 66: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	43, // 67: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 68: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	10, // 69: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	44, // 70: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	18, // 71: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	22, // 72: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	27, // 73: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	29, // 74: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	31, // 75: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	24, // 76: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	33, // 77: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	35, // 78: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	36, // 79: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	14, // 80: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	16, // 81: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	12, // 82: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	21, // 83: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	23, // 84: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	28, // 85: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	30, // 86: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	32, // 87: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	25, // 88: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	34, // 89: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	37, // 90: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	37, // 91: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	15, // 92: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	17, // 93: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	13, // 94: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	83, // [83:95] is the sub-list for method output_type
+	71, // [71:83] is the sub-list for method input_type
+	71, // [71:71] is the sub-list for extension type_name
+	71, // [71:71] is the sub-list for extension extendee
+	0,  // [0:71] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }

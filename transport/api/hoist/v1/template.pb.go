@@ -37,9 +37,11 @@ type Template struct {
 	// The names of the plan's metrics.
 	Metrics []string `protobuf:"bytes,6,rep,name=metrics,proto3" json:"metrics,omitempty"`
 	// Revision of the last edit, for use as the next expected_revision.
-	Revision      uint64                 `protobuf:"varint,7,opt,name=revision,proto3" json:"revision,omitempty"`
-	UpdatedAt     *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
-	UpdatedBy     *Actor                 `protobuf:"bytes,9,opt,name=updated_by,json=updatedBy,proto3" json:"updated_by,omitempty"`
+	Revision  uint64                 `protobuf:"varint,7,opt,name=revision,proto3" json:"revision,omitempty"`
+	UpdatedAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=updated_at,json=updatedAt,proto3" json:"updated_at,omitempty"`
+	UpdatedBy *Actor                 `protobuf:"bytes,9,opt,name=updated_by,json=updatedBy,proto3" json:"updated_by,omitempty"`
+	// The same steps as in steps, with their fields.
+	ExpandedSteps []*RolloutStep `protobuf:"bytes,10,rep,name=expanded_steps,json=expandedSteps,proto3" json:"expanded_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -133,6 +135,13 @@ func (x *Template) GetUpdatedAt() *timestamppb.Timestamp {
 func (x *Template) GetUpdatedBy() *Actor {
 	if x != nil {
 		return x.UpdatedBy
+	}
+	return nil
+}
+
+func (x *Template) GetExpandedSteps() []*RolloutStep {
+	if x != nil {
+		return x.ExpandedSteps
 	}
 	return nil
 }
@@ -558,7 +567,7 @@ var File_hoist_v1_template_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_template_proto_rawDesc = "" +
 	"\n" +
-	"\x17hoist/v1/template.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xbc\x02\n" +
+	"\x17hoist/v1/template.proto\x12\bhoist.v1\x1a\x1cgoogle/protobuf/struct.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xfa\x02\n" +
 	"\bTemplate\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x18\n" +
@@ -570,7 +579,9 @@ const file_hoist_v1_template_proto_rawDesc = "" +
 	"\n" +
 	"updated_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\tupdatedAt\x12.\n" +
 	"\n" +
-	"updated_by\x18\t \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\"\xc6\x01\n" +
+	"updated_by\x18\t \x01(\v2\x0f.hoist.v1.ActorR\tupdatedBy\x12<\n" +
+	"\x0eexpanded_steps\x18\n" +
+	" \x03(\v2\x15.hoist.v1.RolloutStepR\rexpandedSteps\"\xc6\x01\n" +
 	"\x12PutTemplateRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12 \n" +
@@ -629,37 +640,39 @@ var file_hoist_v1_template_proto_goTypes = []any{
 	(*structpb.Struct)(nil),       // 8: google.protobuf.Struct
 	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
 	(*Actor)(nil),                 // 10: hoist.v1.Actor
-	(*WriteOptions)(nil),          // 11: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 12: hoist.v1.Receipt
-	(*ReadOptions)(nil),           // 13: hoist.v1.ReadOptions
-	(*Position)(nil),              // 14: hoist.v1.Position
+	(*RolloutStep)(nil),           // 11: hoist.v1.RolloutStep
+	(*WriteOptions)(nil),          // 12: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 13: hoist.v1.Receipt
+	(*ReadOptions)(nil),           // 14: hoist.v1.ReadOptions
+	(*Position)(nil),              // 15: hoist.v1.Position
 }
 var file_hoist_v1_template_proto_depIdxs = []int32{
 	8,  // 0: hoist.v1.Template.plan:type_name -> google.protobuf.Struct
 	9,  // 1: hoist.v1.Template.updated_at:type_name -> google.protobuf.Timestamp
 	10, // 2: hoist.v1.Template.updated_by:type_name -> hoist.v1.Actor
-	11, // 3: hoist.v1.PutTemplateRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 4: hoist.v1.DeleteTemplateRequest.write:type_name -> hoist.v1.WriteOptions
-	12, // 5: hoist.v1.TemplateReceipt.receipt:type_name -> hoist.v1.Receipt
-	13, // 6: hoist.v1.GetTemplateRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 7: hoist.v1.GetTemplateResponse.template:type_name -> hoist.v1.Template
-	14, // 8: hoist.v1.GetTemplateResponse.position:type_name -> hoist.v1.Position
-	13, // 9: hoist.v1.ListTemplatesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 10: hoist.v1.ListTemplatesResponse.templates:type_name -> hoist.v1.Template
-	14, // 11: hoist.v1.ListTemplatesResponse.position:type_name -> hoist.v1.Position
-	1,  // 12: hoist.v1.TemplateService.Put:input_type -> hoist.v1.PutTemplateRequest
-	4,  // 13: hoist.v1.TemplateService.Get:input_type -> hoist.v1.GetTemplateRequest
-	6,  // 14: hoist.v1.TemplateService.List:input_type -> hoist.v1.ListTemplatesRequest
-	2,  // 15: hoist.v1.TemplateService.Delete:input_type -> hoist.v1.DeleteTemplateRequest
-	3,  // 16: hoist.v1.TemplateService.Put:output_type -> hoist.v1.TemplateReceipt
-	5,  // 17: hoist.v1.TemplateService.Get:output_type -> hoist.v1.GetTemplateResponse
-	7,  // 18: hoist.v1.TemplateService.List:output_type -> hoist.v1.ListTemplatesResponse
-	3,  // 19: hoist.v1.TemplateService.Delete:output_type -> hoist.v1.TemplateReceipt
-	16, // [16:20] is the sub-list for method output_type
-	12, // [12:16] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	11, // 3: hoist.v1.Template.expanded_steps:type_name -> hoist.v1.RolloutStep
+	12, // 4: hoist.v1.PutTemplateRequest.write:type_name -> hoist.v1.WriteOptions
+	12, // 5: hoist.v1.DeleteTemplateRequest.write:type_name -> hoist.v1.WriteOptions
+	13, // 6: hoist.v1.TemplateReceipt.receipt:type_name -> hoist.v1.Receipt
+	14, // 7: hoist.v1.GetTemplateRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 8: hoist.v1.GetTemplateResponse.template:type_name -> hoist.v1.Template
+	15, // 9: hoist.v1.GetTemplateResponse.position:type_name -> hoist.v1.Position
+	14, // 10: hoist.v1.ListTemplatesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 11: hoist.v1.ListTemplatesResponse.templates:type_name -> hoist.v1.Template
+	15, // 12: hoist.v1.ListTemplatesResponse.position:type_name -> hoist.v1.Position
+	1,  // 13: hoist.v1.TemplateService.Put:input_type -> hoist.v1.PutTemplateRequest
+	4,  // 14: hoist.v1.TemplateService.Get:input_type -> hoist.v1.GetTemplateRequest
+	6,  // 15: hoist.v1.TemplateService.List:input_type -> hoist.v1.ListTemplatesRequest
+	2,  // 16: hoist.v1.TemplateService.Delete:input_type -> hoist.v1.DeleteTemplateRequest
+	3,  // 17: hoist.v1.TemplateService.Put:output_type -> hoist.v1.TemplateReceipt
+	5,  // 18: hoist.v1.TemplateService.Get:output_type -> hoist.v1.GetTemplateResponse
+	7,  // 19: hoist.v1.TemplateService.List:output_type -> hoist.v1.ListTemplatesResponse
+	3,  // 20: hoist.v1.TemplateService.Delete:output_type -> hoist.v1.TemplateReceipt
+	17, // [17:21] is the sub-list for method output_type
+	13, // [13:17] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_template_proto_init() }
@@ -668,6 +681,7 @@ func file_hoist_v1_template_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
+	file_hoist_v1_rollout_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -64,9 +64,9 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
 
   await t.test("starting a rollout", async () => {
     await show(page, "start=rolled");
-    await button(page, "Add a Prometheus guard").click();
-    for (const [label, text] of Object.entries({ Name: "errors", "Prometheus address": hoist.url, Query: "{{args.cohort}}", "Upper limit": "0.5" })) {
-      await typeInto(page.getByLabel(label), text);
+    await button(page, "Add Prometheus metric").click();
+    for (const [label, text] of Object.entries({ Name: "errors", "Prometheus address": hoist.url, Query: "{{args.cohort}}", Limit: "0.5" })) {
+      await typeInto(page.getByLabel(label, { exact: true }), text);
     }
     await button(page, "Propose").click();
     await page.waitForURL(/review=/);

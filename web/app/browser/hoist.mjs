@@ -46,11 +46,11 @@ export async function freePorts(count) {
 export const launch = () =>
   chromium.launch({ executablePath: findBrowser(), env: { ...process.env, LANGUAGE: "en_US" }, args: ["--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-first-run"] });
 
-/** serve starts `hoist dev` with these definitions. It returns the URL, an admin token, a server token and API helpers. */
-export async function serve(definitions) {
+/** serve starts `hoist dev` with these definitions and arguments. It returns the URL, an admin token, a server token and API helpers. */
+export async function serve(definitions, args = []) {
   const file = join(mkdtempSync(join(tmpdir(), "hoist-page-")), "flags.json");
   writeFileSync(file, JSON.stringify(definitions));
-  const server = spawn(binary, ["dev", file, "--http", "127.0.0.1:0", "--stop-with-stdin"], { stdio: ["pipe", "pipe", "pipe"] });
+  const server = spawn(binary, ["dev", file, "--http", "127.0.0.1:0", "--stop-with-stdin", ...args], { stdio: ["pipe", "pipe", "pipe"] });
   /** The one-time sign-in link that the server prints. */
   const link = new Promise((found) => {
     createInterface({ input: server.stderr }).on("line", (line) => {

@@ -61,9 +61,12 @@ test("text fields: every field of every screen keeps its text and focus across r
     ["schedules", "flag=check", ["Schedule a change"], 2],
     ["segment segment-members", "at=segments&segment=fields", [], 5],
     ["segments", "at=segments", [], 1],
-    ["start start-guards", "start=check", [() => page.getByLabel("Quick").check(), "Change the steps", "Add a Prometheus guard"], 12],
     ["compare experiment-variants experiment-planner", "compare=", ["Sample size calculator"], 14],
     ["segment-dialogs", "at=segments", ["New segment"], 5],
+    ["start-steps start-metrics start-metric-fields start-submit", "start=check", [() => page.getByLabel("Quick").check(), "Change the steps", "Add Prometheus metric"], 15],
+    ["start", "start=footer", [], 4],
+    ["start-flag", "start=", [], 1],
+    ["template-editor", "template=", [], 3],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile")], 6],
     ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus")], 5],
     ["review-actions", `review=${receipt.changeId}`, [], 1],
@@ -287,9 +290,9 @@ test("save: every rejection is shown", async (t) => {
 
   await t.test("a rollout plan and an experiment", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&start=check`);
-    await button(page, "Add a Prometheus guard").click();
-    for (const [label, text] of Object.entries({ Name: "e", Address: "?", Query: "up", "Upper limit": "1" })) {
-      await typeInto(page.getByLabel(label), text);
+    await button(page, "Add Prometheus metric").click();
+    for (const [label, text] of Object.entries({ Name: "e", "Prometheus address": "?", Query: "{{args.cohort}}", Limit: "1" })) {
+      await typeInto(page.getByLabel(label, { exact: true }), text);
     }
     await button(page, "Start now").click();
     await rejected("aside", /address/);
@@ -299,33 +302,4 @@ test("save: every rejection is shown", async (t) => {
     await button(page, "Start now").click();
     await rejected("aside", /^Name: /);
   });
-});
-
-test("rollout form: typed guards are part of the plan, and unreadable input blocks the start", async (t) => {
-  const page = await open(t, "start=guarded");
-  const blocked = async (reason) => {
-    await button(page, "Start now").click({ force: true });
-    await page.locator("#blocker", { hasText: reason }).waitFor();
-  };
-  await button(page, "Add a Prometheus guard").click();
-  await typeInto(page.getByLabel("Name"), "errors");
-  await blocked("Complete or remove new guard 1. Enter the address.");
-  await pasteInto(page.getByLabel("Address"), hoist.url);
-  await pasteInto(page.getByLabel("Query"), 'slow{variant="{{args.cohort}}"}');
-  await typeInto(page.getByLabel("Upper limit"), "1%");
-  assert.equal(await page.getByLabel("Upper limit").getAttribute("aria-invalid"), "true");
-  await blocked("invalid number “1%”");
-  await typeInto(page.getByLabel("Upper limit"), "0,01");
-  await typeInto(page.getByLabel("Limit of errors"), "low");
-  await blocked("Limit of errors: invalid number “low”");
-  await typeInto(page.getByLabel("Limit of errors"), "0.2");
-  await button(page, "Change the steps").click();
-  await typeInto(page.getByLabel("Percentage of step 1"), "few");
-  await blocked("Step 1: enter a percentage");
-  await typeInto(page.getByLabel("Percentage of step 1"), "0.5");
-  await button(page, "Start now").click();
-  await page.waitForURL(/rollout=/);
-  const { rollout } = await hoist.call("RolloutService/Get", { environment: "dev", id: new URL(page.url()).searchParams.get("rollout") });
-  assert.deepEqual(rollout.plan.analysis.background.metrics.map((m) => [m.name, m.failureCondition]), [["errors", "result[0] > 0.2"], ["errors-2", "result[0] > 0.01"]]);
-  assert.equal(rollout.plan.steps[0].setWeight, 0.5);
 });

@@ -194,7 +194,7 @@ test("rollout: start with a guard in 4 steps, then pause, resume, advance, abort
   await click(page.getByRole("button", { name: "Start now" }));
   await page.getByRole("heading", { name: "Running at 10 %" }).waitFor();
   assert.ok(steps() <= 4);
-  await page.getByRole("img", { name: "error-rate: candidate 0.01, limit 0.05" }).waitFor();
+  await page.getByRole("img", { name: "error-rate: new 0.01, limit 0.05" }).waitFor();
   for (const [button, state] of [["Pause", "Paused at 10 %"], ["Resume", "Running at 10 %"], ["Next step", "Running at 50 %"], ["Abort", "Aborted"], ["Retry", "Running at 10 %"]]) {
     await page.getByRole("main").getByRole("button", { name: button }).click();
     await page.getByRole("dialog").getByRole("button", { name: button }).click();

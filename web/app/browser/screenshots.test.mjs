@@ -49,7 +49,7 @@ before(async () => {
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
   const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.rate" };
   const conditions = { "failed-payments": "result > 0.03", "slow-requests": "result > 4 * stable" };
-  const metrics = Object.entries(conditions).map(([name, failureCondition]) => ({ name, interval: "1s", failureCondition, failureLimit: 3, web }));
+  const metrics = Object.entries(conditions).map(([name, failureCondition]) => ({ name, interval: "1s", failureCondition, failureLimit: 3, unit: "ratio", guardStable: true, web }));
   const plan = { kind: "RolloutPlan", name: "new-checkout", flag: "new-checkout", target: { variant: "on" }, steps: [1, 5, 25, 50, 100].flatMap((setWeight) => [{ setWeight }, { hold: setWeight === 1 ? "3s" : "30m" }]), analysis: { background: { startingStep: 1, metrics } } };
   await hoist.call("RolloutService/Start", { environment: "production", plan: JSON.stringify(plan) });
   await hoist.call("FlagService/Kill", { environment: "production", key: "product-videos", reason: "videos do not load" });
@@ -95,8 +95,8 @@ test("screenshot: rollout", async (t) => {
     // The rollout has been measuring since the first test, so the count may be anywhere by now.
     const enough = new RegExp(`^(?!(${[...Array(wanted).keys()].join("|")}) )\\d+ measurements passed`);
     await page.getByText(enough).first().waitFor();
-    await page.getByRole("region", { name: "failed-payments" }).getByText("limit 0.03").waitFor();
-    await page.getByRole("region", { name: "slow-requests" }).getByText(/stable 0\.0/).waitFor();
+    await page.getByRole("region", { name: "failed-payments" }).getByRole("img", { name: "limit 3 %" }).waitFor();
+    await page.getByRole("region", { name: "slow-requests" }).getByText(/stable [\d.]+\s%/).waitFor();
   });
 });
 

@@ -7,11 +7,11 @@ export function duration(text: string): string {
   return parts.map(([unit, n]) => `${n}\u00a0${unit}`).join(" ") || text;
 }
 
-/** roundMeasurements rounds measured values in a server message to the three digits that plots show. Limits are left unchanged. */
-export const roundMeasurements = (text: string) => text.replace(/(measured \[?-?)(\d+\.\d{6,})/g, (_, before: string, digits: string) => `${before}${+Number(digits).toPrecision(3)}`);
-
-/** reasonOf returns the reason of an audit event. It omits that of a schedule run, which only repeats the schedule's ID and time. */
-export const reasonOf = (row: { verb?: string; reason?: string }) => (row.verb === "schedule.move" ? "" : (row.reason ?? ""));
+/** reasonOf returns the reason that a user gave for an audit event. It omits the messages of the scheduler and the rollout controller. */
+export function reasonOf({ verb = "", reason = "", actor }: { verb?: string; reason?: string; actor?: { kind?: string } }): string {
+  const controller = /^(rollout|guard)\./.test(verb) && (actor?.kind === "system" || /^rollout\.(supersede|gates)/.test(verb));
+  return verb === "schedule.move" || controller ? "" : reason;
+}
 
 /** counted returns a number with its noun, such as "1 client" or "1,200 clients". */
 export const counted = (count: number, noun: string): string => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;

@@ -1,9 +1,11 @@
-// Builds rollout plans from the start form, and finds the parts of a flag that a rollout or experiment can control.
+// Converts between rollout plans and the form that edits them, and finds the parts of a flag that a rollout or experiment can control.
 import type { FlagJson, ServeJson } from "./api/hoist/v1/flag_pb";
-import type { RolloutJson } from "./api/hoist/v1/rollout_pb";
+import type { RolloutStepJson } from "./api/hoist/v1/rollout_pb";
+import type { TemplateJson } from "./api/hoist/v1/template_pb";
+import { type MetricForm, metricErrors, metricFormOf, metricsOf, type PlanMetric } from "./plan-metric";
+import { parseSeconds } from "./rollout-steps";
 import { ruleName } from "./served";
-import { freeKey } from "./results";
-import { numberError, parseNumber } from "./values";
+import { parsePercent } from "./values";
 
 /** rolloutTargets returns the default and the rules that serve a single variant. A rollout or experiment can control only those. */
 export function rolloutTargets(flag: FlagJson): { controls: string; words: string; from: string }[] {
@@ -15,129 +17,171 @@ export function rolloutTargets(flag: FlagJson): { controls: string; words: strin
   return all.filter((p): p is { controls: string; words: string; from: string } => p.from !== undefined);
 }
 
-/** PlanStep is one step of a rollout: a percentage and how long to hold it. */
-export interface PlanStep {
-  weight: number;
+/** Plan has the fields of a rollout plan that the form reads. The form keeps all others unchanged. */
+export interface Plan {
+  [field: string]: unknown;
+  target?: { by?: string };
+  rings?: { name: string; segments: string[]; weight?: number }[];
+  onFailure?: string;
+  analysis?: "none" | { args?: Record<string, string>; background?: { startingStep?: number; metrics?: PlanMetric[] } };
+}
+
+export const analysisOf = (plan: Plan | undefined) => (typeof plan?.analysis === "object" ? plan.analysis : {});
+
+/** StepForm holds the typed fields of a step: an audience, and how long to hold it. */
+export interface StepForm {
+  /** The percentage of all users. A ring ignores it. */
+  weight: string;
+  /** The segment of a ring. It is undefined for a percentage. */
+  segment?: string;
   /** A duration such as 10m. Empty means that the step waits for an approval. */
   wait: string;
 }
 
-export const templates: Record<string, { name: string; about: string; rungs: PlanStep[] }> = {
-  usual: { name: "Standard", about: "For most changes", rungs: parseSteps("1 10m, 5 20m, 10 20m, 25 30m, 50 1h, 100 10m") },
-  careful: { name: "Careful", about: "Needs approval before 50\u00a0%", rungs: parseSteps("1 4h, 2 4h, 5 8h, 10 8h, 25 , 50 1d, 75 1d, 100 1h") },
-  quick: { name: "Quick", about: "For low-risk changes", rungs: parseSteps("10 10m, 50 10m, 100 5m") },
-};
-
-function parseSteps(text: string): PlanStep[] {
-  return text.split(", ").map((rung) => {
-    const [weight, wait = ""] = rung.split(" ");
-    return { weight: Number(weight), wait };
+const parseSteps = (text: string): StepForm[] =>
+  text.split(", ").map((step) => {
+    const [weight = "", wait = ""] = step.split(" ");
+    return weight === "ring" ? { weight: "", segment: "", wait } : { weight, wait };
   });
+
+export const presets = [
+  { name: "Standard", about: "For most changes", steps: parseSteps("1 10m, 5 20m, 10 20m, 25 30m, 50 1h, 100 10m") },
+  { name: "Careful", about: "Needs approval before 50\u00a0%", steps: parseSteps("1 4h, 2 4h, 5 8h, 10 8h, 25, 50 1d, 75 1d, 100 1h") },
+  { name: "Quick", about: "For low-risk changes", steps: parseSteps("10 10m, 50 10m, 100 5m") },
+  { name: "Rings", about: "Segments first, then all users", steps: parseSteps("ring 1d, 50 1d, 100 1h") },
+] as const;
+
+export interface PlanForm {
+  /** Undefined if the form cannot express the steps of the base plan. They are then kept. */
+  steps: StepForm[] | undefined;
+  metrics: MetricForm[];
+  onFailure: string;
+  by: string;
+  /** The plan that the form was filled from, and its steps as the form and as the server describe them. */
+  base: { plan: Plan; steps?: StepForm[]; expanded: RolloutStepJson[] };
 }
 
-const units: Record<string, number> = { s: 1, m: 60, h: 3600, d: 86_400, w: 604_800 };
+export const newPlanForm = (metrics: PlanMetric[] = []): PlanForm => ({ steps: presets[0].steps, metrics: metrics.map(metricFormOf), onFailure: "rollback", by: "", base: { plan: {}, expanded: [] } });
 
-/** parseSeconds parses a duration such as 1h30m. It returns NaN for invalid input. */
-export function parseSeconds(span: string): number {
-  const parts = [...span.matchAll(/(\d+(?:\.\d+)?)([smhdw])/g)];
-  return parts.length > 0 && parts.map((p) => p[0]).join("") === span.replace(/\s/g, "") ? parts.reduce((sum, [, n, unit]) => sum + Number(n) * (units[unit ?? ""] ?? 0), 0) : Number.NaN;
+/** durationText formats seconds as a duration that parseSeconds reads. */
+function durationText(seconds: number): string {
+  const [size, unit] = ([[86_400, "d"], [3600, "h"], [60, "m"]] as const).find(([s]) => seconds % s === 0) ?? [1, "s"];
+  return `${seconds / size}${unit}`;
+}
+
+/** stepFormsOf returns undefined unless the steps are pairs of an audience and a timed hold or a single approval. */
+function stepFormsOf(plan: Plan, expanded: RolloutStepJson[]): StepForm[] | undefined {
+  const forms: StepForm[] = [];
+  for (let i = 0; i < expanded.length; i += 2) {
+    const [raise, wait] = [expanded[i], expanded[i + 1]];
+    const ring = plan.rings?.find((r) => r.name === raise?.names?.[0] && r.segments.length === 1 && r.weight === undefined);
+    if (!(raise?.kind === "setWeight" || (raise?.kind === "setRing" && ring)) || !(wait?.holdSeconds || wait?.approvals === 1)) {
+      return undefined;
+    }
+    forms.push({ ...(ring ? { weight: "", segment: ring.segments[0] } : { weight: String(raise.weight ?? 0) }), wait: wait.holdSeconds ? durationText(Number(wait.holdSeconds)) : "" });
+  }
+  return plan.blueGreen || stepsError(forms) ? undefined : forms;
+}
+
+export function planFormOf(template: TemplateJson): PlanForm {
+  const [plan, expanded] = [(template.plan ?? {}) as Plan, template.expandedSteps ?? []];
+  const steps = stepFormsOf(plan, expanded);
+  return { steps, metrics: (analysisOf(plan).background?.metrics ?? []).map(metricFormOf), onFailure: plan.onFailure ?? "rollback", by: plan.target?.by ?? "", base: { plan, steps, expanded } };
 }
 
 /** stepsError returns why the steps are invalid, or "" if they are valid. */
-export function stepsError(list: PlanStep[]): string {
-  const unreadable = list.findIndex((r) => Number.isNaN(r.weight));
-  if (unreadable >= 0) {
-    return `Step ${unreadable + 1}: enter a percentage with at most three decimals, such as 5 or 0.5.`;
-  }
-  const bad = list.find((r, i) => !(r.weight > (list[i - 1]?.weight ?? 0) && r.weight <= 100));
-  if (bad || list.length === 0) {
-    return "Percentages must increase with each step, up to 100\u00a0%.";
-  }
-  const span = list.find((r) => r.wait && !(parseSeconds(r.wait) > 0));
-  return span ? `Invalid duration “${span.wait}”: use a number and a unit, such as 10m, 2h or 1d.` : "";
-}
-
-/** Guard is a background analysis metric of a rollout plan. */
-export type Guard = Record<string, unknown> & { name: string; failureCondition?: string; successCondition?: string };
-
-/** Matches a complete comparison of result with a number literal. It does not match `result > 2 * stable`, where 2 is not a limit. */
-const comparison = /((?:^|&&|\|\||\b(?:and|or)\b)[\s(]*(?:(?:asFloat|asInt)\()?result[\w.[\]]*\)?\s*([<>])=?\s*)(-?[\d.]+(?:e-?\d+)?)(?=[\s)]*(?:$|&&|\|\||(?:and|or)\b))/;
-
-/** guardLimit returns the number that a metric's condition compares the result with, and which side of it fails. */
-export function guardLimit(m: { failureCondition?: string; successCondition?: string }): { at: number; harm: "above" | "below" } | undefined {
-  const [, , sign, number] = comparison.exec(m.failureCondition || m.successCondition || "") ?? [];
-  const above = (sign === ">") === Boolean(m.failureCondition);
-  return number === undefined ? undefined : { at: Number(number), harm: above ? "above" : "below" };
-}
-
-/** withLimit returns the guard with its limit replaced. */
-export function withLimit(guard: Guard, to: number): Guard {
-  const put = (condition: string) => condition.replace(comparison, (_, before: string) => `${before}${to}`);
-  return guard.failureCondition ? { ...guard, failureCondition: put(guard.failureCondition) } : { ...guard, successCondition: put(guard.successCondition ?? "") };
-}
-
-/** guardsOf returns the background analysis metrics of a rollout. */
-export function guardsOf(rollout: RolloutJson): Guard[] {
-  const plan = rollout.plan as { analysis?: { background?: { metrics?: Guard[] } } } | undefined;
-  return plan?.analysis?.background?.metrics ?? [];
-}
-
-/** GuardForm holds the typed fields of a new Prometheus guard. */
-export type GuardForm = Record<"name" | "address" | "query" | "limit", string>;
-
-/** guardFormErrors returns an error for each missing or unreadable field. A form without any text has no errors and yields no guard. */
-export function guardFormErrors(form: GuardForm): Partial<GuardForm> {
-  const errors = Object.entries(form).map(([name, text]) => [name, !text.trim() ? `Enter the ${name}.` : name === "limit" ? numberError("Limit", text) : ""]);
-  return Object.values(form).join("").trim() ? (Object.fromEntries(errors.filter(([, error]) => error)) as Partial<GuardForm>) : {};
-}
-
-/** GuardInput is the guard section of the form that starts a rollout. */
-export interface GuardInput {
-  /** The selected guards of earlier rollouts. */
-  reused: Guard[];
-  /** The limits typed for reused guards, by name. */
-  limits: ReadonlyMap<string, string>;
-  forms: GuardForm[];
-}
-
-/** readGuards returns the guards of the plan, and an error for each guard that cannot be read. The plan must not start while there is one. */
-export function readGuards({ reused, limits, forms }: GuardInput): { guards: Guard[]; errors: string[] } {
-  const errors: string[] = [];
-  const guards = reused.map((guard) => {
-    const text = limits.get(guard.name);
-    errors.push(text === undefined ? "" : numberError(`Limit of ${guard.name}`, text));
-    return text === undefined ? guard : withLimit(guard, parseNumber(text));
-  });
-  forms.forEach((form, i) => {
-    const [error] = Object.values(guardFormErrors(form));
-    if (error) {
-      errors.push(`Complete or remove new guard ${i + 1}. ${error}`);
-    } else if (form.name.trim()) {
-      const name = freeKey(form.name, new Set(guards.map((g) => g.name)), "guard");
-      guards.push({ name, interval: "1m", failureLimit: 2, failureCondition: `result[0] > ${parseNumber(form.limit)}`, prometheus: { address: form.address.trim(), query: form.query.trim() } });
+export function stepsError(steps: StepForm[]): string {
+  let previous = 0;
+  for (const [i, { weight, segment, wait }] of steps.entries()) {
+    const value = segment === undefined ? parsePercent(weight) : previous;
+    const problems = [
+      segment === "" && "choose a segment.",
+      segment && steps.findIndex((s) => s.segment === segment) < i && `an earlier step already has the segment ${segment}.`,
+      Number.isNaN(value) && "enter a percentage with at most three decimals, such as 5 or 0.5.",
+      segment === undefined && !(value > previous && value <= 100) && "percentages must increase with each step, up to 100\u00a0%.",
+      wait.trim() && !(parseSeconds(wait) > 0) && `invalid duration “${wait.trim()}”. Use a number and a unit, such as 10m, 2h or 1d.`,
+    ];
+    const problem = problems.find(Boolean);
+    if (problem) {
+      return `Step ${i + 1}: ${problem}`;
     }
-  });
-  return { guards, errors: errors.filter(Boolean) };
+    previous = value;
+  }
+  return steps.length > 0 ? "" : "Add at least one step.";
 }
 
-export interface PlanInput {
+/** expandSteps describes the steps as the server would. */
+export function expandSteps(steps: StepForm[]): RolloutStepJson[] {
+  let weight = 0;
+  return steps.flatMap((s) => {
+    weight = s.segment === undefined ? parsePercent(s.weight) : weight;
+    return [
+      s.segment === undefined ? { kind: "setWeight", weight } : { kind: "setRing", names: [s.segment], weight },
+      s.wait.trim() ? { kind: "hold", holdSeconds: parseSeconds(s.wait), weight } : { kind: "approval", approvals: 1, weight },
+    ];
+  });
+}
+
+/** editedSteps returns the form's steps, or undefined while those of the base plan apply. */
+const editedSteps = (form: PlanForm) => (form.steps === form.base.steps ? undefined : form.steps);
+
+export function stepsOf(form: PlanForm): RolloutStepJson[] {
+  const edited = editedSteps(form);
+  return edited ? expandSteps(edited) : form.base.expanded;
+}
+
+/** planError returns the first reason why the form does not yield a plan, or "". */
+export function planError(form: PlanForm): string {
+  const errors = form.metrics.map((m, i) => {
+    const [error] = m.selected ? Object.values(metricErrors(m)) : [];
+    const ringError = m.selected && m.provider === "outcomes" && form.steps?.some((s) => s.segment) && "A metric of tracked events needs randomly assigned users, so it cannot be used with rings.";
+    return error ? `${m.base ? `Metric ${m.base.name}` : `Complete or remove metric ${i + 1}`}. ${error}` : ringError;
+  });
+  return (form.steps && stepsError(form.steps)) || errors.find(Boolean) || "";
+}
+
+function stepFields(steps: StepForm[]): Plan {
+  const rings = steps.flatMap((s) => (s.segment ? [{ name: s.segment, segments: [s.segment] }] : []));
+  return {
+    generate: undefined,
+    strategy: rings.length > 0 ? "rings" : undefined,
+    rings: rings.length > 0 ? rings : undefined,
+    steps: steps.flatMap((s) => [s.segment ? { setRing: s.segment } : { setWeight: parsePercent(s.weight) }, s.wait.trim() ? { hold: `${parseSeconds(s.wait)}s` } : { approval: { count: 1 } }]),
+  };
+}
+
+/** planOf returns the plan of a valid form, without the fields that say what to roll out. */
+export function planOf(form: PlanForm): Plan {
+  const [edited, metrics, analysis] = [editedSteps(form), metricsOf(form.metrics), analysisOf(form.base.plan)];
+  const background = metrics.length > 0 ? { ...(analysis.background ?? { startingStep: 1 }), metrics } : undefined;
+  return {
+    ...form.base.plan,
+    ...(edited && stepFields(edited)),
+    target: form.by.trim() ? { by: form.by.trim() } : undefined,
+    onFailure: form.onFailure === (form.base.plan.onFailure ?? "rollback") ? form.base.plan.onFailure : form.onFailure,
+    analysis: background || stepsOf(form).some((s) => s.kind === "analysis") ? { ...analysis, background } : "none",
+  };
+}
+
+/** Target is what a rollout changes. */
+export interface Target {
   flag: string;
   /** "default" or "rule:ID". */
   controls: string;
-  variant: string;
-  rungs: PlanStep[];
-  guards: Guard[];
+  /** The variant of a flag, or else the value of a config. */
+  variant?: string;
+  value?: FlagJson["value"];
 }
 
-export function planOf({ flag, controls, variant, rungs: list, guards }: PlanInput): object {
-  const steps = list.flatMap((r) => [{ setWeight: r.weight }, r.wait ? { hold: r.wait.replace(/\s/g, "").replace(/(\d+(?:\.\d+)?)d/g, (_, n: string) => `${Number(n) * 24}h`) } : { approval: { count: 1 } }]);
-  return {
-    kind: "RolloutPlan",
-    name: flag.slice(0, 80), // the prefix of the rollout's ID
-    flag,
-    ...(controls === "default" ? {} : { controls }),
-    target: { variant },
-    steps,
-    analysis: guards.length > 0 ? { background: { startingStep: 1, metrics: guards } } : "none",
-  };
+/** planFor returns the JSON of a plan that rolls out the target. */
+export function planFor(plan: Plan, { flag, controls, variant, value }: Target): string {
+  const name = flag.slice(0, 80); // the prefix of the rollout's ID
+  return JSON.stringify({ kind: "RolloutPlan", ...plan, name, flag, controls: controls === "default" ? undefined : controls, target: { ...plan.target, variant, value } });
+}
+
+/** reusableMetrics returns a plan's background metrics with its own arguments filled in, so that another plan can use them. */
+export function reusableMetrics(plan: Plan | undefined): PlanMetric[] {
+  const { args = {}, background } = analysisOf(plan);
+  const fill = (_: string, value: unknown) => (typeof value === "string" ? value.replace(/\{\{ ?args\.([^ }]+) ?\}\}/g, (all, name: string) => args[name] ?? all) : value);
+  return JSON.parse(JSON.stringify(background?.metrics ?? []), fill) as PlanMetric[];
 }

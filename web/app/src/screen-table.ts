@@ -28,6 +28,7 @@ export const screenGroups: Screen[][] = [
   ],
   [
     { name: "segments", label: "Segments", icon: "people", about: "Reusable sets of users", View: lazy(async () => (await import("./screens/segments")).Segments) },
+    { name: "templates", label: "Templates", icon: "copy", about: "Reusable rollout plans", View: lazy(async () => (await import("./screens/templates")).Templates) },
     { name: "try", label: "Try", icon: "person", about: "Evaluate flags for one user", View: lazy(async () => (await import("./screens/try")).Try) },
   ],
   [
@@ -52,8 +53,10 @@ interface DetailScreen {
 /** The screens of single objects and of forms. If the URL has several of their parameters, the first one here applies. */
 const detailScreens: DetailScreen[] = [
   { parameter: "flag", parent: "flags", View: lazy(async () => (await import("./screens/flag")).Flag) },
-  { parameter: "rollout", parent: "rollouts", local: true, View: lazy(async () => (await import("./screens/rollouts")).Rollout) },
   { parameter: "review", parent: "reviews", local: true, View: lazy(async () => (await import("./screens/review")).Review) },
+  { parameter: "rollout", parent: "rollouts", local: true, View: lazy(async () => (await import("./screens/rollout")).Rollout) },
+  { parameter: "guard", parent: "rollouts", local: true, View: lazy(async () => (await import("./screens/guard")).Guard) },
+  { parameter: "template", parent: "templates", local: true, View: lazy(async () => (await import("./screens/template")).Template) },
   { parameter: "start", parent: "rollouts", View: lazy(async () => (await import("./screens/start")).Start) },
   { parameter: "connect", parent: "clients", View: lazy(async () => (await import("./screens/connect")).Connect) },
   { parameter: "segment", parent: "segments", View: lazy(async () => (await import("./screens/segment")).Segment) },

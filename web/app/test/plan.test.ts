@@ -1,24 +1,80 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { guardLimit, withLimit } from "../src/plan";
+import { expandSteps, newPlanForm, type Plan, planError, planFormOf, planOf, presets, reusableMetrics, stepsError } from "../src/plan";
+import { metricErrors, metricFormOf, metricOf, metricsOf, newMetricForm, type PlanMetric } from "../src/plan-metric";
+import { planDuration } from "../src/rollout-steps";
 
-test("guardLimit: accepts only a direct comparison of result with a number", () => {
-  for (const [failureCondition, at] of [
-    ["result > 0.05", 0.05],
-    ["result[0]>=1e-3", 0.001],
-    ["asFloat(result.rate) > 2", 2],
-    ["len(result) > 0 && result[0] > 0.05", 0.05],
-    ["(result > 2 * stable) or (result > 7)", 7],
-    ["result[0] > 2 * stable[0]", undefined],
-    ["result > 0.05 + stable", undefined],
-    ["result - stable > 0.01", undefined],
-    ["!(result < 0.05)", undefined],
-  ] as const) {
-    assert.equal(guardLimit({ failureCondition })?.at, at, failureCondition);
+const json = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+const prometheus = { source: "prom", query: 'errors{v="{{args.cohort}}"}\n', timeout: "5s" };
+
+const metrics: PlanMetric[] = [
+  { name: "Errors", interval: "1m0s", unit: "ratio", failureCondition: "len(result) > 0 && result[0] >= 0.070", failureLimit: 3, initialDelay: "1m0s", guardStable: true, prometheus },
+  { name: "once", successCondition: "result[0] < 2 * stable[0]", failureLimit: -1, noData: "fail", prometheus },
+  { name: "build", scope: "global", successCondition: 'result == "ok"', web: { source: "ci", path: "/x", body: "{}" } },
+  { name: "crashes", interval: "30s", noData: "inconclusive", outcomes: { metric: "crash" } },
+  { name: "burn", burnRate: { source: "prom", objective: 0.999 } },
+];
+
+test("planOf: an unedited form returns its plan unchanged", () => {
+  const analysis = { args: { job: "shop" }, dryRun: ["burn"], background: { repeat: "once", metrics } };
+  const plans: [Plan, ReturnType<typeof expandSteps>][] = [
+    [{ generate: { list: [10], hold: "1h0m0s" }, analysis, notify: ["webhook:chat"], target: { by: "org" }, onFailure: "pause" }, expandSteps([{ weight: "10", wait: "1h" }])],
+    [{ steps: [{ gates: [] }], analysis: "none" }, [{ kind: "gates", names: ["hours"] }]],
+    [{ strategy: "blueGreen", blueGreen: {}, analysis: {} }, [{ kind: "analysis", names: ["smoke"] }]],
+  ];
+  for (const [plan, expandedSteps] of plans) {
+    const form = planFormOf({ plan: plan as never, expandedSteps });
+    assert.equal(planError(form), "");
+    assert.deepEqual(json(planOf(form)), plan);
   }
-  assert.deepEqual(guardLimit({ successCondition: "result >= 0.99" }), { at: 0.99, harm: "below" });
 });
 
-test("withLimit: replaces only the limit", () => {
-  assert.equal(withLimit({ name: "errors", failureCondition: "len(result) > 0 && result[0] > 0.05" }, 0.1).failureCondition, "len(result) > 0 && result[0] > 0.1");
+test("planOf: edited steps replace generated ones", () => {
+  const form = planFormOf({ plan: { generate: { list: [10], hold: "24h0m0s" }, analysis: "none" }, expandedSteps: expandSteps([{ weight: "10", wait: "24h" }]) });
+  assert.deepEqual(form.steps, [{ weight: "10", wait: "1d" }]);
+  assert.deepEqual(json(planOf({ ...form, steps: [{ weight: "", segment: "staff", wait: "" }, { weight: "0,5", wait: "1h 30m" }] })), {
+    strategy: "rings",
+    rings: [{ name: "staff", segments: ["staff"] }],
+    steps: [{ setRing: "staff" }, { approval: { count: 1 } }, { setWeight: 0.5 }, { hold: "5400s" }],
+    analysis: "none",
+  });
+});
+
+test("stepsError: names the step", () => {
+  const step = (weight: string, wait = "1m") => ({ weight, wait });
+  assert.match(stepsError([step("5"), step("5")]), /^Step 2: percentages must increase/);
+  assert.match(stepsError([step("101")]), /^Step 1: percentages/);
+  assert.match(stepsError([step("5", "10")]), /^Step 1: invalid duration “10”/);
+  assert.match(stepsError([step("5"), { ...step(""), segment: "a" }, { ...step(""), segment: "a" }]), /^Step 3: an earlier step/);
+  assert.match(planError({ ...newPlanForm(), steps: presets[3].steps }), /^Step 1: choose a segment/);
+  assert.equal(stepsError([]), "Add at least one step.");
+});
+
+test("planDuration: is the sum of the holds", () => {
+  assert.deepEqual(presets.slice(0, 2).map((p) => planDuration(expandSteps(p.steps)).replace(/\s/g, " ")), ["2 h 30 min", "At least 3 d 1 h"]);
+});
+
+test("metricOf: converts a percentage, and changes only the limit of an existing condition", () => {
+  const form = metricFormOf(metrics[0] as PlanMetric);
+  assert.equal(form.limit, "7");
+  assert.equal(metricOf({ ...form, limit: "1.1" }).failureCondition, "len(result) > 0 && result[0] >= 0.011");
+  assert.equal(metricOf({ ...newMetricForm("web"), stays: "above", limit: "-2" }).failureCondition, "result < -2");
+});
+
+test("metricsOf: omits unselected metrics, and never reuses a name", () => {
+  const added = { ...newMetricForm("prometheus"), name: "once", limit: "1" };
+  const [first, second] = metrics.map(metricFormOf);
+  assert.deepEqual(metricsOf([added, { ...first!, selected: false }, second!, added]).map((m) => m.name), ["once-2", "once", "once-3"]);
+});
+
+test("metricErrors: an empty form, and a query for all users, are incomplete", () => {
+  assert.deepEqual(Object.keys(metricErrors(newMetricForm("prometheus"))), ["name", "address", "query", "limit"]);
+  const form = { ...newMetricForm("prometheus", "prom"), name: "a", query: "up", limit: "1", failures: "1.5", interval: "5" };
+  assert.deepEqual(Object.keys(metricErrors(form)), ["query", "failures", "interval"]);
+  assert.deepEqual(metricErrors({ ...form, cohorts: "all", failures: "0", interval: "5s" }), {});
+});
+
+test("reusableMetrics: fills in the plan's own arguments only", () => {
+  const plan = { analysis: { args: { job: 'a"b' }, background: { metrics: [{ name: "m", prometheus: { query: "{{ args.job }} {{args.cohort}}" } }] } } };
+  assert.equal(reusableMetrics(plan)[0]?.prometheus?.query, 'a"b {{args.cohort}}');
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { FlagStateJson } from "../src/api/hoist/v1/flag_pb";
 import { summarizeServed } from "../src/served";
-import { duration, roundMeasurements } from "../src/format";
+import { duration } from "../src/format";
 import { describeClause, describeBucketing } from "../src/sentence";
 
 const boolean: FlagStateJson = {
@@ -52,9 +52,8 @@ test("summarizeServed: includes rollouts and active schedules", () => {
   assert.equal(summarizeServed(change({ kind: "config", value: 1 }), [], [{ action: "SET_VALUE", targetValue: 2 }]).text, "2");
 });
 
-test("formatting: durations, measurements and bucketing settings", () => {
+test("formatting: durations and bucketing settings", () => {
   assert.deepEqual(["1h0m0s", "1h30m0s", "1.5s", "7d"].map(duration), ["1\u00a0h", "1\u00a0h 30\u00a0min", "1.5\u00a0s", "7d"]);
-  assert.equal(roundMeasurements("it measured 0.060564480032239465 against result > 0.0300001"), "it measured 0.0606 against result > 0.0300001");
   assert.equal(describeBucketing({ by: "org", hash: "growthbook-v2" }), "Users are bucketed by org. Uses the same hash as GrowthBook.");
   assert.equal(describeBucketing({ by: "targetingKey", hash: "murmur3-32" }), "");
 });

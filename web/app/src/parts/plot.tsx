@@ -13,13 +13,15 @@ interface Props {
   label: string;
   points: Point[];
   limit?: { at: number; harm: "above" | "below" };
+  /** Formats a value for the axis and the label of the limit. */
+  format?: (value: number) => string;
   /** The times at which the rollout advanced, in Unix seconds. */
   raises: number[];
   /** Called with the point under the mouse, or with undefined when the mouse leaves. */
   hover: (point: Point | undefined) => void;
 }
 
-const height = 144;
+const height = 176;
 
 /** formatAxisNumber formats a number for an axis label. */
 export const formatAxisNumber = (value: number) => (Math.abs(value) >= 1000 ? value.toLocaleString("en", { notation: "compact" }) : String(+value.toPrecision(3)));
@@ -49,6 +51,7 @@ export function plotStyle(parent: HTMLElement) {
 
 function draw(parent: HTMLElement, props: { current: Props }): uPlot {
   const { colour, axis } = plotStyle(parent);
+  const format = (value: number) => (props.current.format ?? formatAxisNumber)(value);
   const vertical = (u: uPlot, at: number) => {
     const x = u.valToPos(at, "x", true);
     u.ctx.strokeStyle = colour.raise;
@@ -70,13 +73,17 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
           range: (_, low, high) => {
             const values = [low, high, props.current.limit?.at ?? high].filter(Number.isFinite);
             const top = Math.max(...values, 0);
-            return [Math.min(...values, 0), top * 1.15 || 1];
+            const [least, span] = [Math.min(...values), top - Math.min(...values) || top / 10];
+            if (props.current.limit?.harm === "below" && least > span) {
+              return [least - span / 2, top + span / 4]; // from zero, a rate near 100 % would be a flat line
+            }
+            return [Math.min(...values, 0), top * 1.25 || 1];
           },
         },
       },
       axes: [
         { ...axis, grid: { show: false }, size: 24, space: 80, values: (u, at) => at.map((t) => formatClock(t, (u.scales.x?.max ?? 0) - (u.scales.x?.min ?? 0) < 300)) },
-        { ...axis, size: 44, space: 36, values: (_, at) => at.map(formatAxisNumber) },
+        { ...axis, size: (_, labels) => 16 + 7 * Math.max(4, ...(labels ?? []).map((label) => label.length)), space: 30, values: (_, at) => at.map((value) => format(value)) },
       ],
       series: [
         {},
@@ -94,6 +101,8 @@ function draw(parent: HTMLElement, props: { current: Props }): uPlot {
               u.ctx.fillRect(left, limit.harm === "above" ? top : y, width, limit.harm === "above" ? y - top : top + high - y);
               u.ctx.fillStyle = colour.limit;
               u.ctx.fillRect(left, y, width, 1.5 * devicePixelRatio);
+              Object.assign(u.ctx, { font: axis.font.replace("12px", `${12 * devicePixelRatio}px`), textAlign: "left", textBaseline: "middle" });
+              u.ctx.fillText(`limit ${format(limit.at)}`, left + 6 * devicePixelRatio, y + (limit.harm === "above" ? -9 : 11) * devicePixelRatio);
             }
             raises.filter((at) => at >= (u.scales.x?.min ?? 0)).forEach((at) => vertical(u, at));
           },

@@ -7,6 +7,7 @@ import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { actorName, Icon, ServedLabel, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
+import { candidateName, rolloutSummary } from "../rollout-text";
 import { percent } from "../served";
 import { activeSchedulesOf, environments, flags, reviews, rolloutsOf, summarizeIn } from "../store";
 import { removeFlags } from "./flag-removal";
@@ -70,7 +71,9 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
         <p class="note" key={r.id}>
           <Icon name="rollout" />
           <span>
-            A rollout serves {r.candidate} to {percent(Number(r.weight ?? 0))} {r.seat?.startsWith("rule:") ? `of the users who match rule ${r.seat.slice("rule:".length)} ` : ""}now.{" "}
+            A rollout serves {candidateName(r)} to {r.rings?.map((ring) => `ring ${ring}, `)}
+            {r.rings && "and to "}
+            {percent(Number(r.weight ?? 0))} {r.seat?.startsWith("rule:") ? `of the users who match rule ${r.seat.slice("rule:".length)} ` : ""}now. {r.phase === "paused" && `${rolloutSummary(r)} `}
             <a href={screen({ rollout: r.id })}>View rollout</a>
           </span>
         </p>

@@ -11,6 +11,7 @@ import { kill, unkill } from "../switch";
 import { KillDelivery } from "./delivery";
 import { FlagSettings } from "./flag-settings";
 import { EnvironmentSummaries, experimentOf, Overrides, PendingChanges } from "./flag-status";
+import { FlagGuards } from "./guards";
 import { History } from "./history";
 import { Dependents } from "./prerequisites";
 import { Routes } from "./routes";
@@ -144,6 +145,7 @@ function FlagScreen({ env, state }: Props) {
       <Heading env={env} state={state} />
       <EnvironmentSummaries env={env} flag={key} />
       <Overrides env={env} state={state} />
+      <FlagGuards env={env} state={state} />
       <KillDelivery env={env} state={state} />
       <PendingChanges env={env} flag={key} />
       <nav class="flag-tabs" aria-label="Flag">

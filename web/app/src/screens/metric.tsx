@@ -1,119 +1,164 @@
-// The plot and status of one rollout metric.
-import { useEffect, useState } from "preact/hooks";
+// The plot, status and query of one metric of a rollout or a guard.
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { api } from "../api";
-import type { RolloutJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
-import { Icon, When } from "../parts/basics";
-import { Plot, type Point } from "../parts/plot";
-import { guardLimit } from "../plan";
+import type { RolloutJson, RolloutMeasurementJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
+import { counted } from "../format";
+import { useLoaded } from "../loaded";
+import { formatLimit, formatMeasurement, formatResult, metricLimit, parseMeasurement } from "../measurements";
+import { ErrorMessage } from "../parts/fields";
+import { formatClock, Plot, type Point } from "../parts/plot";
+import { describeCounts, metricHealth, verdictHealth } from "../rollout-text";
+import { HealthLabel } from "./health";
 
-/** parseMeasurement returns the first number in a result, because providers may return a list with one element. */
-const parseMeasurement = (text: string | undefined) => Number(/-?\d+(\.\d+)?(e[+-]?\d+)?/i.exec(text ?? "")?.[0] ?? Number.NaN);
-
-const formatMeasurement = (value: number) => (Number.isFinite(value) ? String(+value.toPrecision(3)) : "none");
-
-/** The measurements in a record of the server's rollout log. */
+/** The measurements in a record of the server's rollout log. Their times are in Unix milliseconds. */
 interface LogRecord {
-  measured?: { metric: string; measurement: { at: number; value?: string; stable?: string } }[];
+  measured?: { metric: string; measurement: Omit<RolloutMeasurementJson, "at"> & { at: number } }[];
 }
 
-type PointsByMetric = ReadonlyMap<string, Point[]>;
+/** Measurements holds the measurements of each metric by name, oldest first. */
+export type Measurements = ReadonlyMap<string, RolloutMeasurementJson[]>;
 
-function mergePoints(known: PointsByMetric, more: [string, Point][]): PointsByMetric {
+const timeOf = (x: RolloutMeasurementJson) => Date.parse(x.at ?? "");
+
+function merge(known: Measurements, more: [string, RolloutMeasurementJson][]): Measurements {
+  const added = more.filter(([name, x]) => !known.get(name)?.some((old) => timeOf(old) === timeOf(x)));
   const all = new Map(known);
-  let grown = false;
-  for (const [name, point] of more) {
-    const list = all.get(name) ?? [];
-    if (!list.some((p) => p.at === point.at)) {
-      all.set(
-        name,
-        [...list, point].sort((a, b) => a.at - b.at),
-      );
-      grown = true;
-    }
+  for (const name of new Set(added.map(([name]) => name))) {
+    all.set(name, [...(known.get(name) ?? []), ...added.flatMap(([other, x]) => (other === name ? [x] : []))].sort((a, b) => timeOf(a) - timeOf(b)));
   }
-  return grown ? all : known;
+  return added.length > 0 ? all : known;
 }
 
 /** The number of rollout log entries to read. Each holds up to 4 KiB of every provider response. */
 const maxLogEntries = 200;
 
-/** useMeasurements merges the measurements in the server's log with those from polling. A rollout itself holds only the last ten. */
-export function useMeasurements(env: string, id: string, rollout: RolloutJson | undefined): PointsByMetric {
-  const [seen, setSeen] = useState<PointsByMetric>(new Map());
-  const running = rollout !== undefined;
-  useEffect(() => setSeen(new Map()), [env, id]);
+async function loadLog(environment: string, id: string): Promise<[string, RolloutMeasurementJson][]> {
+  const { rows = [] } = await api.read("RolloutService/History", { environment, id, limit: maxLogEntries });
+  const records = rows.flatMap((row) => (row.record ? [JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(row.record), (c) => c.charCodeAt(0)))) as LogRecord] : []));
+  return records.flatMap((record) => record.measured ?? []).map(({ metric, measurement }) => [metric, { ...measurement, at: new Date(measurement.at).toISOString() }]);
+}
+
+/**
+ * useMeasurements merges the measurements in the server's log with those from polling, because a rollout itself holds only the last ten. A server
+ * without a data directory has no log, so its plots begin with those ten.
+ */
+export function useMeasurements(r: RolloutJson): Measurements {
+  const [seen, setSeen] = useState<Measurements>(new Map());
+  const { data: logged } = useLoaded(() => loadLog(r.environment ?? "", r.id ?? ""), r.id ?? "");
   useEffect(() => {
-    if (!running) {
-      return;
-    }
-    let stale = false;
-    void api
-      .read("RolloutService/History", { environment: env, id, limit: maxLogEntries })
-      .then(({ rows }) => {
-        const kept = (rows ?? []).flatMap((row) => (row.record ? ((JSON.parse(new TextDecoder().decode(Uint8Array.from(atob(row.record), (c) => c.charCodeAt(0)))) as LogRecord).measured ?? []) : []));
-        if (!stale) {
-          setSeen((known) => mergePoints(known, kept.map((m) => [m.metric, { at: m.measurement.at / 1000, value: parseMeasurement(m.measurement.value), stable: parseMeasurement(m.measurement.stable) }])));
-        }
-      })
-      .catch(() => undefined); // a server without a data directory has no rollout log
-    return () => {
-      stale = true;
-    };
-  }, [env, id, running]);
-  useEffect(() => {
-    const newest = (rollout?.runs ?? []).flatMap((run) =>
-      (run.metrics ?? []).flatMap((m) => (m.measurements ?? []).map((x): [string, Point] => [m.name ?? "", { at: Date.parse(x.at ?? "") / 1000, value: parseMeasurement(x.value), stable: parseMeasurement(x.stable) }])),
-    );
-    setSeen((known) => mergePoints(known, newest));
-  }, [rollout]);
+    const newest = (r.runs ?? []).flatMap((run) => run.metrics ?? []).flatMap((m) => (m.measurements ?? []).map((x): [string, RolloutMeasurementJson] => [m.name ?? "", x]));
+    setSeen((known) => merge(known, newest));
+  }, [r]);
+  useEffect(() => setSeen((known) => merge(known, logged ?? [])), [logged]);
   return seen;
 }
 
-export function Metric({ metric: m, points, raises }: { metric: RolloutMetricJson; points: Point[]; raises: number[] }) {
-  const [over, setOver] = useState<Point | undefined>();
-  const good = m.phase !== "Failed" && m.phase !== "Error";
-  const at = over ?? points.at(-1);
-  const bound = guardLimit(m);
+const maxTicks = 60;
+
+/** Ticks draws the verdicts of the newest measurements. */
+function Ticks({ measurements }: { measurements: RolloutMeasurementJson[] }) {
+  const shown = measurements.slice(-maxTicks);
+  const slot = 100 / Math.max(shown.length, 20);
+  return (
+    <svg class="ticks" aria-hidden="true">
+      {shown.map((x, i) => {
+        const { level } = verdictHealth(x.verdict);
+        return <rect key={x.at} class={level === "harm" ? "bad" : level === "ok" ? undefined : "none"} x={`${i * slot}%`} width={`${slot * 0.7}%`} y={level === "harm" ? 0 : 6} height={level === "harm" ? 12 : 5} />;
+      })}
+    </svg>
+  );
+}
+
+const maxRows = 20;
+
+function Details({ metric: m, measurements }: { metric: RolloutMetricJson; measurements: RolloutMeasurementJson[] }) {
+  const detail = measurements.at(-1)?.detail;
+  const fields = { Query: m.query, "Fails if": m.failureCondition, "Passes if": m.successCondition, "Latest result": m.provider === "outcomes" || m.provider === "burnRate" ? detail : "" };
+  return (
+    <details>
+      <summary>{m.query ? "Query and measurements" : "Measurements"}</summary>
+      <dl class="pairs">
+        {Object.entries(fields).map(([label, text]) => text && [<dt key={label}>{label}</dt>, <dd key={text}><code>{text}</code></dd>])}
+      </dl>
+      <table class="table wraps">
+        <thead>
+          <tr>
+            {["Time", "Value", "Stable", "Result"].map((label) => (
+              <th key={label} scope="col">
+                {label}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {measurements.slice(-maxRows).reverse().map((x) => (
+            <tr key={x.at}>
+              <th scope="row">{formatClock(timeOf(x) / 1000, true)}</th>
+              <td>{formatResult(x.value, m) || "–"}</td>
+              <td>{formatResult(x.stable, m) || "–"}</td>
+              <td>{verdictHealth(x.verdict).label}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {measurements.length > maxRows && <p class="small muted">The newest {counted(maxRows, "measurement")}.</p>}
+    </details>
+  );
+}
+
+interface Props {
+  metric: RolloutMetricJson;
+  measurements: RolloutMeasurementJson[];
+  /** The times at which the audience grew, in Unix seconds. */
+  raises?: number[];
+  /** The label of the measured users. */
+  cohort: string;
+}
+
+export function Metric({ metric: m, measurements, raises = [], cohort }: Props) {
+  const [hovered, setHovered] = useState<Point | undefined>();
+  const last = measurements.at(-1);
+  const points = useMemo(() => measurements.map((x) => ({ at: timeOf(x) / 1000, value: parseMeasurement(x.value, m), stable: parseMeasurement(x.stable, m) })), [measurements.length, last?.at]);
+  const shown = (hovered && measurements.find((x) => timeOf(x) / 1000 === hovered.at)) ?? last;
+  const limit = metricLimit(m);
+  const [value, stable] = [shown?.value, shown?.stable].map((text) => formatResult(text, m) || "no value");
+  const compared = measurements.some((x) => x.stable);
   return (
     <section class="metric" aria-label={m.name}>
       <div class="head">
         <h3>{m.name}</h3>
-        <span class={good ? "verdict end" : "verdict harm end"}>
-          <Icon name={good ? "check" : "warn"} />
-          {good ? ((m.successful ?? 0) > 0 ? "passing" : "no verdict yet") : "failed"}
-        </span>
+        {m.dryRun && <span class="tag">report only</span>}
+        <HealthLabel health={metricHealth(m)} />
       </div>
-      {at && (
-        <>
-          <ul class="key">
+      {shown && (
+        <ul class="key">
+          <li>
+            <i class="line-new" />
+            {cohort} <b>{value}</b>
+          </li>
+          {compared && (
             <li>
-              <i class="line-new" />
-              candidate <b>{formatMeasurement(at.value)}</b>
+              <i class="line-old" />
+              stable <b>{stable}</b>
             </li>
-            {Number.isFinite(at.stable) && (
-              <li>
-                <i class="line-old" />
-                stable <b>{formatMeasurement(at.stable)}</b>
-              </li>
-            )}
-            {bound && (
-              <li>
-                limit <b>{bound.at}</b>
-              </li>
-            )}
-            {over && (
-              <li class="muted">
-                <When at={new Date(over.at * 1000).toISOString()} />
-              </li>
-            )}
-          </ul>
-          <Plot label={`${m.name}: candidate ${formatMeasurement(at.value)}${bound ? `, limit ${bound.at}` : ""}`} points={points} limit={bound} raises={raises} hover={setOver} />
-        </>
+          )}
+          {hovered && <li class="muted">{formatClock(hovered.at, true)}</li>}
+        </ul>
       )}
-      <p class="small muted">
-        {m.successful ?? 0} measurements passed, {m.failed ?? 0} failed
-        {m.noData ? `, ${m.noData} had no data` : ""}
-      </p>
+      {points.some((p) => Number.isFinite(p.value) || Number.isFinite(p.stable)) && (
+        <Plot
+          label={`${m.name}: ${cohort} ${value}${compared ? `, stable ${stable}` : ""}${limit ? `, limit ${formatLimit(limit, m.unit)}` : ""}`}
+          points={points}
+          limit={limit}
+          format={(n) => formatMeasurement(n, m.unit, 6)}
+          raises={raises}
+          hover={setHovered}
+        />
+      )}
+      {last && <Ticks measurements={measurements} />}
+      <p class="small muted">{describeCounts(m)}</p>
+      {last?.verdict === "Error" && <ErrorMessage text={`The last query failed: ${last.detail}`} />}
+      <Details metric={m} measurements={measurements} />
     </section>
   );
 }

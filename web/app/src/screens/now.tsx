@@ -21,7 +21,7 @@ import { kill, unkill } from "../switch";
 import { loadEvents } from "../versions";
 import { FreezeButton, Frozen, useFreezes } from "./freeze";
 import { describeSchedule, receiptToast, changeRequestOptions } from "./schedules";
-import { confirmMove } from "./rollouts";
+import { confirmMove } from "./rollout-actions";
 
 interface Entry {
   id: string;

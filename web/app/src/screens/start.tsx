@@ -1,305 +1,282 @@
-// The form that starts a rollout: audience, steps and guards.
+// The form that starts a rollout: audience, steps and guardrail metrics, or a template.
+import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import { api } from "../api";
-import { navigate, query, screen } from "../address";
-import { needsApproval, sendOrPropose } from "../approval";
-import { percent } from "../served";
+import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import type { TemplateJson } from "../api/hoist/v1/template_pb";
+import { query, screen } from "../address";
+import { needsApproval } from "../approval";
+import { useLoaded } from "../loaded";
+import { toLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
-import { Fact, Icon, formatSpan, When } from "../parts/basics";
-import { errorText, toast } from "../parts/dialog";
-import { ErrorMessage } from "../parts/fields";
-import { type GuardForm, rolloutTargets, planOf, readGuards, type PlanStep, parseSeconds, templates, stepsError } from "../plan";
-import { environment, flags, currentEnv } from "../store";
-import { parsePercent } from "../values";
+import { Fact, When } from "../parts/basics";
+import { errorText } from "../parts/dialog";
+import { TextField } from "../parts/fields";
+import { Ladder } from "../parts/ladder";
+import { LoadState } from "../parts/load-state";
+import { analysisOf, expandSteps, newPlanForm, planError, planFor, planFormOf, planOf, presets, rolloutTargets, stepsOf, type Target } from "../plan";
+import { metricsOf, type PlanMetric } from "../plan-metric";
+import { plannedTimes, stagesOf } from "../rollout-steps";
+import { valueText } from "../served";
+import { currentEnv, environment, flags, rolloutsOf } from "../store";
+import { parseValue } from "../values";
 import { Frozen, useFreezes } from "./freeze";
-import { KnownGuards, NewGuards, useGuards } from "./start-guards";
+import { type Catalog, createOutcomeMetrics, loadCatalog, loadRecentMetrics, queryRunner } from "./start-data";
+import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
+import { EditMetrics, MetricTable } from "./start-metrics";
+import { PlanCard, PlanOptions, Timeline } from "./start-steps";
+import { StartPanel } from "./start-submit";
+import { saveAsTemplate } from "./template-actions";
 
-/** StepForm holds the typed fields of a step. */
-type StepForm = Record<keyof PlanStep, string>;
-
-const stepForms = (rungs: PlanStep[] = []): StepForm[] => rungs.map((r) => ({ weight: String(r.weight), wait: r.wait }));
-
-export function Steps({ rungs, now }: { rungs: PlanStep[]; now: number }) {
-  let at = now;
+function Section({ n, title, note, children }: { n: number; title: string; note?: string; children: ComponentChildren }) {
   return (
-    <ol class="ladder" aria-label="Planned steps">
-      {rungs.map((r, i) => {
-        const from = at;
-        at += (parseSeconds(r.wait) || 0) * 1000;
-        return (
-          <li key={i}>
-            <svg aria-hidden="true">
-              <rect y={`${100 - r.weight}%`} width="100%" height={`${r.weight}%`} />
-            </svg>
-            <b>{r.weight >= 100 ? "All" : percent(r.weight)}</b>
-            <span class="state">{i === 0 ? "now" : <When at={new Date(from).toISOString()} />}</span>
-            <span class="muted long">{r.wait ? formatSpan(parseSeconds(r.wait)) : "until approved"}</span>
-          </li>
-        );
-      })}
-    </ol>
+    <li>
+      <span class="n" aria-hidden="true">
+        {n}
+      </span>
+      <section class="stack" aria-labelledby={`section-${n}`}>
+        <div class="head">
+          <h2 id={`section-${n}`}>{title}</h2>
+          <span class="muted small">{note}</span>
+        </div>
+        {children}
+      </section>
+    </li>
   );
 }
 
-function EditSteps({ rungs, change }: { rungs: StepForm[]; change: (rungs: StepForm[]) => void }) {
-  const put = (i: number, next: Partial<StepForm>) => change(rungs.map((r, j) => (j === i ? { ...r, ...next } : r)));
-  return (
-    <table class="table shares">
-      <thead>
-        <tr>
-          <th scope="col">Percentage</th>
-          <th scope="col">Duration (leave empty to wait for approval)</th>
-          <th scope="col">
-            <span class="hide">Remove</span>
-          </th>
-        </tr>
-      </thead>
-      <tbody>
-        {rungs.map((r, i) => (
-          <tr key={i}>
-            <td>
-              <span class="inline">
-                <input inputMode="decimal" aria-label={`Percentage of step ${i + 1}`} value={r.weight} onInput={(e) => put(i, { weight: e.currentTarget.value })} />%
-              </span>
-            </td>
-            <td>
-              <input aria-label={`Duration of step ${i + 1}`} placeholder="10m, 2h, 1d" value={r.wait} onInput={(e) => put(i, { wait: e.currentTarget.value })} />
-            </td>
-            <td class="num">
-              <button class="btn quiet" type="button" aria-label={`Remove step ${i + 1}`} onClick={() => change(rungs.filter((_, j) => j !== i))}>
-                Remove
-              </button>
-            </td>
-          </tr>
-        ))}
-        <tr>
-          <td colSpan={3}>
-            <button class="btn quiet" type="button" onClick={() => change([...rungs, { weight: String(Math.min(100, parsePercent(rungs.at(-1)?.weight ?? "") * 2 || 1)), wait: "10m" }])}>
-              <Icon name="plus" />
-              Add a step
-            </button>
-          </td>
-        </tr>
-      </tbody>
-    </table>
-  );
-}
-
-export function Start() {
-  const key = query.value.get("start") ?? "";
-  const env = currentEnv();
-  const flag = flags.value.get(env)?.get(key)?.flag;
-  const { known, loading } = useGuards(env);
-  const [forms, setForms] = useState<GuardForm[]>([]);
-  const [limits, setLimits] = useState<ReadonlyMap<string, string>>(new Map());
-  const [left, setLeft] = useState<ReadonlySet<string>>(new Set());
-  const [attempted, setAttempted] = useState(false);
-  const [template, setTemplate] = useState("usual");
-  const [steps, setSteps] = useState(stepForms(templates.usual?.rungs));
-  const [editing, setEditing] = useState(false);
+/** useTarget returns the fields that choose what to roll out, and the result. */
+function useTarget({ flag = {} }: FlagStateJson): { target: Target; error: string; fields: ComponentChildren } {
   const [controls, setControls] = useState("");
-  const [to, setTo] = useState("");
-  const [why, setWhy] = useState("");
-  const [error, setError] = useState("");
-  const [busy, setBusy] = useState(false);
-  const freezes = useFreezes(env);
-  const all = flag ? rolloutTargets(flag) : [];
-  const place = all.find((p) => p.controls === controls) ?? all[0];
-  if (!flag || !place) {
+  const [to, setTo] = useState<string>();
+  const key = flag.key ?? "";
+  if (flag.kind === "config") {
+    let [value, error]: [Target["value"], string] = [undefined, ""];
+    try {
+      value = parseValue(flag.type, to ?? "");
+      error = valueText(value) === valueText(flag.value) ? "The config already has this value." : "";
+    } catch (e) {
+      error = errorText(e);
+    }
+    const fields = <TextField id="new-value" label="New value" rows={flag.type === "object" ? 6 : undefined} hint={`The current value is ${valueText(flag.value).slice(0, 200)}.`} value={to ?? ""} error={to && error} change={setTo} />;
+    return { target: { flag: key, controls: "default", value }, error: to === undefined ? "Enter the new value." : error, fields };
+  }
+  const places = rolloutTargets(flag);
+  const place = controls ? places.find((p) => p.controls === controls) : places[0];
+  const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== place?.from);
+  const variant = to === undefined ? (others.find((v) => v !== flag.off) ?? others[0]) : others.find((v) => v === to);
+  // A colleague's edit can remove what was chosen. Another audience or variant must not take its place unnoticed.
+  const error = !place ? "Choose the audience." : !variant ? "Choose the new variant." : "";
+  const fields = (
+    <div class="inline">
+      <select aria-label="Audience" value={place?.controls ?? ""} onChange={(e) => setControls(e.currentTarget.value)}>
+        {!place && <option value="">Choose</option>}
+        {places.map((p) => (
+          <option key={p.controls} value={p.controls}>
+            {p.words}
+          </option>
+        ))}
+      </select>
+      move from <b>{place?.from}</b> to
+      <select aria-label="To" value={variant ?? ""} onChange={(e) => setTo(e.currentTarget.value)}>
+        {!variant && <option value="">Choose</option>}
+        {others.map((v) => (
+          <option key={v}>{v}</option>
+        ))}
+      </select>
+    </div>
+  );
+  return { target: { flag: key, controls: place?.controls ?? "default", variant }, error, fields };
+}
+
+/** selection returns the state of the form while it starts from a template. */
+const selection = (template: TemplateJson) => ({ template, form: planFormOf(template), args: analysisOf(planFormOf(template).base.plan).args ?? {} });
+
+function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: Catalog; recent: PlanMetric[] }) {
+  const { env, templates } = catalog;
+  const { target, error: targetError, fields } = useTarget(state);
+  const [custom, setCustom] = useState(() => newPlanForm(recent));
+  const [chosen, setChosen] = useState(() => templates.filter((t) => t.default).map(selection).at(0));
+  const [supersede, setSupersede] = useState(false);
+  const [later, setLater] = useState<string>();
+  const [attempted, setAttempted] = useState(false);
+  const freezes = useFreezes(env).filter((f) => !f.flag || f.flag === target.flag);
+  const policy = environment.value?.policy;
+  const form = chosen?.form ?? custom;
+  const steps = stepsOf(form);
+  const start = later ? Date.parse(later) || undefined : Date.now();
+  const allAt = planError(form) ? undefined : plannedTimes(steps, start)[stagesOf(steps).at(-1)?.first ?? 0];
+  const watched = chosen?.template.metrics ?? [...new Set([...steps.flatMap((s) => (s.kind === "analysis" ? (s.names ?? []) : [])), ...metricsOf(form.metrics.filter((m) => m.name || m.outcome || m.event)).map((m) => m.name)])];
+  const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
+  const fromTemplate = chosen && { ...target, template: chosen.template.key, by: form.by.trim(), args: chosen.args };
+  const unchanged = chosen && JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
+  const runQuery = flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate);
+  const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
+  const proposes = needsApproval(env) && !(policy?.rollouts === "templates" && unchanged);
+  const blockers = [
+    flagBlocker(state) && `${target.flag} cannot be rolled out. ${flagBlocker(state)}`,
+    targetError,
+    chosen ? "" : planError(form),
+    watched.length === 0 && policy?.protected && `${env} is protected, so a rollout needs at least one guardrail metric.`,
+    running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
+    freezes.length > 0 && later === undefined && !proposes && "No rollout starts during a freeze. Select “Start later”.",
+  ];
+  const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
+  return (
+    <>
+      <Frozen env={env} freezes={freezes} />
+      <div class="split">
+        <ol class="steps stack wide">
+          <Section n={1} title="Audience and variant">
+            {fields}
+            {running && (
+              <label class="plan-check">
+                <input type="checkbox" checked={supersede} onChange={(e) => setSupersede(e.currentTarget.checked)} />
+                <span>
+                  Supersede the <a href={screen({ rollout: running.id })}>running rollout</a>. The new one begins at its first step.
+                </span>
+              </label>
+            )}
+          </Section>
+          <Section n={2} title="Steps">
+            {templates.length > 0 && (
+              <fieldset class="choices templates">
+                <legend class="label">Templates, with their own metrics</legend>
+                {templates.map((t) => (
+                  <PlanCard key={t.key} name={`${t.key}${t.default ? " (default)" : ""}`} about={t.description} steps={t.expandedSteps ?? []} checked={chosen?.template === t} choose={() => setChosen(selection(t))} />
+                ))}
+              </fieldset>
+            )}
+            <fieldset class="choices">
+              <legend class={templates.length > 0 ? "label" : "hide"}>Custom plan</legend>
+              {presets.map((p) => (
+                <PlanCard
+                  key={p.name}
+                  {...p}
+                  steps={expandSteps(p.steps)}
+                  checked={!chosen && custom.steps === p.steps}
+                  choose={() => {
+                    setChosen(undefined);
+                    setCustom(custom.steps ? { ...custom, steps: p.steps } : { ...newPlanForm(), metrics: custom.metrics, steps: p.steps });
+                  }}
+                />
+              ))}
+            </fieldset>
+            {chosen ? (
+              <div class="stack">
+                <div class="head">
+                  <h3>Timeline</h3>
+                  <button
+                    class="btn quiet end"
+                    type="button"
+                    onClick={() => {
+                      const { base } = chosen.form;
+                      setCustom({ ...chosen.form, base: { ...base, plan: { ...base.plan, analysis: { ...analysisOf(base.plan), args: chosen.args } } } });
+                      setChosen(undefined);
+                    }}
+                  >
+                    Customize for this rollout
+                  </button>
+                </div>
+                <Ladder steps={steps} times={plannedTimes(steps, start)} />
+              </div>
+            ) : (
+              <Timeline env={env} form={custom} change={setCustom} start={start} />
+            )}
+          </Section>
+          <Section n={3} title="Guardrail metrics" note={`If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"} automatically.`}>
+            {!chosen && form.metrics.some((m) => m.base && recent.includes(m.base)) && <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>}
+            {chosen ? <MetricTable forms={form.metrics} runQuery={runQuery} /> : <EditMetrics forms={form.metrics} change={(metrics) => setCustom({ ...custom, metrics })} catalog={catalog} runQuery={runQuery} showMissing={attempted} />}
+            {chosen && watched.length === 0 && <p class="muted">This template has no metrics.</p>}
+          </Section>
+          <Section n={4} title="Options">
+            <PlanOptions form={form} fixed={Boolean(chosen)} change={(next) => (chosen ? setChosen({ ...chosen, form: next }) : setCustom(next))} />
+            {chosen ? (
+              <div class="plan-fields">
+                {Object.entries(chosen.args).map(([name, value], i) => (
+                  <TextField key={name} id={`argument-${i}`} label={`Argument ${name}`} value={value} change={(text) => setChosen({ ...chosen, args: { ...chosen.args, [name]: text } })} />
+                ))}
+              </div>
+            ) : (
+              <div class="btns">
+                <ActionButton verb="template.put" env={env} onClick={() => saveAsTemplate(env, planError(custom), finishedPlan)}>
+                  Save as template
+                </ActionButton>
+              </div>
+            )}
+          </Section>
+        </ol>
+        <aside class="stack sticky" aria-labelledby="go">
+          <StartPanel
+            env={env}
+            of={state.flag}
+            title={`Roll out ${target.flag}: ${target.variant ?? valueText(target.value)}`}
+            blocker={String(blockers.find(Boolean) ?? "")}
+            proposes={proposes}
+            later={later}
+            setLater={(time) => setLater(time && later === undefined && Number.isFinite(thaw) ? toLocalInput(new Date(thaw + 60_000).toISOString()) : time)}
+            attempt={() => setAttempted(true)}
+            request={async () => ({ supersede: supersede && Boolean(running), ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }) })}
+          >
+            {allAt !== undefined && (
+              <div class="answer">
+                <output aria-live="off">
+                  <When at={new Date(allAt).toISOString()} />
+                </output>
+                <span>is the earliest time at which the rollout reaches 100&nbsp;%</span>
+              </div>
+            )}
+            <ul class="facts">
+              {watched.length > 0 ? <Fact icon="check">Guarded by {watched.join(", ")}.</Fact> : !planError(form) && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>}
+              {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
+              <Fact icon="back">You can abort the rollout until it completes.</Fact>
+            </ul>
+          </StartPanel>
+        </aside>
+      </div>
+    </>
+  );
+}
+
+function StartFlag({ env, flagKey }: { env: string; flagKey: string }) {
+  const loaded = useLoaded(() => Promise.all([loadCatalog(env), loadRecentMetrics(env)]), env);
+  const all = flags.value.get(env);
+  const state = all?.get(flagKey);
+  if (all && !state) {
     return (
       <div class="empty">
-        <h1>{flag ? `${key} is already split` : `Flag ${key} not found in ${env}`}</h1>
-        <p class="muted">{flag ? "A rollout replaces one variant with another. First make a rule or the default serve a single variant." : "It may have been deleted or renamed."}</p>
-        <a class="btn" href={flag ? screen({ flag: key }) : screen({})}>
-          {flag ? "Edit targeting" : "All flags"}
+        <h1>
+          Flag {flagKey} not found in {env}
+        </h1>
+        <a class="btn" href={screen({ start: "" })}>
+          Choose another flag
         </a>
       </div>
     );
   }
-  const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== place.from);
-  const variant = others.includes(to) ? to : (others.find((v) => v !== flag.off) ?? others[0] ?? "");
-  const { guards: watched, errors: guardErrors } = readGuards({ reused: known.filter((g) => !left.has(g.name)), limits, forms });
-  const rungs = steps.map((s) => ({ weight: parsePercent(s.weight), wait: s.wait.trim() }));
-  const wrong = stepsError(rungs);
-  const unguarded = watched.length === 0 && environment.value?.policy?.protected ? `${env} is protected, so a rollout needs at least one guard.` : "";
-  /** Why the rollout cannot start yet; empty if it can. */
-  const blocker = loading ? "Loading the guards of earlier rollouts …" : wrong || guardErrors[0] || unguarded;
-  const total = rungs.reduce((sum, r) => sum + (parseSeconds(r.wait) || 0), 0);
-  const approvalSteps = rungs.filter((r) => !r.wait).length;
-  const end = new Date(Date.now() + (total - (parseSeconds(rungs.at(-1)?.wait ?? "") || 0)) * 1000);
-  const submit = async (e: Event) => {
-    e.preventDefault();
-    setAttempted(true);
-    if (busy || blocker) {
-      return;
-    }
-    setBusy(true);
-    setError("");
-    try {
-      const plan = planOf({ flag: key, controls: place.controls, variant, rungs, guards: watched });
-      const started = await sendOrPropose(env, `Roll out ${key}: ${variant}`, (options) => api.write("RolloutService/Start", { environment: env, plan: JSON.stringify(plan), write: { comment: why.trim(), ...options } }));
-      if (!started) {
-        return;
-      }
-      const { rollout, warnings } = started;
-      toast.value = { text: warnings?.length ? warnings.join(" ") : `${key}: the rollout of ${variant} has started.` };
-      navigate(screen(rollout?.id ? { rollout: rollout.id } : { flag: key }));
-    } catch (err) {
-      setError(errorText(err));
-      setBusy(false);
-    }
-  };
   return (
     <>
       <div class="title">
         <div>
           <h1>
-            Roll out <a href={screen({ flag: key })}>{key}</a>
+            Roll out <a href={screen({ flag: flagKey })}>{flagKey}</a>
           </h1>
-          <p>{flag.description || flag.name}</p>
+          <p>{state?.flag?.description || state?.flag?.name}</p>
         </div>
       </div>
-      <Frozen env={env} freezes={freezes} />
-      <div class="split">
-        <ol class="steps stack wide">
-          <li>
-            <span class="n" aria-hidden="true">
-              1
-            </span>
-            <section class="stack" aria-labelledby="w1">
-              <h2 id="w1">Audience and variant</h2>
-              <div class="inline">
-                <select aria-label="Audience" value={place.controls} onChange={(e) => setControls(e.currentTarget.value)}>
-                  {all.map((p) => (
-                    <option key={p.controls} value={p.controls}>
-                      {p.words}
-                    </option>
-                  ))}
-                </select>
-                move from <b>{place.from}</b> to
-                <select aria-label="To" value={variant} onChange={(e) => setTo(e.currentTarget.value)}>
-                  {others.map((v) => (
-                    <option key={v}>{v}</option>
-                  ))}
-                </select>
-              </div>
-            </section>
-          </li>
-          <li>
-            <span class="n" aria-hidden="true">
-              2
-            </span>
-            <section class="stack" aria-labelledby="w2">
-              <h2 id="w2">Steps</h2>
-              <fieldset class="choices three">
-                <legend class="hide">Template</legend>
-                {Object.entries(templates).map(([name, t]) => (
-                  <label key={name}>
-                    <input
-                      type="radio"
-                      name="how"
-                      checked={template === name}
-                      onChange={() => {
-                        setTemplate(name);
-                        setSteps(stepForms(t.rungs));
-                      }}
-                    />
-                    <b>{t.name}</b>
-                    <svg aria-hidden="true">
-                      {t.rungs.map((r, i) => (
-                        <rect key={i} x={`${(100 * i) / t.rungs.length}%`} width={`${100 / t.rungs.length - 1.5}%`} y={`${100 - r.weight}%`} height={`${r.weight}%`} />
-                      ))}
-                    </svg>
-                    <span>{formatSpan(t.rungs.reduce((sum, r) => sum + (parseSeconds(r.wait) || 0), 0))}</span>
-                    <span class="muted small">{t.about}</span>
-                  </label>
-                ))}
-              </fieldset>
-              <div>
-                <div class="head">
-                  <h3>Timeline</h3>
-                  <button class="btn quiet end" type="button" onClick={() => setEditing(!editing)}>
-                    {editing ? "Close" : "Change the steps"}
-                  </button>
-                </div>
-                {editing && <EditSteps rungs={steps} change={setSteps} />}
-                {wrong ? (
-                  <p class="error" role="alert">
-                    <Icon name="warn" />
-                    <span>{wrong}</span>
-                  </p>
-                ) : (
-                  <Steps rungs={rungs} now={Date.now()} />
-                )}
-              </div>
-            </section>
-          </li>
-          <li>
-            <span class="n" aria-hidden="true">
-              3
-            </span>
-            <section class="stack" aria-labelledby="w3">
-              <div class="head">
-                <h2 id="w3">Guards</h2>
-                <span class="muted small">If a guard exceeds its limit, the rollout rolls back to {place.from} automatically</span>
-              </div>
-              {known.length > 0 && (
-                <KnownGuards
-                  guards={known}
-                  excluded={left}
-                  toggle={(name) => {
-                    const next = new Set(left);
-                    if (!next.delete(name)) {
-                      next.add(name);
-                    }
-                    setLeft(next);
-                  }}
-                  limits={limits}
-                  setLimit={(name, text) => setLimits(new Map(limits).set(name, text))}
-                />
-              )}
-              <NewGuards forms={forms} change={setForms} showMissing={attempted} />
-            </section>
-          </li>
-        </ol>
-        <aside class="stack sticky" aria-labelledby="go">
-          <form class="panel stack" onSubmit={submit}>
-            <h2 id="go">4&ensp;Start</h2>
-            <div class="answer">
-              <output>
-                <When at={end.toISOString()} />
-              </output>
-              <span>
-                is when the rollout reaches its last step{approvalSteps > 0 ? ", if it is approved without delay" : ""}
-                {watched.length > 0 ? ", if the guards pass" : ""}
-              </span>
-            </div>
-            <ul class="facts">
-              {needsApproval(env) && <Fact icon="lock">Rollouts in {env} need approval. It starts when the change request is applied, so all times shift.</Fact>}
-              <Fact icon="back">You can abort the rollout at any time.</Fact>
-              {watched.length > 0 ? <Fact icon="check">Monitored during all steps: {watched.map((g) => g.name).join(", ")}.</Fact> : guardErrors.length === 0 && <Fact icon="warn">There are no guards, so the rollout advances on time alone.</Fact>}
-            </ul>
-            <div class="field">
-              <label for="why">Reason</label>
-              <input id="why" autocomplete="off" value={why} onInput={(e) => setWhy(e.currentTarget.value)} />
-            </div>
-            <ErrorMessage text={error} reveal />
-            <div class="act">
-              <p>
-                Last step at <b>{<When at={end.toISOString()} />}</b>
-              </p>
-              <ActionButton verb="rollout.start" env={env} class="btn primary" type="submit" busy={busy} disabled={Boolean(blocker)} describedBy={blocker ? "blocker" : undefined}>
-                {needsApproval(env) ? "Propose" : "Start now"}
-              </ActionButton>
-            </div>
-            {blocker && (
-              <p class="small muted" id="blocker">
-                {blocker}
-              </p>
-            )}
-          </form>
-        </aside>
-      </div>
+      {state && flagBlocker(state) && (
+        <p class="note loud">
+          <span>
+            <b>This flag cannot be rolled out.</b> {flagBlocker(state)} <a href={screen({ flag: flagKey })}>Open the flag</a>
+          </span>
+        </p>
+      )}
+      <LoadState of={{ ...loaded, data: state && loaded.data }} what="the templates and metrics" />
+      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} recent={loaded.data[1]} />}
     </>
   );
+}
+
+export function Start() {
+  const [env, key] = [currentEnv(), query.value.get("start") ?? ""];
+  return key ? <StartFlag key={`${env}/${key}`} env={env} flagKey={key} /> : query.value.has("plan") ? <StartFromFile env={env} /> : <ChooseFlag env={env} />;
 }

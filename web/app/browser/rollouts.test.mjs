@@ -1,0 +1,215 @@
+// Starting and operating rollouts, templates and guarded changes, against a mock Prometheus that is a named metric source.
+import assert from "node:assert/strict";
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { assertAccessible } from "./accessibility.mjs";
+import { launch, serve, visit } from "./hoist.mjs";
+import { pasteInto, typeInto } from "./typing.mjs";
+
+const dev = { environment: "dev" };
+const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
+/** The result of each query. Any other query has no data. */
+const results = new Map([['ok{v="off"}', 0.995], ["errors", 0.001]]);
+let hoist, browser, prometheus;
+
+before(async () => {
+  prometheus = createServer(async (request, response) => {
+    const query = new URL(request.url, "http://mock").searchParams.get("query") ?? new URLSearchParams((await request.toArray()).join("")).get("query");
+    const result = results.has(query) ? [{ metric: {}, value: [Date.now() / 1000, String(results.get(query))] }] : [];
+    response.end(JSON.stringify({ status: "success", data: { resultType: "vector", result } }));
+  });
+  await new Promise((listening) => prometheus.listen(0, "127.0.0.1", listening));
+  const sources = join(mkdtempSync(join(tmpdir(), "hoist-sources-")), "metrics.yaml");
+  writeFileSync(sources, `prom: {url: "http://127.0.0.1:${prometheus.address().port}"}`);
+  const flags = [...["checkout", "tracked", "ringed", "watched", "urgent"].map((key) => ({ ...boolean, key })), { key: "timeout", kind: "config", type: "number", value: 10 }];
+  hoist = await serve({ flags, segments: [{ key: "staff", include: ["ann"] }] }, ["--metrics-file", sources]);
+  browser = await launch();
+});
+
+after(async () => {
+  await browser?.close();
+  hoist?.stop();
+  prometheus?.close();
+});
+
+const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
+const show = (page, address) => page.evaluate(`history.pushState(null, "", "?${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+const field = (page, name) => page.getByLabel(name, { exact: true });
+const template = async (key) => (await hoist.call("TemplateService/Get", { ...dev, key })).template;
+
+async function start(page) {
+  await button(page, "Start now").click();
+  await page.waitForURL(/rollout=/);
+  return (await hoist.call("RolloutService/Get", { ...dev, id: new URL(page.url()).searchParams.get("rollout") })).rollout;
+}
+
+async function confirm(page, name, action = name) {
+  await button(page.getByRole("main"), name).click();
+  await button(page.getByRole("dialog"), action).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+test("rollout: from the form to a rollback that is explained in a sentence", async (t) => {
+  const page = await open(t, "at=rollouts");
+  const blocked = async (reason) => {
+    await button(page, "Start now").click({ force: true });
+    await page.locator("#blocker", { hasText: reason }).waitFor();
+  };
+  await page.getByRole("link", { name: "New rollout" }).click();
+  await page.getByRole("link", { name: "checkout" }).click();
+  await button(page, "Add Prometheus metric").click();
+  await typeInto(field(page, "Name"), "ok");
+  await blocked("Complete or remove metric 1. Enter the query.");
+  await pasteInto(field(page, "Query"), 'ok{v="{{args.cohort}}"}');
+  await field(page, "Unit").selectOption("ratio");
+  await button(page, "Run query").click();
+  await page.getByText("Today, for the stable variant: 99.5 %").waitFor();
+  await field(page, "Must stay").selectOption("above");
+  await typeInto(field(page, "Limit (%)"), "9%");
+  await blocked("invalid number “9%”");
+  await typeInto(field(page, "Limit (%)"), "98,7");
+  await typeInto(field(page, "Tolerated failures"), "1");
+  await typeInto(field(page, "Interval"), "1s");
+  await button(page, "Change the steps").click();
+  await typeInto(field(page, "Percentage of step 1"), "x");
+  await blocked("Step 1: enter a percentage");
+  await typeInto(field(page, "Percentage of step 1"), "0.5");
+  await assertAccessible(page);
+  results.set('ok{v="on"}', 0.99);
+  const { plan } = await start(page);
+  assert.equal(plan.steps[0].setWeight, 0.5);
+  const prometheus = { source: "prom", query: 'ok{v="{{args.cohort}}"}' };
+  assert.deepEqual(plan.analysis.background.metrics, [{ name: "ok", interval: "1s", failureCondition: "result[0] < 0.987", failureLimit: 1, guardStable: true, unit: "ratio", prometheus }]);
+
+  await page.getByRole("img", { name: "ok: new 99 %, stable 99.5 %, limit 98.7 %" }).waitFor();
+  assert.equal(await page.getByRole("list", { name: "Steps" }).locator("time").count(), 6);
+  await page.getByText("Query and measurements").click();
+  await page.getByText('ok{v="on"}').waitFor();
+  await assertAccessible(page);
+
+  results.set('ok{v="on"}', 0.8);
+  await page.getByText("Rolled back automatically. ok was 80 %, below its limit of 98.7 %.").waitFor();
+  await page.getByText("Query and measurements").click();
+  for (const [address, ready] of [["", "Rolled back"], ["at=rollouts", "ok was 80 %, below its limit of 98.7 %."], ["at=now", "Rollout rolled back"], ["at=audit", "Rollout rolled back"]]) {
+    await (address && show(page, `env=dev&${address}`));
+    await page.getByText(ready).filter({ visible: true }).first().waitFor();
+    assert.doesNotMatch(await page.getByRole("main").innerText(), /failureLimit|failureCondition|result\[0\]|is done|elapsed/, address);
+  }
+});
+
+test("start form: an event metric, rings, and a later start", async (t) => {
+  const page = await open(t, "start=tracked");
+  await page.getByRole("row", { name: "Watch ok" }).getByText("99.5 %").waitFor();
+  await field(page, "Watch ok").uncheck();
+  await button(page, "Add event metric").click();
+  await typeInto(field(page, "Event"), "crash");
+  const { plan } = await start(page);
+  assert.deepEqual(plan.analysis.background.metrics, [{ name: "crash", interval: "30s", outcomes: { metric: "crash" } }]);
+  const { metrics } = await hoist.call("ExperimentService/ListMetrics", dev);
+  assert.deepEqual(metrics.map((m) => [m.event, m.good, m.window]), [["crash", "down", "5m0s"]]);
+
+  await show(page, "env=dev&start=ringed");
+  await page.getByLabel("Rings").check();
+  await field(page, "Segment of step 1").selectOption("staff");
+  await page.locator("#blocker", { hasText: "cannot be used with rings" }).waitFor();
+  await field(page, "Watch crash").uncheck();
+  await field(page, "Start later").check();
+  await typeInto(page.getByLabel("Start time"), "2040-12-31T18:05");
+  await button(page, "Schedule").click();
+  await page.waitForURL(/review=/);
+  const id = new URL(page.url()).searchParams.get("review");
+  const { change } = await hoist.call("ChangeService/Get", { id });
+  assert.deepEqual([change.status, Date.parse(change.scheduledAt)], ["SCHEDULED", await page.evaluate('Date.parse("2040-12-31T18:05")')]);
+  assert.match(change.items[0].lines.join("\n"), /setRing staff/);
+  assert.equal(await hoist.served("ringed", { targetingKey: "ann" }), "off");
+});
+
+test("templates: create, use, edit beside a colleague, propose and delete", async (t) => {
+  const page = await open(t, "at=templates");
+  await page.getByRole("link", { name: "New template" }).click();
+  await typeInto(field(page, "Key"), "fast");
+  await page.getByLabel("Quick").check();
+  await button(page, "Add Prometheus metric").click();
+  await typeInto(field(page, "Name"), "errors");
+  await typeInto(field(page, "Query"), "errors");
+  await field(page, "Measure").selectOption("all");
+  await typeInto(field(page, "Limit"), "0.05");
+  await button(page, "Save").click();
+  await page.getByRole("heading", { name: "Template fast default" }).waitFor();
+
+  await show(page, "env=dev&start=timeout");
+  await typeInto(field(page, "New value"), "20");
+  await page.getByRole("row", { name: "errors below 0.05" }).getByText("0.001").waitFor();
+  const rollout = await start(page);
+  assert.deepEqual([rollout.template, rollout.value, rollout.weight], ["fast", 20, 10]);
+  await page.getByRole("link", { name: "fast" }).click();
+  await page.getByRole("complementary", { name: "Used by" }).getByRole("link", { name: "timeout" }).waitFor();
+  await assertAccessible(page);
+
+  await page.getByRole("link", { name: "Edit" }).click();
+  await typeInto(field(page, "Limit of errors"), "0.1");
+  const theirs = { ...(await template("fast")).plan, resalt: true };
+  await hoist.call("TemplateService/Put", { ...dev, key: "fast", default: true, plan: JSON.stringify(theirs) });
+  await button(page, "Save").click();
+  await page.getByText("Another user changed or deleted this template").waitFor();
+  assert.deepEqual((await template("fast")).plan, theirs);
+  await page.getByRole("link", { name: "Cancel" }).click();
+  await page.getByRole("link", { name: "Edit" }).click();
+  await typeInto(field(page, "Limit of errors"), "0.1");
+  await button(page, "Save").click();
+  await page.getByText("Saved: template fast").waitFor();
+  theirs.analysis.background.metrics[0].failureCondition = "result[0] > 0.1";
+  assert.deepEqual((await template("fast")).plan, theirs);
+
+  await confirm(page, "Delete");
+  await page.getByText("No templates in dev").waitFor();
+  await show(page, "env=production&template=");
+  await typeInto(field(page, "Key"), "slow");
+  await button(page, "Propose").click();
+  await page.waitForURL(/review=/);
+  assert.equal((await hoist.call("TemplateService/List", { environment: "production" })).templates, undefined);
+});
+
+test("guarded changes: cancel one on the flag, and see another reverted in the list", async (t) => {
+  const metrics = [{ name: "errors", scope: "global", interval: "1s", unit: "ratio", failureCondition: "result[0] > 0.05", prometheus: { source: "prom", query: "errors" } }];
+  await hoist.call("TemplateService/Put", { ...dev, key: "guard", plan: JSON.stringify({ steps: [{ setWeight: 50 }, { hold: "1h" }], analysis: { background: { metrics } } }) });
+  const put = async (variant) => (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched", default: { variant } }, write: { guard: "1h", guardTemplate: "guard" } })).receipt.guardId;
+  const id = await put("on");
+  const page = await open(t, "flag=watched");
+  await confirm(page, `Cancel guard ${id}`, "Stop watching");
+  assert.equal((await hoist.call("GuardService/Get", { id })).guard.status, "CANCELLED");
+
+  await put("off");
+  await show(page, "env=dev&at=rollouts");
+  await page.getByRole("row", { name: "watched Watching" }).waitFor();
+  await assertAccessible(page);
+  results.set("errors", 0.5);
+  await page.getByRole("row", { name: "watched Reverted" }).getByRole("link").click();
+  await page.getByText("A metric failed, so the change was reverted. errors was 50 %, above its limit of 5 %.").waitFor();
+  await assertAccessible(page);
+  assert.equal(await hoist.served("watched"), "on");
+});
+
+test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
+  const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "bob", name: "bob" });
+  const plan = { name: "urgent", flag: "urgent", target: { variant: "on" }, steps: [{ setWeight: 5 }, { approval: {} }, { setWeight: 50 }, { hold: "1h" }], analysis: "none" };
+  const { rollout } = await hoist.call("RolloutService/Start", { ...dev, plan: JSON.stringify(plan) }, secret);
+  const page = await open(t, "at=rollouts", { viewport: { width: 375, height: 667 } });
+  await page.getByRole("heading", { name: "The step to 50 % needs 1 approval." }).waitFor();
+  await assertAccessible(page);
+  await confirm(page, "Approve urgent", "Approve");
+  await page.getByRole("row", { name: "urgent 50 % on" }).getByRole("link").click();
+  for (const [action, phase] of [["Pause", "paused"], ["Abort", "aborted"]]) {
+    await confirm(page, action);
+    assert.equal((await hoist.call("RolloutService/Get", { ...dev, id: rollout.id })).rollout.phase, phase);
+  }
+  await confirm(page, "Retry");
+  await assertAccessible(page);
+  await confirm(page, "Kill urgent", "Kill now");
+  await page.getByRole("heading", { name: "Aborted" }).waitFor();
+  assert.equal((await hoist.call("FlagService/Get", { ...dev, key: "urgent" })).state.killed, true);
+});

@@ -1,0 +1,71 @@
+// The stages of a rollout or plan, each drawn as a bar whose height is its percentage.
+import type { RolloutJson, RolloutStepJson } from "../api/hoist/v1/rollout_pb";
+import { describeWaits, isLive, type Stage, stageAt, stagesOf, type Times } from "../rollout-steps";
+import { percent } from "../served";
+import { When } from "./basics";
+
+/** barHeight keeps a ring visible, although its share of all users is unknown. */
+const barHeight = (stage: Stage) => Math.max(stage.weight, stage.ring ? 12 : stage.weight && 1);
+
+interface Props {
+  steps: RolloutStepJson[];
+  times?: Times;
+  /** The rollout that runs these steps. Without it, all stages are drawn as planned. */
+  rollout?: RolloutJson;
+  low?: boolean;
+}
+
+/** stageState returns the class and the label of a stage. */
+function stageState(stage: Stage, r: RolloutJson | undefined): [string, string] {
+  if (!r) {
+    return ["", ""];
+  }
+  const current = stageAt(r)?.first ?? 0;
+  if (r.phase === "completed" || stage.first < current) {
+    return ["done", "done"];
+  }
+  if (stage.first > current) {
+    return isLive(r) ? ["", "planned"] : ["gone", "not reached"];
+  }
+  return isLive(r) ? ["at", r.phase === "paused" ? "paused" : "now"] : ["at stopped", (r.phase ?? "").replace("_", " ")];
+}
+
+export function Ladder({ steps, times = [], rollout, low }: Props) {
+  const stages = stagesOf(steps);
+  const label = rollout ? "Steps" : "Planned steps";
+  return (
+    <div class="scroll" role="group" aria-label={`Timeline${rollout ? ` of ${rollout.id}` : ""}`} tabIndex={stages.length > 6 ? 0 : undefined}>
+      <ol class={low ? "ladder low" : "ladder"} aria-label={label}>
+        {stages.map((stage) => {
+          const [kind, state] = stageState(stage, rollout);
+          const at = times[stage.first];
+          return (
+            <li key={stage.first} class={kind} aria-current={kind.startsWith("at") ? "step" : undefined}>
+              <svg aria-hidden="true">
+                <rect y={`${100 - barHeight(stage)}%`} width="100%" height={`${barHeight(stage)}%`} />
+              </svg>
+              <b title={stage.ring}>{stage.ring ?? (stage.weight >= 100 ? "All" : percent(stage.weight))}</b>
+              <span class="stage-time">
+                {state && <span class="state">{state}</span>} {at !== undefined && <When at={new Date(at).toISOString()} />}
+              </span>
+              <span class="muted long">{describeWaits(stage)}</span>
+            </li>
+          );
+        })}
+      </ol>
+    </div>
+  );
+}
+
+/** Thumbnail draws the stages without labels. With a rollout, those that it has not reached are faint. */
+export function Thumbnail({ steps, rollout }: Pick<Props, "steps" | "rollout">) {
+  const stages = stagesOf(steps);
+  return (
+    <svg class="thumbnail" aria-hidden="true">
+      {stages.map((stage, i) => {
+        const height = Math.max(barHeight(stage), 6);
+        return <rect key={i} class={rollout && (stageState(stage, rollout)[0] || "gone")} x={`${(100 * i) / stages.length}%`} width={`${90 / stages.length}%`} y={`${100 - height}%`} height={`${height}%`} />;
+      })}
+    </svg>
+  );
+}

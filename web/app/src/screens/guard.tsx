@@ -1,0 +1,84 @@
+// The screen of one guarded change.
+import { api } from "../api";
+import { query, screen } from "../address";
+import { actorName, When } from "../parts/basics";
+import { ErrorMessage } from "../parts/fields";
+import { usePolled } from "../polled";
+import { describeMetrics } from "../rollout-text";
+import { CancelGuard, guardStatus, guardSubject, guardSummary } from "./guards";
+import { Metric } from "./metric";
+
+function ChangedObject({ env, name }: { env: string; name: string }) {
+  const [kind = "", key = ""] = name.split("/");
+  const to = kind === "segment" ? { at: "segments", segment: key } : kind === "flag" || kind === "config" ? { flag: key } : undefined;
+  return (
+    <li>
+      {kind} {to ? <a href={screen({ env, ...to })}>{key}</a> : key}
+    </li>
+  );
+}
+
+export function Guard() {
+  const id = query.value.get("guard") ?? "";
+  const { known: g, error } = usePolled(async () => (await api.read("GuardService/Get", { id })).guard, id);
+  if (!g) {
+    return error ? (
+      <div class="empty">
+        <h1>Could not load the guard</h1>
+        <p class="muted">{error}</p>
+        <a class="btn" href={screen({ at: "rollouts" })}>
+          All guarded changes
+        </a>
+      </div>
+    ) : (
+      <p class="muted">Loading the guard…</p>
+    );
+  }
+  const { environment: env = "", objects = [], objectCount = 0 } = g;
+  return (
+    <>
+      <div class="title">
+        <div>
+          <h1>Guarded change of {guardSubject(g)}</h1>
+          <p>
+            Made by {actorName(g.author)} in {env} at <When at={g.startedAt} />
+            {g.comment ? `: “${g.comment}”` : "."} The metrics come from the template <a href={screen({ env, template: g.template })}>{g.template}</a>
+            {g.byPolicy ? ", because the environment guards all changes" : ""}. {g.changeId && <a href={screen({ env, review: g.changeId })}>View the change request</a>}
+          </p>
+        </div>
+        <CancelGuard guard={g} />
+      </div>
+      <ErrorMessage text={error && `This guard could not be refreshed, so it may be out of date. ${error}`} />
+      <div class="stack wide">
+        <section class="status" aria-labelledby="result">
+          <div>
+            <h2 id="result" class="big">
+              {guardStatus(g)}
+            </h2>
+            <p>
+              {guardSummary(g)} {g.status !== "CANCELLED" && describeMetrics(g.metrics)}
+            </p>
+            {g.conflict && <p>The conflict: {g.conflict}. To undo the change, restore an earlier version from the history.</p>}
+          </div>
+        </section>
+        <section class="stack" aria-labelledby="metrics">
+          <h2 id="metrics">Guardrail metrics</h2>
+          <div class="plots">
+            {g.metrics?.map((m) => (
+              <Metric key={m.name} metric={m} cohort="all users" measurements={m.measurements ?? []} />
+            ))}
+          </div>
+        </section>
+        <section class="stack" aria-labelledby="objects">
+          <h2 id="objects">Changed objects</h2>
+          <ul class="stack">
+            {objects.map((name) => (
+              <ChangedObject key={name} env={env} name={name} />
+            ))}
+            {objectCount > objects.length && <li class="muted">and {objectCount - objects.length} more</li>}
+          </ul>
+        </section>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,86 @@
+// The actions on a rollout, each with its confirmation.
+import { api } from "../api";
+import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
+import { needsApproval, sendOrPropose } from "../approval";
+import { ActionButton } from "../parts/act";
+import { Icon, type IconName } from "../parts/basics";
+import { openDialog, toast } from "../parts/dialog";
+import { audience, isLive, nextStage, stageAt } from "../rollout-steps";
+import { candidateName, rolloutStatus, stableName } from "../rollout-text";
+import { currentEnv, flags, self } from "../store";
+
+type Move = "pause" | "resume" | "promote" | "approve" | "abort" | "retry" | "skip" | "promote-full" | "dismiss";
+
+/** afterStep says what follows the current step. */
+function afterStep(r: RolloutJson): string {
+  const next = nextStage(r);
+  const step = (r.step ?? 0) + 1;
+  return next?.first === step ? `moves to ${audience(next)}` : step >= (r.steps?.length ?? 0) ? "completes" : `starts its next step at ${audience(stageAt(r))}`;
+}
+
+export const moves: Record<Move, { action: string; icon: IconName; text: (r: RolloutJson) => string; reason?: "optional" | "required" }> = {
+  pause: { action: "Pause", icon: "pause", text: (r) => `The rollout stays at ${audience(stageAt(r))} until it is resumed.`, reason: "optional" },
+  resume: { action: "Resume", icon: "skip", text: () => "The rollout continues with its current step." },
+  promote: { action: "Next step", icon: "skip", text: (r) => `The rollout ${afterStep(r)} now, ${r.gates?.length ? "regardless of its gates. This is recorded as an override" : "without waiting for the hold, approvals or metrics"}.` },
+  approve: { action: "Approve", icon: "check", text: (r) => `The rollout ${afterStep(r)} when it has enough approvals${r.gates?.length ? " and every gate is open" : ""}.` },
+  retry: { action: "Retry", icon: "rollout", text: () => "The rollout restarts at its first step." },
+  abort: { action: "Abort", icon: "back", text: (r) => `The users in this rollout get ${stableName(r)} again immediately.`, reason: "optional" },
+  skip: { action: "Skip a step", icon: "skip", text: () => "The rollout ends its current step and omits the next one. This is recorded as an override.", reason: "required" },
+  "promote-full": { action: "Complete now", icon: "check", text: (r) => `The rollout serves ${candidateName(r)} to 100\u00a0% and completes, without its remaining steps and metrics. It cannot be aborted afterwards.`, reason: "required" },
+  dismiss: { action: "End the preview", icon: "back", text: (r) => `The preview audience gets ${stableName(r)} again.` },
+};
+
+type Then = (r: RolloutJson | undefined) => void;
+
+export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
+  const m = moves[name];
+  const env = r.environment || currentEnv();
+  const mayNeedApproval = needsApproval(env) && ["resume", "promote", "retry", "skip", "promote-full"].includes(name);
+  openDialog({
+    title: `${m.action}: ${r.flag}?`,
+    text: `${m.text(r)}${mayNeedApproval ? " If this needs approval, a change request is opened instead." : ""}`,
+    field: m.reason && { label: "Reason", required: m.reason === "required" },
+    action: m.action,
+    danger: name === "abort",
+    act: async (why) => {
+      const moved = await sendOrPropose(env, `${m.action}: rollout of ${r.flag}`, (options) => api.write("RolloutService/Move", { environment: env, id: r.id, move: name, reason: why, write: { comment: why, ...options } }));
+      if (moved) {
+        then?.(moved.rollout);
+        toast.value = { text: `${r.flag}: ${moved.rollout ? rolloutStatus(moved.rollout) : "done"}.` };
+      }
+    },
+  });
+}
+
+/** The waits that Resume does not end. */
+const unresumable = ["hold", "approval", "gate", "unseen", "no-data"];
+
+export const awaitsApproval = (r: RolloutJson) => Boolean(r.waits?.some((w) => w.reason === "approval"));
+
+/** cannotApprove returns why the signed-in user cannot approve the current step, or "". */
+export function cannotApprove(r: RolloutJson): string {
+  const me = self.value?.actor?.id;
+  return !me ? "" : r.by?.id === me ? "You started this rollout, so another approver must approve it." : r.approvals?.some((a) => a.id === me) ? "You have approved this step." : "";
+}
+
+/** mainMoves returns the actions that apply to the rollout now, the most likely one first. */
+export function mainMoves(r: RolloutJson): Move[] {
+  if (!isLive(r)) {
+    return r.phase === "aborted" || r.phase === "rolled_back" ? ["retry", ...(r.rings?.length ? (["dismiss"] as const) : [])] : [];
+  }
+  const resumable = r.waits?.some((w) => !unresumable.includes(w.reason ?? ""));
+  return [...(awaitsApproval(r) && !cannotApprove(r) ? (["approve"] as const) : []), resumable ? "resume" : "pause", "promote", "abort"];
+}
+
+/** MoveButton names the flag in its accessible name if named is set, for screens with several rollouts. */
+export function MoveButton({ rollout: r, move, then, quiet, named }: { rollout: RolloutJson; move: Move; then?: Then; quiet?: boolean; named?: boolean }) {
+  const { action, icon } = moves[move];
+  const env = r.environment || currentEnv();
+  const kind = quiet ? "btn quiet" : move === "abort" ? "btn danger" : move === "approve" ? "btn primary" : "btn";
+  return (
+    <ActionButton verb={`rollout.${move}`} env={env} of={flags.value.get(env)?.get(r.flag ?? "")?.flag} class={kind} label={named ? `${action} ${r.flag}` : undefined} onClick={() => confirmMove(r, move, then)}>
+      {!quiet && <Icon name={icon} />}
+      {action}
+    </ActionButton>
+  );
+}

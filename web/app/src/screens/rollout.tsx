@@ -1,0 +1,216 @@
+// The screen of one rollout.
+import { api } from "../api";
+import type { RolloutGateJson, RolloutJson, RolloutMetricJson } from "../api/hoist/v1/rollout_pb";
+import { query, screen } from "../address";
+import { actorName, Fact, Icon, When } from "../parts/basics";
+import { Ladder } from "../parts/ladder";
+import { usePolled } from "../polled";
+import { audience, isLive, stageAt, stagesOf, stepTimes } from "../rollout-steps";
+import { candidateLabel, candidateName, describeEvent, describeFailure, describeOutcome, overallHealth, rolloutStatus, rolloutSummary, stableName } from "../rollout-text";
+import { currentEnv } from "../store";
+import { Frozen } from "./freeze";
+import { healthIcon } from "./health";
+import { EmergencyActions } from "./kill";
+import { type Measurements, Metric, useMeasurements } from "./metric";
+import { awaitsApproval, cannotApprove, mainMoves, MoveButton } from "./rollout-actions";
+import { Routes } from "./routes";
+
+const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };
+
+/** Gate keeps the response of a queried server out of the sentence. */
+function Gate({ gate: g }: { gate: RolloutGateJson }) {
+  const queried = g.kind === "web" || g.kind === "prometheus";
+  const why = g.state === "pending" ? "it has not been checked yet" : !queried ? g.why : g.state === "open" ? "its query passes" : "its query does not pass";
+  return (
+    <Fact icon={gateIcons[g.state ?? ""] ?? "clock"}>
+      {g.state === "open" ? `${g.name} is open` : <b>{`${g.name} is ${g.state}`}</b>}: {why}
+      {queried && g.state === "closed" && (
+        <details>
+          <summary>Latest result</summary>
+          <code>{g.why}</code>
+        </details>
+      )}
+    </Fact>
+  );
+}
+
+/** latestMetrics returns each metric as of the newest run that measured it since the given time. */
+function latestMetrics(r: RolloutJson, since: number): RolloutMetricJson[] {
+  const runs = (r.runs ?? []).filter((run) => Date.parse(run.started ?? "") >= since);
+  return [...new Map(runs.flatMap((run) => run.metrics ?? []).map((m) => [m.name, m])).values()];
+}
+
+/** logEntries returns the events and the first of each series of failed measurements, newest first. */
+function logEntries(r: RolloutJson, seen: Measurements): { at: string; text: string }[] {
+  const events = r.events ?? [];
+  const failures = latestMetrics(r, 0).flatMap((m) =>
+    (seen.get(m.name ?? "") ?? []).filter((x, i, all) => x.verdict === "Failed" && all[i - 1]?.verdict !== "Failed").map((x) => ({ at: x.at ?? "", text: describeFailure(m, x) })),
+  );
+  const transitions = events.filter((_, i) => events[i + 1]?.kind !== "completed").map((e) => ({ at: e.at ?? "", text: describeEvent(r, e) })); // a completion records two events
+  return [...failures, ...transitions].filter((entry) => entry.text).reverse().sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+}
+
+function Status({ rollout: r }: { rollout: RolloutJson }) {
+  const times = stepTimes(r, Date.now());
+  const [health, last] = [overallHealth(r.metrics), stagesOf(r.steps).at(-1)?.first ?? 0];
+  const goal = times[last > (r.step ?? 0) ? last : (r.steps?.length ?? 0)];
+  return (
+    <section aria-labelledby="where">
+      <div class="status">
+        <div>
+          <h2 id="where" class="big">
+            {rolloutStatus(r)}
+          </h2>
+          <p>
+            {rolloutSummary(r)} {describeOutcome(r)} {awaitsApproval(r) && cannotApprove(r)}
+          </p>
+        </div>
+        {isLive(r) && (
+          <ul class="facts">
+            <Fact icon={healthIcon(health)}>{health.level === "harm" ? <span class="killed">{health.label}</span> : health.label}</Fact>
+            {goal !== undefined && (
+              <Fact icon="clock">
+                {last > (r.step ?? 0) ? "100\u00a0%" : "Completes"} at <When at={new Date(goal).toISOString()} /> at the earliest
+              </Fact>
+            )}
+          </ul>
+        )}
+      </div>
+      <Ladder steps={r.steps ?? []} times={times} rollout={r} />
+    </section>
+  );
+}
+
+function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: string; put: (r: RolloutJson) => void }) {
+  const [env, live, seen] = [r.environment ?? "", isLive(r), useMeasurements(r)];
+  const then = (now: RolloutJson | undefined) => now && put(now);
+  const since = Date.parse(r.events?.filter((e) => e.move === "retry").at(-1)?.at ?? "") || 0;
+  const metrics = latestMetrics(r, since);
+  const times = stepTimes(r, Date.now());
+  const raises = stagesOf(r.steps).flatMap(({ first }) => (first > 0 && first <= (r.step ?? 0) ? [(times[first] ?? 0) / 1000] : []));
+  const compared = metrics.some((m) => m.measurements?.some((x) => x.stable));
+  return (
+    <>
+      <div class="title rollout-title">
+        <div>
+          <h1>
+            <a href={screen({ flag: r.flag })}>{r.flag}</a>: {r.value === undefined ? `from ${r.stable} to` : "to the value"} {candidateLabel(r)}
+          </h1>
+          <p>
+            Rollout {r.id} in {env}, started by {actorName(r.by)} at <When at={r.createdAt} />
+            {r.template && <> from the template <a href={screen({ template: r.template })}>{r.template}</a></>}.{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${r.seat.slice("rule:".length)}.`}
+          </p>
+        </div>
+        {mainMoves(r).length > 0 && (
+          <div class="btns thumb">
+            {mainMoves(r).map((move, i, all) => (
+              // Pause and Resume share a key, so that the focus returns to the button after its dialog.
+              <MoveButton key={all.length - i} rollout={r} move={move} then={then} />
+            ))}
+          </div>
+        )}
+      </div>
+      {error && (
+        <p class="note harm" role="alert">
+          <Icon name="warn" />
+          <span>This rollout could not be refreshed, so it may be out of date. {error}</span>
+        </p>
+      )}
+      {live && r.freeze && <Frozen env={env} freezes={[r.freeze]} />}
+      {live && r.proxies && (
+        <p class="note">
+          <Icon name="warn" />
+          <span>
+            <b>Waiting for proxies.</b> The rollout does not advance until they have applied the current split. See Routes below.
+          </span>
+        </p>
+      )}
+      <div class="stack wide">
+        <Status rollout={r} />
+        {r.gates && (
+          <section class="stack" aria-labelledby="gates">
+            <div class="head">
+              <h2 id="gates">Gates</h2>
+              <span class="muted small">The rollout advances when all gates are open at the same time.</span>
+            </div>
+            <ul class="facts">
+              {r.gates.map((g) => (
+                <Gate key={g.name} gate={g} />
+              ))}
+            </ul>
+          </section>
+        )}
+        {metrics.length > 0 && (
+          <section class="stack" aria-labelledby="metrics">
+            <div class="head">
+              <h2 id="metrics">Guardrail metrics</h2>
+              <span class="muted small">
+                {compared && `The new cohort gets ${candidateName(r)}, and the stable cohort gets ${stableName(r)}. `}
+                If a metric fails more often than tolerated, the rollout {r.plan?.onFailure === "pause" ? "pauses" : "rolls back"}.
+              </span>
+            </div>
+            <div class="plots">
+              {metrics.map((m) => (
+                <Metric key={m.name} metric={m} cohort={m.global ? "all users" : "new"} measurements={(seen.get(m.name ?? "") ?? []).filter((x) => Date.parse(x.at ?? "") >= since)} raises={raises} />
+              ))}
+            </div>
+          </section>
+        )}
+        <div class="split">
+          <aside class="stack wide" aria-label="Other actions and routes">
+            {live && r.value === undefined && (
+              <EmergencyActions env={env} flag={r.flag ?? ""}>
+                <div>
+                  <dt>Abort</dt>
+                  <dd>
+                    The users in this rollout ({audience(stageAt(r))}) get {stableName(r)} again. Other rules keep their results.
+                  </dd>
+                </div>
+              </EmergencyActions>
+            )}
+            {live && (
+              <section class="stack" aria-labelledby="overrides">
+                <h2 id="overrides">Override the plan</h2>
+                <div class="btns">
+                  <MoveButton rollout={r} move="skip" then={then} />
+                  <MoveButton rollout={r} move="promote-full" then={then} />
+                </div>
+              </section>
+            )}
+            <Routes env={env} flag={r.flag ?? ""} />
+          </aside>
+          <section class="stack" aria-labelledby="events">
+            <h2 id="events">Events</h2>
+            <ol class="log" reversed>
+              {logEntries(r, seen).map(({ at, text }) => (
+                <li key={at + text}>
+                  <When at={at} />
+                  <span>{text}</span>
+                </li>
+              ))}
+            </ol>
+          </section>
+        </div>
+      </div>
+    </>
+  );
+}
+
+export function Rollout() {
+  const [env, id] = [currentEnv(), query.value.get("rollout") ?? ""];
+  const { known, error, put } = usePolled(async () => (await api.read("RolloutService/Get", { environment: env, id })).rollout, `${env}/${id}`);
+  if (known?.id === id) {
+    return <Details key={id} rollout={known} error={error} put={put} />;
+  }
+  return error ? (
+    <div class="empty">
+      <h1>Could not load the rollout</h1>
+      <p class="muted">{error}</p>
+      <a class="btn" href={screen({ at: "rollouts" })}>
+        All rollouts
+      </a>
+    </div>
+  ) : (
+    <p class="muted">Loading the rollout…</p>
+  );
+}

@@ -1,0 +1,98 @@
+// The first step of a new rollout: the choice of its flag, or a plan file.
+import { useState } from "preact/hooks";
+import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import { screen } from "../address";
+import { needsApproval } from "../approval";
+import { ServedLabel } from "../parts/basics";
+import { TextField } from "../parts/fields";
+import { rolloutTargets } from "../plan";
+import { flags, summarizeIn } from "../store";
+import { StartPanel } from "./start-submit";
+
+/** flagBlocker returns why a flag cannot be rolled out, or "". */
+export function flagBlocker({ flag = {}, killed }: FlagStateJson): string {
+  const reasons = [
+    flag.archived && "It is archived. Unarchive it first.",
+    ...(flag.kind === "config"
+      ? []
+      : [
+          killed && "It is killed. Unkill it first.",
+          !flag.enabled && "Its targeting is off, so no user would get the new variant. Turn targeting on first.",
+          (flag.variants?.length ?? 0) < 2 && "It has only one variant. Add the new variant first.",
+          rolloutTargets(flag).length === 0 && "A rollout replaces one variant with another. First make a rule or the default serve a single variant.",
+        ]),
+  ];
+  return reasons.find(Boolean) || "";
+}
+
+const maxListed = 20;
+
+export function ChooseFlag({ env }: { env: string }) {
+  const [filter, setFilter] = useState("");
+  const all = flags.value.get(env);
+  const matches = [...(all?.values() ?? [])].filter(({ flag }) => !flag?.archived && `${flag?.key} ${flag?.name ?? ""}`.toLowerCase().includes(filter.trim().toLowerCase()));
+  const found = [...matches.filter((s) => !flagBlocker(s)), ...matches.filter(flagBlocker)];
+  return (
+    <>
+      <div class="title">
+        <div>
+          <h1>New rollout</h1>
+          <p>Choose the flag or config to roll out in {env}.</p>
+        </div>
+        <a class="btn" href={screen({ start: "", plan: "file" })}>
+          Use a plan file
+        </a>
+      </div>
+      <div class="stack choose-flag">
+        <TextField id="start-filter" label="Find a flag" focus value={filter} change={setFilter} />
+        <ul>
+          {found.slice(0, maxListed).map((state) => (
+            <li key={state.flag?.key}>
+              <a href={screen({ start: state.flag?.key })}>{state.flag?.key}</a>
+              {flagBlocker(state) ? <span class="muted small">{flagBlocker(state)}</span> : <ServedLabel gets={summarizeIn(env, state)} />}
+            </li>
+          ))}
+        </ul>
+        <p class="muted" role="status">
+          {!all ? "Loading…" : found.length > maxListed ? `${(found.length - maxListed).toLocaleString("en")} more. Type to narrow the list.` : found.length > 0 ? "" : filter ? "No flag matches." : `There are no flags in ${env}.`}
+        </p>
+      </div>
+    </>
+  );
+}
+
+const example = `kind: RolloutPlan
+name: checkout
+flag: checkout
+target: {variant: "on"}
+steps: [{setWeight: 10}, {hold: 10m}, {setWeight: 50}, {hold: 30m}]
+analysis: none`;
+
+/** StartFromFile starts any plan, including those with gates or blue-green stages, which the form does not offer. */
+export function StartFromFile({ env }: { env: string }) {
+  const [plan, setPlan] = useState("");
+  const [supersede, setSupersede] = useState(false);
+  const [later, setLater] = useState<string>();
+  return (
+    <>
+      <div class="title">
+        <div>
+          <h1>Start a plan file</h1>
+          <p>A plan file can use every field, including gates, analysis steps and blue-green stages. It starts in {env}.</p>
+        </div>
+      </div>
+      <div class="split">
+        <div class="stack plan-text">
+          <TextField id="plan-file" label="Plan, in YAML or JSON" rows={18} spellcheck={false} placeholder={example} value={plan} change={setPlan} />
+          <label class="plan-check">
+            <input type="checkbox" checked={supersede} onChange={(e) => setSupersede(e.currentTarget.checked)} />
+            <span>Supersede a rollout that controls the same rule or default</span>
+          </label>
+        </div>
+        <aside class="stack sticky" aria-labelledby="go">
+          <StartPanel env={env} title="Start a rollout from a plan file" blocker={plan.trim() ? "" : "Paste a plan."} proposes={needsApproval(env)} later={later} setLater={setLater} request={async () => ({ plan, supersede })} />
+        </aside>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,194 @@
+// The guardrail metrics of a plan: a table of the existing ones, and a panel for each that is being edited.
+import { useEffect, useLayoutEffect, useState } from "preact/hooks";
+import type { RolloutProbeJson } from "../api/hoist/v1/rollout_pb";
+import { formatResult, isBeyond, metricLimit, parseMeasurement, unitSymbol } from "../measurements";
+import { Icon } from "../parts/basics";
+import { errorText } from "../parts/dialog";
+import { ErrorMessage } from "../parts/fields";
+import { hasLimit, isQuery, metricErrors, type MetricForm, metricOf, newMetricForm, type Provider, queryErrors } from "../plan-metric";
+import { parseNumber } from "../values";
+import type { Catalog, RunQuery } from "./start-data";
+import { MetricFields } from "./start-metric-fields";
+
+/** Today shows the current value of a metric's query. A result disappears when the query is edited. */
+function Today({ form, runQuery }: { form: MetricForm; runQuery: RunQuery }) {
+  const [result, setResult] = useState<{ query: string; probe?: RolloutProbeJson; error?: string }>();
+  const query = JSON.stringify([form.source, form.address, form.query, form.path, form.jsonPath, form.cohorts]);
+  const run = async () => {
+    const [error] = Object.values(queryErrors(form));
+    setResult({ query, error });
+    if (!error) {
+      const metric = metricOf({ ...form, limit: "0", failures: "0", interval: "1m" });
+      const done = await runQuery(metric).then((probe) => ({ probe }), (e: unknown) => ({ error: errorText(e) }));
+      setResult((now) => (now?.query === query ? { query, ...done } : now));
+    }
+  };
+  useEffect(() => void (form.open || run()), []);
+  const { probe, error } = result?.query === query ? result : {};
+  const busy = result?.query === query && !probe && !error;
+  const metric = metricOf(form);
+  const value = [probe?.stable, probe?.value].find((text) => formatResult(text, metric));
+  const problem = error ?? (probe?.verdict === "Error" ? `The query failed: ${probe.detail}` : "");
+  const beyond = !Number.isNaN(parseNumber(form.limit)) && isBeyond(parseMeasurement(value, metric), metricLimit(metric));
+  return (
+    <div class="today">
+      {(form.open || problem) && (
+        <button class="btn" type="button" aria-busy={busy} aria-label={form.open ? undefined : `Run query of ${form.name}`} onClick={() => void run()}>
+          Run query
+        </button>
+      )}
+      <span role="status">
+        {busy && !form.open && <span class="muted">Loading…</span>}
+        {probe && !problem && (value ? <>{form.open && `Today${value === probe.stable ? ", for the stable variant" : ""}: `}<b>{formatResult(value, metric)}</b></> : `No data${form.open ? ". Check the metric's name and labels." : ""}`)}
+        {beyond && !problem && <span class="killed"> (already beyond the limit)</span>}
+      </span>
+      <ErrorMessage text={problem} />
+    </div>
+  );
+}
+
+/** Condition shows what a metric must meet. With change, its limit can be edited. */
+function Condition({ form, change }: { form: MetricForm; change?: (changes: Partial<MetricForm>) => void }) {
+  const { base, name, stays, limit, unit } = form;
+  if (!hasLimit(form)) {
+    const condition = base?.failureCondition || base?.successCondition;
+    return condition ? <span>{base.failureCondition ? "fails if" : "passes if"} <code>{condition}</code></span> : <span>{base?.outcomes ? "not worse than the stable variant" : "within its error budget"}</span>;
+  }
+  const error = form.selected ? metricErrors(form).limit : "";
+  return (
+    <>
+      <span class="inline">
+        {stays} {change ? <input inputMode="decimal" aria-label={`Limit of ${name}`} aria-invalid={Boolean(error)} value={limit} onInput={(e) => change({ limit: e.currentTarget.value })} /> : limit} {unitSymbol(unit)}
+      </span>
+      <ErrorMessage text={error} />
+    </>
+  );
+}
+
+interface TableProps {
+  forms: MetricForm[];
+  /** Without it, the table is read-only. */
+  change?: (id: number, changes: Partial<MetricForm>) => void;
+  /** Without it, there is no column for today's values. */
+  runQuery?: RunQuery;
+}
+
+export function MetricTable({ forms, change, runQuery }: TableProps) {
+  return forms.length === 0 ? null : (
+    <table class="table guards wraps">
+      <thead>
+        <tr>
+          <th scope="col">Metric</th>
+          {runQuery && <th scope="col">Today</th>}
+          <th scope="col">Must stay</th>
+          <th scope="col" class="who">
+            Tolerated failures
+          </th>
+          {change && <td />}
+        </tr>
+      </thead>
+      <tbody>
+        {forms.map((form) => (
+          <tr key={form.id}>
+            <th scope="row">
+              {change ? (
+                <label class="plan-check">
+                  <input type="checkbox" aria-label={`Watch ${form.name}`} checked={form.selected} onChange={() => change(form.id, { selected: !form.selected })} />
+                  <span>{form.name}</span>
+                </label>
+              ) : (
+                form.name
+              )}
+            </th>
+            {runQuery && <td>{isQuery(form) ? <Today form={form} runQuery={runQuery} /> : <span class="muted">measured after the start</span>}</td>}
+            <td>
+              <Condition form={form} change={change && ((changes) => change(form.id, changes))} />
+            </td>
+            <td class="who">{form.failures === "-1" ? "unlimited" : form.failures}</td>
+            {change && (
+              <td class="num">
+                <button class="btn quiet" type="button" aria-label={`Edit ${form.name}`} onClick={() => change(form.id, { open: true, selected: true })}>
+                  Edit
+                </button>
+              </td>
+            )}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+const providers: [Provider, title: string][] = [
+  ["prometheus", "Prometheus metric"],
+  ["outcomes", "event metric"],
+  ["web", "HTTP metric"],
+];
+
+interface Props {
+  forms: MetricForm[];
+  change: (forms: MetricForm[]) => void;
+  catalog: Catalog;
+  runQuery?: RunQuery;
+  showMissing: boolean;
+}
+
+export function EditMetrics({ forms, change, catalog, runQuery, showMissing }: Props) {
+  const put = (id: number, changes: Partial<MetricForm>) => change(forms.map((f) => (f.id === id ? { ...f, ...changes } : f)));
+  // Opening or removing a panel also removes or displaces the button that had the focus.
+  const [focusOn, setFocusOn] = useState<{ selector: string }>();
+  useLayoutEffect(() => focusOn && document.querySelector<HTMLElement>(focusOn.selector)?.focus(), [focusOn]);
+  const firstField = (id: number) => ({ selector: `#metric-${id} :is(input, select)` });
+  return (
+    <>
+      <MetricTable
+        forms={forms.filter((f) => !f.open)}
+        runQuery={runQuery}
+        change={(id, changes) => {
+          put(id, changes);
+          setFocusOn(changes.open ? firstField(id) : focusOn);
+        }}
+      />
+      {forms.map(
+        (form, i) =>
+          form.open && (
+            <div class="panel stack" id={`metric-${form.id}`} role="group" aria-label={`Metric ${i + 1}`} key={form.id}>
+              <div class="head">
+                <h3>{form.base?.name ?? `New ${providers.find(([p]) => p === form.provider)?.[1]}`}</h3>
+                <button
+                  class="btn quiet end"
+                  type="button"
+                  onClick={() => {
+                    change(forms.filter((f) => f !== form));
+                    setFocusOn({ selector: "#add-metric button" });
+                  }}
+                >
+                  Remove metric
+                </button>
+              </div>
+              <MetricFields form={form} catalog={catalog} change={(changes) => put(form.id, changes)} showMissing={showMissing}>
+                {runQuery && isQuery(form) && <Today form={form} runQuery={runQuery} />}
+              </MetricFields>
+            </div>
+          ),
+      )}
+      <div class="btns" id="add-metric">
+        {providers.map(([provider, title]) => (
+          <button
+            key={provider}
+            class="btn"
+            type="button"
+            onClick={() => {
+              const form = newMetricForm(provider, provider === "outcomes" ? "" : (catalog.sources.find((name) => /prom/i.test(name) === (provider === "prometheus")) ?? catalog.sources[0]));
+              change([...forms, form]);
+              setFocusOn(firstField(form.id));
+            }}
+          >
+            <Icon name="plus" />
+            Add {title}
+          </button>
+        ))}
+      </div>
+    </>
+  );
+}

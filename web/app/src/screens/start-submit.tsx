@@ -1,0 +1,120 @@
+// The panel that starts a rollout: now, at a later time, or through a change request.
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { api } from "../api";
+import type { StartRolloutRequestJson } from "../api/hoist/v1/rollout_pb";
+import { navigate, screen } from "../address";
+import { sendOrPropose } from "../approval";
+import { formatInstant, fromLocalInput, localZone, toLocalInput } from "../local-time";
+import { ActionButton } from "../parts/act";
+import { Fact } from "../parts/basics";
+import { errorText, toast } from "../parts/dialog";
+import { ErrorMessage, TextField } from "../parts/fields";
+import type { Owned } from "../scope";
+import { environment } from "../store";
+
+async function startNow(request: StartRolloutRequestJson, title: string): Promise<void> {
+  const started = await sendOrPropose(request.environment ?? "", title, (options) => api.write("RolloutService/Start", { ...request, write: { ...request.write, ...options } }));
+  if (started) {
+    const { rollout, warnings = [] } = started;
+    toast.value = { text: [rollout ? `The rollout of ${rollout.flag} has started.` : "No rollout started, because the flag already serves this.", ...warnings.map((w) => `Warning: ${w}`)].join("\n"), harm: !rollout || warnings.length > 0 };
+    navigate(screen(rollout ? { rollout: rollout.id } : { at: "rollouts" }));
+  }
+}
+
+/** startLater opens a change request and schedules it. One that needs approval can only be scheduled afterwards, so its title has the time. */
+async function startLater(request: StartRolloutRequestJson, title: string, at: string): Promise<void> {
+  const when = formatInstant(at);
+  const { receipt } = await api.write("RolloutService/Start", { ...request, write: { ...request.write, changeTitle: `${[...title].slice(0, 80).join("")} on ${when}` } });
+  const id = receipt?.changeId;
+  try {
+    const { change } = await api.read("ChangeService/Get", { id, read: { minRevision: receipt?.revision } });
+    if (change?.allowed?.includes("schedule")) {
+      await api.write("ChangeService/Move", { id, move: "schedule", scheduledAt: at, timezone: localZone() });
+      toast.value = { text: `The rollout is scheduled for ${when}.` };
+    } else {
+      toast.value = { text: `Change request opened. The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`, harm: true };
+    }
+  } catch (e) {
+    toast.value = { text: `The change request was opened, but it is not scheduled. ${errorText(e)}`, harm: true };
+  }
+  navigate(screen({ review: id }));
+}
+
+interface Props {
+  env: string;
+  /** The flag, which must be in the caller's scope. */
+  of?: Owned;
+  /** The title of a change request. */
+  title: string;
+  /** Why the rollout cannot start; empty if it can. */
+  blocker: string;
+  /** Whether starting now opens a change request. */
+  proposes: boolean;
+  /** The typed start time, or undefined to start now. */
+  later: string | undefined;
+  setLater: (later: string | undefined) => void;
+  /** Called for every submit, also a blocked one. */
+  attempt?: () => void;
+  request: () => Promise<StartRolloutRequestJson>;
+  /** The estimate and the facts above the fields. */
+  children?: ComponentChildren;
+}
+
+export function StartPanel({ env, of, title, blocker: given, proposes, later, setLater, attempt, request, children }: Props) {
+  const [comment, setComment] = useState("");
+  const [error, setError] = useState("");
+  const [busy, setBusy] = useState(false);
+  const at = fromLocalInput(later ?? "") ?? "";
+  const blocker = given || (later === undefined || Date.parse(at) > Date.now() ? "" : "Enter a start time in the future.");
+  const reviewed = later !== undefined && Boolean(environment.value?.policy?.requiredApprovals);
+  const submit = async (e: Event) => {
+    e.preventDefault();
+    attempt?.();
+    if (busy || blocker) {
+      return;
+    }
+    setBusy(true);
+    setError("");
+    try {
+      const start = { ...(await request()), environment: env, write: { comment: comment.trim() } };
+      await (later === undefined ? startNow(start, title) : startLater(start, title, at));
+    } catch (err) {
+      setError(errorText(err));
+      setBusy(false);
+    }
+  };
+  return (
+    <form class="panel stack" onSubmit={submit}>
+      <h2 id="go">Start</h2>
+      {children}
+      {(reviewed || (proposes && later === undefined)) && (
+        <ul class="facts">
+          <Fact icon="lock">{reviewed ? `A later start is a change request, which needs approval in ${env}. Schedule it once it is approved.` : `This rollout needs approval in ${env}. It starts when the change request is applied, so all times shift.`}</Fact>
+        </ul>
+      )}
+      <TextField id="why" label="Reason" value={comment} change={setComment} />
+      <label class="plan-check">
+        <input type="checkbox" checked={later !== undefined} onChange={(e) => setLater(e.currentTarget.checked ? toLocalInput(new Date(Date.now() + 3_600_000).toISOString()) : undefined)} />
+        <span>Start later</span>
+      </label>
+      {later !== undefined && (
+        <div class="field">
+          <label for="start-time">Start time ({localZone()})</label>
+          <input id="start-time" type="datetime-local" value={later} onInput={(e) => setLater(e.currentTarget.value)} />
+        </div>
+      )}
+      <ErrorMessage text={error} reveal />
+      <div class="act">
+        <ActionButton verb="rollout.start" env={env} of={of} class="btn primary" type="submit" busy={busy} disabled={Boolean(blocker)} describedBy={blocker ? "blocker" : undefined}>
+          {reviewed ? "Propose" : later !== undefined ? "Schedule" : proposes ? "Propose" : "Start now"}
+        </ActionButton>
+        {blocker && (
+          <span class="small muted" id="blocker">
+            {blocker}
+          </span>
+        )}
+      </div>
+    </form>
+  );
+}

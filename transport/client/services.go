@@ -91,7 +91,7 @@ func NewHTTPClient() *http.Client {
 		MaxIdleConns:        256,
 		MaxIdleConnsPerHost: 256,
 		IdleConnTimeout:     90 * time.Second,
-		// Over TLS all calls share one connection. Without pings, a half-open connection would be reused for minutes.
+		// With HTTP/2 all calls share one connection. Without pings, a half-open connection would be reused for minutes.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: 5 * time.Second, PingTimeout: 5 * time.Second},
 	}}
 }

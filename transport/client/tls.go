@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/transport/internal/upstream"
 )
 
 // TLSFiles names the PEM files for https:// addresses. The zero value uses the system's root CAs.
@@ -47,7 +48,8 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 }
 
 // NewHTTPClientWith is like NewHTTPClient but uses the given TLS files. It adds a remedy to errors about untrusted certificates, and
-// reloads the CA file for the next request when it changes.
+// reloads the CA file for the next request when it changes. Subscriptions and their reports use HTTP/1.1, which costs the server less,
+// unless a proxy requires HTTP/2.
 func NewHTTPClientWith(files TLSFiles) (*http.Client, error) {
 	c := NewHTTPClient()
 	t := &reloadingTransport{files: files, seen: certificate.Look(files.CA)}
@@ -58,11 +60,13 @@ func NewHTTPClientWith(files TLSFiles) (*http.Client, error) {
 }
 
 // transport returns a transport configured from the current content of the files.
-func (f TLSFiles) transport() (*http.Transport, error) {
+func (f TLSFiles) transport() (*upstream.Transport, error) {
 	config, err := f.Config()
-	t, _ := NewHTTPClient().Transport.(*http.Transport)
-	t.TLSClientConfig, t.ForceAttemptHTTP2 = config, true // a custom TLS configuration would otherwise disable HTTP/2
-	return t, err
+	http1, _ := NewHTTPClient().Transport.(*http.Transport)
+	http1.TLSClientConfig, http1.Protocols = config.Clone(), upstream.HTTP1Only()
+	negotiated, _ := NewHTTPClient().Transport.(*http.Transport)
+	negotiated.TLSClientConfig, negotiated.ForceAttemptHTTP2 = config, true // a custom TLS configuration would otherwise disable HTTP/2
+	return &upstream.Transport{HTTP1: http1, Negotiated: negotiated}, err
 }
 
 // reloadingTransport is an http.RoundTripper that reloads the CA file when it changes.
@@ -70,13 +74,13 @@ type reloadingTransport struct {
 	files TLSFiles
 
 	mu        sync.Mutex
-	seen      certificate.Sight // the CA file's identity at the last load attempt
-	now       *http.Transport   // replaced on reload, because a transport in use must not be modified
-	reloadErr error             // error of the last reload
+	seen      certificate.Sight   // the CA file's identity at the last load attempt
+	now       *upstream.Transport // replaced on reload, because a transport in use must not be modified
+	reloadErr error               // error of the last reload
 }
 
 // current returns the transport for the next request, and the last reload error. Open streams keep their original transport.
-func (t *reloadingTransport) current() (*http.Transport, error) {
+func (t *reloadingTransport) current() (*upstream.Transport, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if seen := certificate.Look(t.files.CA); !seen.Same(t.seen) {

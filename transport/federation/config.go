@@ -18,6 +18,7 @@ import (
 	"github.com/hoistflags/hoist/internal/duration"
 	"github.com/hoistflags/hoist/internal/outbound"
 	"github.com/hoistflags/hoist/transport/client"
+	"github.com/hoistflags/hoist/transport/internal/upstream"
 )
 
 // Config is the content of a sources file, keyed by source name.
@@ -150,5 +151,7 @@ func newHTTPClient(caFile string) (*http.Client, error) {
 		return client.NewHTTPClientWith(client.TLSFiles{CA: caFile})
 	}
 	base, _ := client.NewHTTPClient().Transport.(*http.Transport)
-	return &http.Client{Transport: outbound.NewTransport(base)}, nil
+	negotiated := outbound.NewTransport(base)
+	base.Protocols = upstream.HTTP1Only()
+	return &http.Client{Transport: &upstream.Transport{HTTP1: outbound.NewTransport(base), Negotiated: negotiated}}, nil
 }

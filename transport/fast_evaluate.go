@@ -2,10 +2,12 @@ package transport
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
 	"log/slog"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -26,14 +28,37 @@ const evaluateProcedure = hoistv1connect.EvaluationServiceEvaluateProcedure
 // maxFastCall is the largest evaluation request, in bytes, that takes the fast path.
 const maxFastCall = 64 << 10
 
-// fastEvaluation serves simple Connect calls of EvaluationService.Evaluate without reflection, generated messages or interceptors. It
+// fastEvaluation serves simple Connect and gRPC calls of EvaluationService.Evaluate without reflection, generated messages or interceptors. It
 // produces only successful responses. Any unusual or invalid request falls back to the Connect handler with its body intact and no metrics
 // recorded, so errors are built in one place.
 type fastEvaluation struct {
 	server *Server
 	jobs   pool.Pool[*fastJob]
 
-	json, proto, gzip []string // header values shared by all responses
+	json, proto, gzip, grpcOK []string // header values shared by all responses
+}
+
+// callFormat is the protocol and encoding of a call.
+type callFormat int
+
+const (
+	connectProto callFormat = iota
+	connectJSON
+	grpcProto
+)
+
+// grpcPrefix is the size of the compression flag and the length before a gRPC message.
+const grpcPrefix = 5
+
+// formatOf returns the format of a call whose method and headers qualify for the fast path.
+func formatOf(r *http.Request) (_ callFormat, ok bool) {
+	switch json, ok := fastpath.IsCall(r); {
+	case !ok:
+		return grpcProto, fastpath.IsGRPCCall(r)
+	case json:
+		return connectJSON, true
+	}
+	return connectProto, true
 }
 
 // fastJob holds the buffers of one call. The decoded call is valid until the job returns to the pool.
@@ -52,13 +77,13 @@ func (j *fastJob) Poison() {
 }
 
 func newFastEvaluation(s *Server) *fastEvaluation {
-	return &fastEvaluation{server: s, json: []string{"application/json"}, proto: []string{"application/proto"}, gzip: []string{"gzip"}}
+	return &fastEvaluation{server: s, json: []string{"application/json"}, proto: []string{"application/proto"}, gzip: []string{"gzip"}, grpcOK: []string{"0"}}
 }
 
 // serve reports whether it handled the call. If not, it has written nothing and has restored the request body.
 func (p *fastEvaluation) serve(w http.ResponseWriter, r *http.Request) bool {
 	began := time.Now()
-	json, ok := fastpath.IsCall(r)
+	format, ok := formatOf(r)
 	if !ok {
 		return false
 	}
@@ -70,24 +95,57 @@ func (p *fastEvaluation) serve(w http.ResponseWriter, r *http.Request) bool {
 	defer p.jobs.Put(j)
 	original := r.Body
 	var unread error
-	if j.body, unread = limit.ReadInto(j.body, original, maxFastCall); unread != nil || !p.encodeResponse(j, r, who, json) {
+	if j.body, unread = limit.ReadInto(j.body, original, maxFastCall); unread != nil || !p.encodeResponse(j, r, who, format) {
 		// Copy the body, because the job returns to the pool before the fallback handler reads it.
 		r.Body = &restoredBody{io.MultiReader(bytes.NewReader(bytes.Clone(j.body)), original), original}
 		return false
 	}
-	h := w.Header()
-	h["Accept-Encoding"], h["Content-Type"] = p.gzip, p.proto
-	if json {
-		h["Content-Type"] = p.json
-	}
-	if len(j.out) > ofrep.Chunked {
-		h["Content-Length"] = []string{strconv.Itoa(len(j.out))}
-	}
+	p.setHeader(w.Header(), r, format, len(j.out))
 	w.Write(j.out) //nolint:errcheck // the client has disconnected
 	took := time.Since(began)
 	p.server.meters.EvaluateLatency.Observe(took.Seconds())
 	interceptor{p.server}.finish(r.Context(), evaluateProcedure, who, nil, nil, nil, took)
 	return true
+}
+
+// setHeader sets the headers and trailers that the Connect handler would send with a body of this size.
+func (p *fastEvaluation) setHeader(h http.Header, r *http.Request, format callFormat, size int) {
+	if format == grpcProto {
+		h["Content-Type"], h["Grpc-Accept-Encoding"], h[http.TrailerPrefix+"Grpc-Status"] = r.Header["Content-Type"], p.gzip, p.grpcOK
+		h["Content-Length"] = nil // a proxy might end the response at that length, before the trailer
+		if grpcAcceptsGzip(r) {
+			h["Grpc-Encoding"] = p.gzip // each message still has its own compression flag
+		}
+		return
+	}
+	h["Accept-Encoding"], h["Content-Type"] = p.gzip, p.proto
+	if format == connectJSON {
+		h["Content-Type"] = p.json
+	}
+	if size > ofrep.Chunked {
+		h["Content-Length"] = []string{strconv.Itoa(size)}
+	}
+}
+
+func grpcAcceptsGzip(r *http.Request) bool {
+	for name := range strings.FieldsFuncSeq(auth.Header(r.Header, "Grpc-Accept-Encoding", ""), func(c rune) bool { return c == ',' || c == ' ' }) {
+		if name == "gzip" {
+			return true
+		}
+	}
+	return false
+}
+
+// decode reads j.body into j.call, and reports whether it is one simple, uncompressed message.
+func (j *fastJob) decode(format callFormat) bool {
+	switch b := j.body; format {
+	case connectJSON:
+		return j.call.ReadJSON(b)
+	case grpcProto:
+		return len(b) >= grpcPrefix && b[0] == 0 && int64(binary.BigEndian.Uint32(b[1:])) == int64(len(b)-grpcPrefix) && j.call.ReadProto(b[grpcPrefix:])
+	default:
+		return j.call.ReadProto(b)
+	}
 }
 
 // restoredBody is a request body whose consumed prefix has been put back.
@@ -98,18 +156,14 @@ type restoredBody struct {
 
 // encodeResponse evaluates the call and encodes the response into j.out. It returns false, without recording metrics, if the Connect
 // handler must take over: for example for an unknown flag, an evaluation error or a missing permission.
-func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, who auth.Caller, json bool) (ok bool) {
+func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, who auth.Caller, format callFormat) (ok bool) {
 	defer func() {
 		if caught := recover(); caught != nil {
 			p.server.logger.Error("panic while serving", slog.String("path", r.URL.Path), slog.Any("panic", caught))
 			ok = false
 		}
 	}()
-	read := j.call.ReadProto
-	if json {
-		read = j.call.ReadJSON
-	}
-	if !read(j.body) {
+	if !j.decode(format) {
 		return false
 	}
 	environment := string(j.call.Environment)
@@ -131,13 +185,21 @@ func (p *fastEvaluation) encodeResponse(j *fastJob, r *http.Request, who auth.Ca
 	if result.ErrorCode != "" || !utf8.ValidString(result.Label) {
 		return false
 	}
-	if json {
+	var compressed bool // the Connect handler might compress the response
+	switch format {
+	case grpcProto:
+		j.out = wire.AppendEvaluateProto(append(j.out[:0], make([]byte, grpcPrefix)...), flag, &result, at)
+		binary.BigEndian.PutUint32(j.out[1:], uint32(len(j.out)-grpcPrefix))
+		compressed = len(j.out) >= compressFrom && grpcAcceptsGzip(r)
+	case connectJSON:
 		j.out = wire.AppendEvaluateJSON(j.out[:0], flag, &result, at)
-	} else {
+		compressed = len(j.out) >= compressFrom && len(r.Header["Accept-Encoding"]) > 0
+	case connectProto:
 		j.out = wire.AppendEvaluateProto(j.out[:0], flag, &result, at)
+		compressed = len(j.out) >= compressFrom && len(r.Header["Accept-Encoding"]) > 0
 	}
 	// Charge the rate limit last. The fallback handler charges it too, and one evaluation must not count twice.
-	if len(j.out) >= compressFrom && len(r.Header["Accept-Encoding"]) > 0 || who.Meter() != nil {
+	if compressed || who.Meter() != nil {
 		return false
 	}
 	place.Count(metrics.Connect, flag.Key(), &whole)

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -15,7 +16,6 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
-	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/stream"
 )
@@ -26,37 +26,47 @@ const frameContentType = "application/connect+proto"
 // edges do. Each frame is then one write of bytes that all subscribers share. Other requests go to next.
 func (s *Server) fastFollow(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if out, ok := w.(*limit.Writer); ok {
+			out.Heartbeat = true // progress marks, on both paths
+		}
 		if s.cfg.NoFastPath || !isFastFollow(r) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		p := &fastSubscriber{server: s, sent: frameStream{ResponseWriter: w}, request: r, began: time.Now()}
-		p.finish(p.serve())
+		p := &fastSubscriber{server: s, sent: frameStream{ResponseWriter: w}, began: time.Now()}
+		if detachable, err := p.begin(r); err != nil {
+			p.finish(r.Context(), err)
+		} else if !detachable || !p.detach() {
+			p.finish(r.Context(), p.serve(r.Context()))
+		}
 	})
 }
 
-// fastSubscriber is one fast-path stream. Its state is on the heap, and setup and teardown are separate functions, to keep the goroutine's
-// stack small: thousands of streams block in serve, and the runtime shrinks a stack only if less than a quarter of it is in use.
+// fastSubscriber is one fast-path stream. It does not keep its request, which would keep the buffers of net/http after detach. Setup and
+// teardown are separate functions, because the runtime shrinks the stack of a stream that blocks in serve only if less than a quarter of
+// it is in use.
 type fastSubscriber struct {
-	server  *Server
-	sent    frameStream
-	request *http.Request
-	began   time.Time
-	who     auth.Caller
-	follow  hoistv1.FollowRequest // the subscriber's position and capabilities
+	server       *Server
+	sent         frameStream
+	began        time.Time
+	who          auth.Caller
+	subscription *subscription
 }
 
+// streamingRequest selects the format of Connect's error writer.
+var streamingRequest = &http.Request{Method: http.MethodPost, Header: http.Header{"Content-Type": {frameContentType}}}
+
 // finish ends the stream, with err if it is not nil, and counts and logs the call.
-func (p *fastSubscriber) finish(err error) {
+func (p *fastSubscriber) finish(ctx context.Context, err error) {
 	var failed *connect.Error
 	if err != nil {
 		failed = p.server.connectError(err)
 		// The error is the last message of the stream. The client may have disconnected already.
-		_ = connect.NewErrorWriter().Write(apierror.Unfailing{ResponseWriter: &p.sent}, p.request, failed)
+		_ = connect.NewErrorWriter().Write(apierror.Unfailing{ResponseWriter: &p.sent}, streamingRequest, failed)
 	} else {
 		_ = p.sent.send(endOfStream, false) // the client may have disconnected
 	}
-	interceptor{p.server}.finish(p.request.Context(), hoistv1connect.SyncServiceFollowProcedure, p.who, nil, err, failed, time.Since(p.began))
+	interceptor{p.server}.finish(ctx, hoistv1connect.SyncServiceFollowProcedure, p.who, nil, err, failed, time.Since(p.began))
 }
 
 // isFastFollow reports whether the request uses no Connect feature other than message envelopes.
@@ -69,31 +79,30 @@ func isFastFollow(r *http.Request) bool {
 // endOfStream is the message that ends a stream without an error.
 var endOfStream = append([]byte{2, 0, 0, 0, 2}, "{}"...)
 
-// serve sends frames until the stream ends.
-func (p *fastSubscriber) serve() error {
-	if err := p.begin(); err != nil {
-		return err
-	}
-	ctx, leave := p.server.auth.Streams.Guard(p.request.Context(), p.who.Token)
+// serve sends frames through net/http until the stream ends.
+func (p *fastSubscriber) serve(ctx context.Context) error {
+	defer p.subscription.close()
+	ctx, leave := p.server.auth.Streams.Guard(ctx, p.who.Token)
 	defer leave()
-	from := clients.Caller{Protocol: clients.Sync, Token: p.who.Record(), Address: p.request.RemoteAddr}
-	return streamError(ctx, p.server.sendFrames(ctx, p.who, from, &p.follow, p.send))
+	_, err := p.subscription.sendFrames(ctx, (*stream.Cursor).Next, p.send)
+	return streamError(ctx, err)
 }
 
-// begin authenticates the subscriber, reads its request and authorizes it.
-func (p *fastSubscriber) begin() (err error) {
-	if p.who, err = p.server.auth.CallerOf(p.request.Header); err != nil {
-		return err
+// begin authenticates the subscriber, reads and authorizes its request, and subscribes it.
+func (p *fastSubscriber) begin(r *http.Request) (detachable bool, err error) {
+	if p.who, err = p.server.auth.CallerOf(r.Header); err != nil {
+		return false, err
 	}
-	if err := readEnvelope(p.request.Body, &p.follow); err != nil {
-		return err
+	var follow hoistv1.FollowRequest
+	if err := readEnvelope(r.Body, &follow); err != nil {
+		return false, err
 	}
-	if err := p.who.May(auth.Procedures[hoistv1connect.SyncServiceFollowProcedure], p.follow.GetEnvironment()); err != nil {
-		return err
+	if err := p.who.May(auth.Procedures[hoistv1connect.SyncServiceFollowProcedure], follow.GetEnvironment()); err != nil {
+		return false, err
 	}
-	p.follow.ReportsUse = reportsUse(p.who, &p.follow)
 	p.sent.Header()["Content-Type"] = []string{frameContentType}
-	return nil
+	p.subscription, err = p.server.subscribe(r.Context(), p.who, r.RemoteAddr, &follow)
+	return p.server.canDetach(r, &follow), err
 }
 
 func (p *fastSubscriber) send(f *stream.Frame, more bool) error {

@@ -17,6 +17,7 @@ import (
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/usage"
+	"github.com/hoistflags/hoist/transport/source"
 	"github.com/hoistflags/hoist/transport/stream"
 )
 
@@ -39,50 +40,85 @@ func (s *Server) follow(ctx context.Context, r *hoistv1.FollowRequest, out *conn
 	if err != nil {
 		return err
 	}
-	r.ReportsUse = reportsUse(who, r)
-	from := clients.Caller{Protocol: clients.Sync, Token: who.Record(), Address: out.Conn().Peer().Addr}
-	return s.sendFrames(ctx, who, from, r, func(f *stream.Frame, _ bool) error { return out.Send(f) })
-}
-
-// sendFrames sends frames until the stream ends. It returns nil, an *fsm.Error or the context's error. If more is set, another frame
-// follows immediately, so send need not flush.
-func (s *Server) sendFrames(ctx context.Context, who auth.Caller, from clients.Caller, r *hoistv1.FollowRequest, send func(f *stream.Frame, more bool) error) error {
-	leave, err := s.streams.Open("follow", false)
+	sub, err := s.subscribe(ctx, who, out.Conn().Peer().Addr, r)
 	if err != nil {
 		return err
 	}
-	defer leave()
-	scope := who.Scope(r.GetEnvironment())
-	cursor, err := s.openCursor(ctx, who, r)
+	defer sub.close()
+	_, err = sub.sendFrames(ctx, (*stream.Cursor).Next, func(f *stream.Frame, _ bool) error { return out.Send(f) })
+	return err
+}
+
+// subscription is an admitted Follow stream, on any path.
+type subscription struct {
+	server      *Server
+	scope       model.Scope
+	cursor      *stream.Cursor
+	leave       func()                // releases the stream slot
+	client      *clients.Subscription // may be nil
+	unreported  *source.Place         // the environment, if the subscriber does not report its usage
+	application usage.Application
+}
+
+// subscribe admits a stream and registers its client. The caller must close the result.
+func (s *Server) subscribe(ctx context.Context, who auth.Caller, address string, r *hoistv1.FollowRequest) (*subscription, error) {
+	leave, err := s.streams.Open("follow", false)
 	if err != nil {
-		return s.followError(err, scope)
+		return nil, err
 	}
-	defer cursor.Close()
-	followed, application := s.places.Find(scope), usage.ApplicationOf(from.Token, nil)
+	sub := &subscription{server: s, scope: who.Scope(r.GetEnvironment()), leave: leave, application: usage.ApplicationOf(who.Record(), nil)}
+	defer func() {
+		if sub.cursor == nil {
+			leave()
+		}
+	}()
+	reports := reportsUse(who, r)
+	if sub.cursor, err = s.openCursor(ctx, who, r); err != nil {
+		return nil, s.followError(err, sub.scope)
+	}
+	followed := s.places.Find(sub.scope)
+	if !reports {
+		sub.unreported = followed
+	}
 	if followed != nil && r.GetRevision() != stream.HeadRevision {
-		if !r.GetReportsUse() && r.GetClient() != nil {
+		if !reports && r.GetClient() != nil {
 			r.Client.Session = "" // its token may not report
 		}
-		subscription := followed.Clients.Subscribe(from, r.GetClient(), r.GetForm())
-		defer subscription.Close()
-		cursor.ShouldConfirm, r.Client = subscription.ShouldConfirm, nil // the registry has a bounded copy
+		sub.client = followed.Clients.Subscribe(clients.Caller{Protocol: clients.Sync, Token: who.Record(), Address: address}, r.GetClient(), r.GetForm())
+		sub.cursor.ShouldConfirm, r.Client = sub.client.ShouldConfirm, nil // the registry has a bounded copy
 	}
+	return sub, nil
+}
+
+// sendFrames sends the frames that next returns, until the stream ends or next parks the cursor. The error is nil, an *fsm.Error or the
+// context's error. If more is set, another frame follows immediately, so send need not flush.
+func (s *subscription) sendFrames(ctx context.Context, next func(*stream.Cursor, context.Context) (*stream.Frame, error),
+	send func(f *stream.Frame, more bool) error) (parked bool, err error) {
 	for {
-		frame, err := cursor.Next(ctx)
+		frame, err := next(s.cursor, ctx)
+		if frame == nil && err == nil {
+			return true, nil
+		}
 		// A subscriber that does not report usage may evaluate any flag, so the whole environment counts as in use.
-		if followed != nil && !r.GetReportsUse() {
-			followed.RecordSubscription(application, nil)
+		if s.unreported != nil {
+			s.unreported.RecordSubscription(s.application, nil)
 		}
 		if errors.Is(err, io.EOF) {
-			return nil
+			return false, nil
 		}
 		if err != nil {
-			return s.followError(err, scope)
+			return false, s.server.followError(err, s.scope)
 		}
-		if err := send(frame, cursor.HasPending()); err != nil {
-			return apierror.SlowConsumer(ctx, err)
+		if err := send(frame, s.cursor.HasPending()); err != nil {
+			return false, apierror.SlowConsumer(ctx, err)
 		}
 	}
+}
+
+func (s *subscription) close() {
+	s.client.Close()
+	s.cursor.Close()
+	s.leave()
 }
 
 // openCursor starts reading the environment's stream at the subscriber's position.

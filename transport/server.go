@@ -100,7 +100,8 @@ type Server struct {
 	places      *source.Places
 	meters      *metrics.Set
 	streams     *limit.Streams
-	hub         *stream.Hub // streams changes to SDKs and edges
+	hub         *stream.Hub     // streams changes to SDKs and edges
+	detached    detachedStreams // see detached_follow.go
 	ofrep       *ofrep.Handler
 	decision    *decision.Handler
 	bridges     map[string]http.Handler // see bridges.go
@@ -193,6 +194,7 @@ func newServer(cfg Config, from source.Source, k auth.TokenSource) (*Server, err
 	}
 	s.usage = &usageReporter{store: cfg.Store, node: cfg.Node, auth: s.auth, places: s.places, logger: cfg.Logger}
 	s.streams = limit.NewStreams(cfg.MaxStreams, cfg.StreamAge, s.meters)
+	s.detached.aborted, s.detached.abort = context.WithCancel(context.Background())
 	s.hub = stream.NewHub(stream.Config{
 		Live: from.Live,
 		Applied: func(tenant, environment string) uint64 {
@@ -233,7 +235,8 @@ func newHTTPServer(h http.Handler, logger *slog.Logger) *http.Server {
 		IdleTimeout:    lane.IdleTime,
 		MaxHeaderBytes: 64 << 10,
 		ErrorLog:       slog.NewLogLogger(logger.Handler(), slog.LevelDebug),
-		HTTP2:          &http.HTTP2Config{MaxConcurrentStreams: 1000},
+		// The deadline of an HTTP/2 stream has no effect while its connection is blocked.
+		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: 1000, WriteByteTimeout: limit.WriteDeadline},
 	}
 }
 
@@ -326,7 +329,7 @@ func (s *Server) Close() error {
 	s.streams.Drain()
 	s.hub.Drain()
 	s.stopAccepting()
-	// The net/http connections and the fast-path connections share one deadline.
+	// The net/http connections, the fast-path connections and the detached streams share one deadline.
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	err := s.http.Shutdown(ctx)
@@ -338,6 +341,7 @@ func (s *Server) Close() error {
 		_ = fast.Shutdown(ctx) // connections that miss the deadline are closed
 	}
 	s.fastMu.Unlock()
+	s.detached.shutdown(ctx)
 	s.hub.Close()
 	if stopped {
 		s.awaitDisk(func() { s.saveClients(); s.usage.saveCounts() })

@@ -193,7 +193,11 @@ func (c *conn) handle(size int) (more bool) {
 // handOver passes the connection and its buffered bytes to net/http. The bytes are copied, because the buffer returns to the pool.
 func (c *conn) handOver() {
 	_ = c.SetDeadline(time.Time{}) // a closed connection fails on the next read
-	if !c.lane.pass(&replay{Conn: c.Conn, data: bytes.Clone(c.data)}, nil) {
+	var passed net.Conn = &replay{Conn: c.Conn, data: bytes.Clone(c.data)}
+	if bytes.HasPrefix(c.data, []byte(http2Preface)) {
+		passed = coalesce(passed)
+	}
+	if !c.lane.pass(passed, nil) {
 		_ = c.Close() // the server is closing
 	}
 }

@@ -22,7 +22,7 @@ type Config struct {
 	// If nil, all eligible requests are served.
 	Takes  func(*http.Request) bool
 	Logger *slog.Logger // nil: discard
-	// Off disables the fast path, so that Accept returns every connection untouched. No other field is then required.
+	// Off disables the fast path, so that Accept returns every connection unread. No other field is then required.
 	Off bool
 }
 
@@ -75,7 +75,8 @@ func (l *Listener) accept() {
 			continue
 		}
 		if l.cfg.Off {
-			if !l.pass(inner, nil) {
+			// The wrapper hides the TLS state, with which net/http would not look for the preface of HTTP/2.
+			if !l.pass(&replay{Conn: inner}, nil) {
 				_ = inner.Close() // the listener is closed
 				return
 			}

@@ -26,6 +26,9 @@ type Writer struct {
 	by      time.Time     // the current deadline
 	Begun   bool          // the response has started
 	Failed  atomic.Bool
+	// Heartbeat specifies that a stream writes every few seconds. Its deadline then stays set between writes, which is cheaper.
+	Heartbeat bool
+	stream    bool
 }
 
 // WithDeadlines wraps a request and its response with deadlines that advance as the client makes progress. It does not modify r.
@@ -48,7 +51,7 @@ func NewStreamWriter(w http.ResponseWriter) *Writer {
 	if !ok {
 		p = &Writer{ResponseWriter: w, control: http.NewResponseController(w)}
 	}
-	p.timeout, p.by = WriteDeadline, time.Time{}
+	p.timeout, p.by, p.stream = WriteDeadline, time.Time{}, true
 	// A writer without deadline support, such as a test recorder, still works.
 	_ = p.control.SetReadDeadline(time.Time{})
 	_ = p.control.SetWriteDeadline(time.Time{})
@@ -86,11 +89,20 @@ func (p *Writer) Write(b []byte) (written int, err error) {
 }
 
 // Flush sends buffered data and sets Failed on error.
-func (p *Writer) Flush() {
+func (p *Writer) Flush() { _ = p.FlushError() }
+
+// FlushError is Flush with its error, which http.ResponseController prefers.
+func (p *Writer) FlushError() error {
 	p.extend()
-	if p.control.Flush() != nil {
+	err := p.control.Flush()
+	if err != nil {
 		p.Failed.Store(true)
+	} else if p.stream && !p.Heartbeat {
+		// HTTP/2 resets a stream at its deadline, even if no write is pending.
+		p.by = time.Time{}
+		_ = p.control.SetWriteDeadline(p.by)
 	}
+	return err
 }
 
 // End renews the deadline for the final bytes that net/http writes after the handler returns. On an idle stream, the previous deadline has

@@ -24,6 +24,7 @@ type Cursor struct {
 	needsCatchUp   bool      // after pending, catch up from the snapshot's revision
 	needsFirstMark bool      // the first catch-up ends with a progress mark
 	leaving        bool      // the pending frame is the last one
+	expired        bool      // life has ended, and the last catch-up has begun
 	closed         bool
 	poll           bool // see Request.Poll
 
@@ -33,6 +34,8 @@ type Cursor struct {
 	// wait would have to reset the timer and lock the channel.
 	life context.Context
 	end  context.CancelFunc
+
+	parking parking // see Poll
 }
 
 // Position returns the subscriber's position after it has applied every delivered frame.
@@ -55,32 +58,54 @@ func (c *Cursor) begin(ctx context.Context, r Request, start resumption) error {
 // must restart from a snapshot, and ErrClosed.
 func (c *Cursor) Next(ctx context.Context) (*Frame, error) {
 	for {
-		if len(c.pending) > 0 {
+		if frame, err := c.advance(ctx); frame != nil || err != nil {
+			return frame, err
+		}
+		select {
+		case <-c.at.ready:
+		case <-c.life.Done():
+		case <-ctx.Done():
+		}
+	}
+}
+
+// advance returns the next frame, or nil and no error at the tail of the list. It checks ctx before every frame, because a subscriber that
+// reads slowly may never reach the tail, and must still lose its stream when its token is revoked.
+func (c *Cursor) advance(ctx context.Context) (_ *Frame, err error) {
+	for err == nil {
+		switch {
+		case ctx.Err() != nil:
+			err = ctx.Err()
+		case len(c.pending) > 0:
 			frame := c.pending[0]
-			c.pending = c.pending[1:]
+			if c.pending = c.pending[1:]; len(c.pending) == 0 {
+				c.pending = nil // an empty slice would keep a large snapshot in memory
+			}
 			if frame.last && frame.to > c.own {
 				c.own = frame.to
 			}
 			return frame, nil
-		}
-		switch {
 		case c.leaving:
-			return nil, io.EOF
+			err = io.EOF
 		case c.transitional:
-			if err := c.awaitTransition(ctx); err != nil {
-				return nil, err
-			}
+			err = c.awaitTransition(ctx)
 		case c.needsCatchUp:
-			if err := c.catchUp(ctx); err != nil {
-				return nil, err
-			}
+			err = c.catchUp(ctx)
+		case c.life.Err() != nil:
+			err = c.expire(ctx)
+		case c.lags():
+			err = c.step(ctx)
+		case c.feed.stopped.Load():
+			err = ErrClosed
 		default:
-			if err := c.step(ctx); err != nil {
-				return nil, err
-			}
+			return nil, nil //nolint:nilnil // at the tail
 		}
 	}
+	return nil, err
 }
+
+// lags reports whether the list has nodes after the cursor's.
+func (c *Cursor) lags() bool { return c.at.next.Load() != nil || c.at.cut.Load() }
 
 // HasPending reports whether Next returns a frame without waiting. It looks ahead only for a confirmation request, which usually follows
 // its change within milliseconds.
@@ -100,15 +125,11 @@ func (c *Cursor) queueConfirm(request *node) {
 	}
 }
 
-// step processes the next node, waiting for it if necessary. It skips a node whose changes the subscriber already has from a snapshot or
-// another server.
+// step processes the next node. It skips a node whose changes the subscriber already has from a snapshot or another server.
 func (c *Cursor) step(ctx context.Context) error {
 	next := c.at.next.Load()
 	if next == nil {
-		if c.at.cut.Load() {
-			return c.catchUp(ctx)
-		}
-		return c.wait(ctx)
+		return c.catchUp(ctx) // the cursor's node has left the window
 	}
 	c.at = next
 	switch {
@@ -125,25 +146,19 @@ func (c *Cursor) step(ctx context.Context) error {
 	return nil
 }
 
-// wait blocks until there may be a next node or the stream must end.
-func (c *Cursor) wait(ctx context.Context) error {
-	select {
-	case <-c.at.ready:
-		if c.at.next.Load() == nil && !c.at.cut.Load() {
-			return ErrClosed // woken without a next node: the feed has stopped
-		}
-		return nil
-	case <-c.life.Done():
-		if errors.Is(c.life.Err(), context.DeadlineExceeded) {
-			if c.poll {
-				return c.goAway("the poll is complete", pollWithin)
-			}
-			return c.goAway("the stream has reached its maximum age", retryWithin)
-		}
+// expire ends a stream whose life is over. A subscriber that lags first catches up, but only once, so that constant changes cannot keep its
+// stream open.
+func (c *Cursor) expire(ctx context.Context) error {
+	switch {
+	case !c.expired && c.lags():
+		c.expired = true
+		return c.catchUp(ctx)
+	case !errors.Is(c.life.Err(), context.DeadlineExceeded):
 		return c.goAway("the server is shutting down", retryWithin)
-	case <-ctx.Done():
-		return ctx.Err()
+	case c.poll:
+		return c.goAway("the poll is complete", pollWithin)
 	}
+	return c.goAway("the stream has reached its maximum age", retryWithin)
 }
 
 // leaveHistory ends the stream, because the node now serves another history than the subscriber holds. Within one epoch that happens
@@ -221,6 +236,11 @@ func (c *Cursor) Close() {
 		return
 	}
 	c.closed = true
+	for _, stop := range c.parking.stops {
+		if stop != nil {
+			stop()
+		}
+	}
 	c.end()
 	c.feed.hub.leave(c.feed)
 }

@@ -48,6 +48,10 @@ type feed struct {
 
 	tail atomic.Pointer[node] // the newest node; subscribers continue from here after catching up
 
+	stopped  atomic.Bool // run has returned
+	parkedMu sync.Mutex  // guards parked
+	parked   []*Cursor   // the cursors that wait at the tail without a goroutine
+
 	confirm   atomic.Uint64                      // the revision of the confirmation request that run has yet to append, or 0
 	interrupt atomic.Pointer[context.CancelFunc] // ends the current wait of run
 
@@ -107,7 +111,9 @@ func (f *feed) run(ctx context.Context) {
 			due = now.Add(markEvery)
 		}
 	}
-	close(f.tail.Load().ready) // wake the waiting cursors, which find the feed stopped
+	f.stopped.Store(true)
+	close(f.tail.Load().ready)
+	f.wakeParked()
 }
 
 // advance publishes what changed between the last snapshot and the next.
@@ -192,6 +198,7 @@ func (f *feed) append(n *node) {
 	old.next.Store(n)
 	f.tail.Store(n)
 	close(old.ready)
+	f.wakeParked()
 	f.nodes++
 	f.bytes += n.bytes
 	// The previous tail stays, or the subscribers that wait on it would miss a large node and have its difference encoded again.

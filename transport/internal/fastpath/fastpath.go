@@ -57,6 +57,33 @@ func isValidTimeout(h []string) bool {
 	return len(h) == 1 && err == nil && ms > 0
 }
 
+// IsGRPCCall reports whether the method and headers of a gRPC request qualify for the fast path.
+func IsGRPCCall(r *http.Request) bool {
+	h := r.Header
+	content, encoding := h["Content-Type"], h["Grpc-Encoding"]
+	return r.Method == http.MethodPost && r.ProtoMajor == 2 && r.URL.RawQuery == "" &&
+		len(content) == 1 && (content[0] == "application/grpc" || content[0] == "application/grpc+proto") &&
+		(len(encoding) == 0 || len(encoding) == 1 && encoding[0] == "identity") && isValidGRPCTimeout(h["Grpc-Timeout"])
+}
+
+// isValidGRPCTimeout reports whether the Grpc-Timeout header is absent or valid, and leaves at least a millisecond.
+func isValidGRPCTimeout(h []string) bool {
+	if len(h) != 1 || len(h[0]) < 2 || len(h[0]) > 9 {
+		return len(h) == 0
+	}
+	digits, unit := h[0][:len(h[0])-1], h[0][len(h[0])-1]
+	n, err := strconv.ParseUint(digits, 10, 32)
+	switch unit {
+	case 'H', 'M', 'S', 'm':
+		return err == nil && n >= 1
+	case 'u':
+		return err == nil && n >= 1e3
+	case 'n':
+		return err == nil && n >= 1e6
+	}
+	return false
+}
+
 // IsWrite reports whether the request's path, headers and size qualify for the fast path.
 func IsWrite(r *http.Request) bool {
 	switch r.URL.Path {

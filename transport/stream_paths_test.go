@@ -1,0 +1,366 @@
+package transport_test
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/transport"
+	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/transport/internal/apitest"
+)
+
+// streamKind is a long-lived request, and the bytes with which its response ends.
+type streamKind struct {
+	name, path, contentType, message string // without a path it is the OFREP event stream
+	noFastPath                       bool
+	goAway                           string // in the end of the body at shutdown
+	rotates                          bool   // it ends after Config.StreamAge
+}
+
+const followPath = "/hoist.v1.SyncService/Follow"
+
+var streamKinds = []streamKind{
+	{"follow", followPath, "application/connect+proto", "", false, "shutting down", true},
+	{"follow without the fast path", followPath, "application/connect+proto", "", true, "shutting down", true},
+	{"follow in JSON", followPath, "application/connect+json", "{}", false, "shutting down", true},
+	{"follow in gRPC", followPath, "application/grpc", "", false, "shutting down", true},
+	{"follow in gRPC-Web", followPath, "application/grpc-web", "", false, "shutting down", true},
+	{"watch", "/hoist.v1.EvaluationService/Watch", "application/connect+json", "{}", false, "{}", true},
+	{"tokens", "/hoist.v1.TokenService/Follow", "application/connect+json", `{"environments":["dev"]}`, false, "{}", true},
+	{"flagd sync", "/flagd.sync.v1.FlagSyncService/SyncFlags", "application/connect+json", "{}", false, "shutting down", false},
+	{"flagd events", "/flagd.evaluation.v1.Service/EventStream", "application/connect+json", "{}", false, "shutting down", false},
+	{name: "OFREP events"},
+}
+
+// streamRig is a server in virtual time, and the means to open one kind of stream on it.
+type streamRig struct {
+	t         *testing.T
+	kind      streamKind
+	http2     bool
+	tls       *tls.Config // nil: no TLS
+	node      *apitest.Node
+	server    *transport.Server
+	pipes     *apitest.Pipes
+	metrics   *prometheus.Registry
+	closeOnce sync.Once
+	changes   int
+}
+
+func newStreamRig(t *testing.T, kind streamKind, http2, secure bool) *streamRig {
+	r := &streamRig{t: t, kind: kind, http2: http2, node: apitest.NewestNode(t), pipes: apitest.NewPipes(), metrics: prometheus.NewRegistry()}
+	r.change()
+	var err error
+	r.server, err = transport.NewCore(transport.Config{Store: r.node.Store, Node: r.node, NoFastPath: kind.noFastPath, Registry: r.metrics,
+		StreamAge: 5 * time.Minute})
+	require.NoError(t, err)
+	var listener net.Listener = r.pipes
+	if secure {
+		var keeper *certificate.Keeper
+		keeper, r.tls, _ = makeCertificate(t, "node")
+		listener = keeper.Listen(listener)
+	}
+	served := make(chan error, 1)
+	go func() { served <- r.server.Serve(listener) }()
+	t.Cleanup(func() {
+		r.close()
+		require.NoError(t, <-served)
+		time.Sleep(time.Minute) // a TLS connection waits for its peer while it closes
+	})
+	return r
+}
+
+func makeCertificate(t *testing.T, name string) (keeper *certificate.Keeper, trust *tls.Config, caFile string) {
+	dir := t.TempDir()
+	files, err := certificate.Make(dir, certificate.Holder{Names: []string{name}})
+	require.NoError(t, err)
+	keeper, err = certificate.Open(files[0], slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	caFile = filepath.Join(dir, certificate.AuthorityCert)
+	roots, err := certificate.Authorities(caFile)
+	require.NoError(t, err)
+	return keeper, &tls.Config{RootCAs: roots}, caFile
+}
+
+func (r *streamRig) close() { r.closeOnce.Do(func() { require.NoError(r.t, r.server.Close()) }) }
+
+// change makes every kind of stream send a message, and waits until nothing else happens without time passing.
+func (r *streamRig) change() {
+	r.changes++
+	r.node.Put(r.t, apitest.SimpleFlag("checkout", []string{"on", "off"}[r.changes%2]))
+	if r.kind.name == "tokens" {
+		r.node.Token(r.t, fmt.Sprintf("t%04d", r.changes), apitest.ServerGrant())
+	}
+	synctest.Wait()
+}
+
+// openCount returns the value of the gauge of open streams.
+func (r *streamRig) openCount() (open int) {
+	synctest.Wait()
+	families, err := r.metrics.Gather()
+	require.NoError(r.t, err)
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			if family.GetName() == "hoist_streams" {
+				open += int(m.GetGauge().GetValue())
+			}
+		}
+	}
+	return open
+}
+
+// testStream is the client's side of a stream on its own connection.
+type testStream struct {
+	web        *http.Client
+	base       string
+	frozen     atomic.Bool  // the connection is not read
+	pause      atomic.Int64 // the time between reads of the body
+	gone       chan struct{}
+	disconnect func()
+
+	mu   sync.Mutex
+	body []byte
+	err  error
+}
+
+type unreadConn struct {
+	net.Conn
+	stream *testStream
+}
+
+func (c unreadConn) Read(p []byte) (int, error) {
+	if c.stream.frozen.Load() {
+		<-c.stream.gone
+	}
+	return c.Conn.Read(p)
+}
+
+// dial returns a stream with only its HTTP client.
+func (r *streamRig) dial() *testStream {
+	s := &testStream{gone: make(chan struct{}), base: "http://node"}
+	carrier := &http.Transport{TLSClientConfig: r.tls.Clone(), Protocols: new(http.Protocols), DisableCompression: true,
+		HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 1 << 10}}
+	carrier.Protocols.SetHTTP1(!r.http2)
+	carrier.Protocols.SetHTTP2(r.http2)
+	carrier.Protocols.SetUnencryptedHTTP2(r.http2)
+	if r.tls != nil {
+		s.base = "https://node"
+	}
+	conn, err := r.pipes.Dial(context.Background(), "", "")
+	require.NoError(r.t, err)
+	carrier.DialContext = func(context.Context, string, string) (net.Conn, error) { return unreadConn{conn, s}, nil }
+	s.web = &http.Client{Transport: carrier}
+	s.disconnect = sync.OnceFunc(func() { conn.Close(); close(s.gone) })
+	r.t.Cleanup(s.disconnect)
+	return s
+}
+
+func (s *testStream) call(t *testing.T, method, path, contentType, body, token string) *http.Response {
+	request, err := http.NewRequest(method, s.base+path, strings.NewReader(body))
+	require.NoError(t, err)
+	request.Header = http.Header{"Content-Type": {contentType}, "Authorization": {"Bearer " + token}}
+	response, err := s.web.Do(request)
+	require.NoError(t, err)
+	require.Equal(t, http.StatusOK, response.StatusCode)
+	return response
+}
+
+func (s *testStream) text(t *testing.T, method, path, body, token string) string {
+	response := s.call(t, method, path, "application/json", body, token)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	synctest.Wait() // the connection returns to the pool
+	return string(text)
+}
+
+func enveloped(message string) string {
+	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + message
+}
+
+// open opens a stream with a new token of this name, and reads it in the background.
+func (r *streamRig) open(name string) *testStream {
+	grant := apitest.ServerGrant()
+	if r.kind.name == "tokens" {
+		grant = model.Grant{Role: model.RoleAdmin}
+	}
+	s, token := r.dial(), r.node.Token(r.t, name, grant)
+	method, path, body := "POST", r.kind.path, enveloped(r.kind.message)
+	if path == "" {
+		uri := apitest.StreamURI(r.t, apitest.Response{Body: s.text(r.t, "POST", "/ofrep/v1/evaluate/flags", "{}", token)})
+		method, path, body = "GET", strings.TrimPrefix(uri, "http://node"), ""
+	}
+	response := s.call(r.t, method, path, r.kind.contentType, body, token) //nolint:bodyclose // read closes it
+	require.Equal(r.t, r.http2, response.ProtoMajor == 2)
+	go s.read(response)
+	synctest.Wait()
+	return s
+}
+
+func (s *testStream) read(response *http.Response) {
+	defer response.Body.Close()
+	for buffer := make([]byte, 200); ; {
+		n, err := response.Body.Read(buffer)
+		s.mu.Lock()
+		s.body, s.err = append(s.body, buffer[:n]...), err
+		s.mu.Unlock()
+		if err != nil {
+			return
+		}
+		if pause := s.pause.Load(); pause > 0 {
+			select {
+			case <-time.After(time.Duration(pause)):
+			case <-s.gone:
+			}
+		}
+	}
+}
+
+// take returns the bytes that have arrived since its last call, and the error that ended the stream, or nil.
+func (s *testStream) take() (string, error) {
+	synctest.Wait()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer func() { s.body = nil }()
+	return string(s.body), s.err
+}
+
+// requireDelivery checks that a change reaches the stream without any time passing.
+func (r *streamRig) requireDelivery(s *testStream) {
+	r.t.Helper()
+	_, _ = s.take()
+	r.change()
+	body, err := s.take()
+	require.NoError(r.t, err)
+	require.NotEmpty(r.t, body)
+}
+
+// requireDisconnected stalls one of two streams. The other one must get every change on time.
+func (r *streamRig) requireDisconnected(stall func(*testStream)) {
+	stalled, healthy := r.open("stalled"), r.open("healthy")
+	stall(stalled)
+	for range 80 {
+		r.requireDelivery(healthy)
+	}
+	require.Equal(r.t, 2, r.openCount())
+	time.Sleep(16 * time.Second) // 10 s for the write, and 5 s for closing a TLS connection
+	require.Equal(r.t, 1, r.openCount())
+	r.requireDelivery(healthy)
+}
+
+var streamScenarios = map[string]func(*testing.T, *streamRig){
+	"an idle stream stays open": func(t *testing.T, r *streamRig) {
+		s := r.open("idle")
+		time.Sleep(time.Minute)
+		r.requireDelivery(s)
+	},
+	"shutdown": func(t *testing.T, r *streamRig) {
+		s, began := r.open("leaving"), time.Now()
+		time.Sleep(20 * time.Second)
+		_, _ = s.take()
+		r.close()
+		body, err := s.take()
+		require.ErrorIs(t, err, io.EOF)
+		require.Contains(t, body, r.kind.goAway)
+		require.Less(t, time.Since(began), 22*time.Second)
+		require.Zero(t, r.openCount())
+	},
+	"shutdown with a stalled subscriber": func(t *testing.T, r *streamRig) {
+		r.open("stalled").frozen.Store(true)
+		r.change()
+		r.change()
+		began := time.Now()
+		r.close()
+		require.Less(t, time.Since(began), 6*time.Second)
+		require.Zero(t, r.openCount())
+	},
+	"maximum age": func(t *testing.T, r *streamRig) {
+		s := r.open("aging")
+		time.Sleep(6*time.Minute + time.Second)
+		body, err := s.take()
+		if !r.kind.rotates {
+			require.NoError(t, err)
+			return
+		}
+		require.ErrorIs(t, err, io.EOF)
+		require.Equal(t, r.kind.path == followPath, strings.Contains(body, "maximum age"))
+	},
+	"revocation": func(t *testing.T, r *streamRig) {
+		revoked, kept := r.open("revoked"), r.open("kept")
+		r.node.Revoke(t, "revoked")
+		time.Sleep(2 * time.Second)
+		body, err := revoked.take()
+		require.ErrorIs(t, err, io.EOF)
+		if strings.HasPrefix(r.kind.contentType, "application/connect") {
+			require.Contains(t, body, `"unauthenticated"`)
+		}
+		r.requireDelivery(kept)
+	},
+	"revocation of a subscriber that never catches up": func(t *testing.T, r *streamRig) {
+		r.open("revoked").pause.Store(int64(100 * time.Millisecond))
+		for i := range 70 {
+			if i == 20 {
+				r.node.Revoke(t, "revoked")
+			}
+			r.change()
+			r.change()
+			time.Sleep(100 * time.Millisecond)
+		}
+		if r.kind.name != "tokens" { // its last message takes longer at this speed
+			require.Zero(t, r.openCount())
+		}
+		time.Sleep(20 * time.Second)
+		require.Zero(t, r.openCount())
+	},
+	"the connection is not read": func(_ *testing.T, r *streamRig) {
+		r.requireDisconnected(func(s *testStream) { s.frozen.Store(true) })
+	},
+	"the body is not read": func(_ *testing.T, r *streamRig) {
+		r.requireDisconnected(func(s *testStream) { s.pause.Store(int64(time.Hour)) })
+	},
+	"the client leaves": func(t *testing.T, r *streamRig) {
+		s, viewer, token := r.open("leaver"), r.dial(), r.node.Token(t, "viewer", model.Grant{Role: model.RoleAdmin})
+		require.Equal(t, r.kind.name != "tokens", strings.Contains(viewer.text(t, "GET", "/api/v1/clients", "", token), `"protocol"`))
+		s.disconnect()
+		time.Sleep(4 * time.Second)
+		require.Zero(t, r.openCount())
+		require.Zero(t, r.server.Feeds())
+		time.Sleep(70 * time.Second)
+		require.NotContains(t, viewer.text(t, "GET", "/api/v1/clients", "", token), `"protocol"`)
+	},
+}
+
+func TestStreams_BehaveAlikeOnEveryPath(t *testing.T) {
+	for _, kind := range streamKinds {
+		for _, over := range []struct {
+			name          string
+			http2, secure bool
+		}{{"HTTP1", false, false}, {"HTTP1 with TLS", false, true}, {"HTTP2 with TLS", true, true}} {
+			if kind.contentType == "application/grpc" && !over.http2 {
+				continue
+			}
+			for name, scenario := range streamScenarios {
+				t.Run(kind.name+"/"+over.name+"/"+name, func(t *testing.T) {
+					t.Parallel()
+					synctest.Test(t, func(t *testing.T) { scenario(t, newStreamRig(t, kind, over.http2, over.secure)) })
+				})
+			}
+		}
+	}
+}

@@ -53,6 +53,7 @@ func main() {
 	doc := flag.String("doc", "../docs/reference/benchmarks.md", "the page to write")
 	only := flag.String("only", "", "sections or goals/GROUP, separated by commas (default: all)")
 	flag.Parse()
+	_ = os.Unsetenv("GOGC") // the manual's figures are for the default settings
 	if err := run(*hoist, *doc, *only); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

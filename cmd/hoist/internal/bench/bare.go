@@ -35,19 +35,23 @@ type bareNode struct {
 	peers           []string // all Raft addresses; the first node bootstraps the cluster
 }
 
-// bareNodeCommand is hidden because only `bench writes` runs it.
+// bareNodeCommand is hidden because only `bench writes` and `bench fanout` run it.
 func bareNodeCommand(a *command.App) *cobra.Command {
-	b := &bareNode{}
+	b, helper := &bareNode{}, &fanoutHelper{}
 	c := &cobra.Command{
-		Use: "bare-node", Short: "Run one baseline process for bench writes", Hidden: true,
+		Use: "bare-node", Short: "Run one baseline process for bench writes or bench fanout", Hidden: true,
 		Example: "  hoist bench writes --compare-baseline", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if helper.role != "" {
+				return helper.run(cmd.Context(), b.http, cmd.InOrStdin(), cmd.OutOrStdout())
+			}
 			ctx, stop := command.UntilEOF(cmd.Context(), cmd.InOrStdin())
 			defer stop()
 			return b.run(ctx)
 		},
 	}
 	f := c.Flags()
+	helper.register(f)
 	f.StringVar(&b.http, "http", "", "HTTP listen address")
 	f.StringVar(&b.peer, "peer", "", "Raft listen address")
 	f.StringVar(&b.dir, "data-dir", "", "directory for the Raft log")

@@ -8,59 +8,108 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // baseDecode and baseConstant name the two net/http handlers that evaluations are compared with. The first decodes the request with
-// encoding/json and writes a constant response. The second discards the request body, so it is an upper bound for any net/http handler.
+// encoding/json, or for gRPC with protobuf, and writes a constant response. The second discards the request body, so it is an upper
+// bound for any net/http handler.
 const (
 	baseDecode   = "base: decode, constant response"
 	baseConstant = "bound: constant response"
 )
 
-// startBaselines starts both baseline handlers, which return response. requests must be the same as for the measured targets.
-func startBaselines(ctx context.Context, response []byte, requests func(int) [][]byte) (targets []target, stop func(), err error) {
-	decode, stopDecode, err := startBareServer(ctx, response, func(r *http.Request) error {
-		var body struct {
-			Context map[string]any `json:"context"`
+// startBaselines starts both baseline handlers, which return response. They get the same requests as the measured target.
+func startBaselines(ctx context.Context, response []byte, measured target, cert testCertificate) (targets []target, stop func(), err error) {
+	decode, contentType := decodeJSON, "application/json"
+	if measured.grpc != nil {
+		decode, contentType = decodeGRPC, "application/grpc"
+	}
+	respond := func(consume func(io.Reader) error) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if err := consume(r.Body); err != nil {
+				http.Error(w, err.Error(), http.StatusBadRequest)
+				return
+			}
+			w.Header().Set("Content-Type", contentType)
+			if measured.grpc != nil {
+				w.Header()[http.TrailerPrefix+"Grpc-Status"], w.Header()["Content-Length"] = []string{"0"}, nil
+			}
+			_, _ = w.Write(response) // fails only if the client has disconnected
 		}
-		return json.NewDecoder(r.Body).Decode(&body)
-	})
-	if err != nil {
+	}
+	base := target{name: baseDecode, grpc: measured.grpc, requests: measured.requests}
+	if base.tls, err = cert.clientConfig(); err != nil {
 		return nil, nil, err
 	}
-	discard, stopDiscard, err := startBareServer(ctx, response, func(r *http.Request) error {
-		_, err := io.Copy(io.Discard, r.Body)
+	bound := base
+	bound.name, base.base = baseConstant, true
+	var stopBase, stopBound func()
+	if base.addr, stopBase, err = serveBare(ctx, loopback+":0", cert, respond(decode)); err != nil {
+		return nil, nil, err
+	}
+	bound.addr, stopBound, err = serveBare(ctx, loopback+":0", cert, respond(func(body io.Reader) error {
+		_, err := io.Copy(io.Discard, body)
 		return err
-	})
+	}))
 	if err != nil {
-		stopDecode()
+		stopBase()
 		return nil, nil, err
 	}
-	return []target{
-		{name: baseDecode, addr: decode, requests: requests, base: true},
-		{name: baseConstant, addr: discard, requests: requests},
-	}, func() { stopDecode(); stopDiscard() }, nil
+	return []target{base, bound}, func() { stopBase(); stopBound() }, nil
 }
 
-// startBareServer starts a server that returns response for every request that consume accepts.
-func startBareServer(ctx context.Context, response []byte, consume func(*http.Request) error) (addr string, stop func(), err error) {
+func decodeJSON(body io.Reader) error {
+	var request struct {
+		Context map[string]any `json:"context"`
+	}
+	return json.NewDecoder(body).Decode(&request)
+}
+
+func decodeGRPC(body io.Reader) error {
+	var prefix [5]byte
+	if _, err := io.ReadFull(body, prefix[:]); err != nil {
+		return err
+	}
+	message, err := io.ReadAll(body)
+	if err != nil {
+		return err
+	}
+	return proto.Unmarshal(message, new(hoistv1.EvaluateRequest))
+}
+
+// serveBare serves a handler with net/http, over HTTP/1.1 and HTTP/2, and returns the address that it listens on.
+func serveBare(ctx context.Context, addr string, cert testCertificate, h http.HandlerFunc) (_ string, stop func(), err error) {
+	keeper, err := cert.keeper()
+	if err != nil {
+		return "", nil, err
+	}
 	var lc net.ListenConfig
-	listener, err := lc.Listen(ctx, "tcp", "127.0.0.1:0")
+	listener, err := lc.Listen(ctx, "tcp", addr)
 	if err != nil {
 		return "", nil, fmt.Errorf("starting the baseline server: %w", err)
 	}
-	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if err := consume(r); err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(response) // fails only if the client has disconnected
-	})}
+	if keeper != nil {
+		listener = opaqueListener{keeper.Listen(listener)}
+	}
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second, Handler: h, Protocols: new(http.Protocols)}
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetUnencryptedHTTP2(true) // the listener has terminated TLS
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		_ = server.Serve(listener) // returns ErrServerClosed after stop
 	}()
 	return listener.Addr().String(), func() { _ = server.Close(); <-done }, nil
+}
+
+// opaqueListener hides TLS from net/http, as hoist does. net/http would otherwise not look for the preface of HTTP/2.
+type opaqueListener struct{ net.Listener }
+
+func (l opaqueListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return struct{ net.Conn }{conn}, err
 }

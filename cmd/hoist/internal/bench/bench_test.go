@@ -83,11 +83,12 @@ func TestBench_MeasuresInProcessServer(t *testing.T) {
 	isolate(t)
 	for _, args := range [][]string{
 		{"ofrep", "--compare-baseline", "--rate", "500"}, {"bulk", "--compare-baseline"}, {"connect", "--compare-baseline"},
+		{"ofrep", "--compare-baseline", "--tls"}, {"connect", "--compare-baseline", "--grpc"}, {"connect", "--compare-baseline", "--grpc", "--tls"},
 	} {
 		var answer struct{ Results []measurement }
 		out := mustRun(t, append([]string{"bench"}, append(args, "--rounds", "1", "--round", "50ms", "--connections", "4", "--flags", "20", "-o", "json")...)...)
 		require.NoError(t, json.Unmarshal([]byte(out), &answer), out)
-		require.GreaterOrEqual(t, len(answer.Results), 4, args)
+		require.GreaterOrEqual(t, len(answer.Results), 3, args)
 		for _, m := range answer.Results {
 			require.Positive(t, m.PerSecond, m.Name)
 			require.Equal(t, m.Name != baseDecode, m.Ratio > 0, m.Name)

@@ -28,7 +28,7 @@ with --url. If the server sends no ETag, only full responses are measured.
 			if err := q.check(cmd); err != nil {
 				return err
 			}
-			return benchBulk(cmd.Context(), a, q)
+			return q.run(cmd.Context(), a, benchBulk)
 		},
 	}
 	q.register(c, 100)
@@ -62,7 +62,7 @@ func benchBulk(ctx context.Context, a *command.App, q *evaluationOptions) (err e
 		a.Notef("this server sends no ETag")
 	}
 	if q.compare {
-		base, stop, err := startBaselines(ctx, []byte(singleResponse), whole.requests)
+		base, stop, err := startBaselines(ctx, []byte(singleResponse), whole, q.cert)
 		if err != nil {
 			return err
 		}

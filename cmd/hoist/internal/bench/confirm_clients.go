@@ -48,7 +48,8 @@ func newReportingClients(addresses []string, connections int, flags []*evaluator
 // reportingClient is one subscriber.
 type reportingClient struct {
 	subscriber
-	pool reportPool // nil if the client does not report
+	connection net.Conn
+	pool       reportPool // nil if the client does not report
 
 	mu     sync.Mutex // guards status
 	status *hoistv1.ClientStatus

@@ -3,6 +3,7 @@ package bench
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -34,7 +35,8 @@ const subscribeRate = 1500
 func benchFanoutCommand(a *command.App) *cobra.Command {
 	var sizes []int
 	var flags, rounds, scopes int
-	var confirm bool
+	var confirm, compare bool
+	var comparison fanoutComparison
 	var o confirmOptions
 	c := &cobra.Command{
 		Use: "fanout", Short: "Measure how fast a flag change reaches many subscribers",
@@ -43,14 +45,18 @@ from just before the write is sent until a subscriber has read the change, so it
 change. CPU and memory come from the server's metrics. Each subscriber needs two file descriptors on this machine, one per process, so raise
 "ulimit -n" for large counts.
 
+With --compare-baseline, changes alternate between the server and a bare loop, which writes a frame of the same size to as many connections and
+does nothing else. --tls enables TLS on both. With --sdk, each subscriber has the HTTP client of the Go SDK and of edges, and decodes its frames.
+--reports adds the connection on which such a client reports.
+
 With --confirm, the subscribers report as SDKs do. The command then measures the time from a kill until all have confirmed it, and the CPU time
-and live heap that periodic reports add on the server. --edges puts edge processes in between. Reports share connections, as they do with HTTP/2
-or behind a proxy; --report-connections 0 gives each subscriber a second connection, as with HTTP/1.1.
+and live heap that periodic reports add on the server. --edges puts edge processes in between. Reports share connections, as they do behind
+a proxy; --report-connections 0 gives each subscriber a second connection, as the Go SDK has.
 
 With --scopes, the command compares two servers with the same flags, and alternates between them. On one, the subscribers are divided among that
 many scoped keys and a scoped editor writes. It changes a flag of one scope, and a prerequisite that all scopes use. Ratios are scoped to unscoped.`,
 		Example: "  hoist bench fanout\n  hoist bench fanout --subscribers 1,10000 --flags 100000\n  hoist bench fanout --confirm --subscribers 1000 --edges 10\n" +
-			"  hoist bench fanout --scopes 200 --flags 10000 --subscribers 1000", Args: command.Takes(),
+			"  hoist bench fanout --compare-baseline --tls --subscribers 10000\n  hoist bench fanout --scopes 200 --flags 10000 --subscribers 1000", Args: command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			last := 0
 			for _, size := range sizes {
@@ -68,6 +74,9 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 			if scopes < 0 || scopes >= flags || scopes > 0 && confirm {
 				return failure.Usage(cmd, "--scopes must be between 0 and one less than --flags, and cannot be combined with --confirm")
 			}
+			if compare && (confirm || scopes > 0) || !compare && (comparison.tls || comparison.sdk) || comparison.reports && !comparison.sdk {
+				return failure.Usage(cmd, "--reports requires --sdk; --tls and --sdk require --compare-baseline, which excludes --confirm and --scopes")
+			}
 			if confirm {
 				return benchConfirm(cmd.Context(), a, sizes, o)
 			}
@@ -77,12 +86,19 @@ many scoped keys and a scoped editor writes. It changes a flag of one scope, and
 			if scopes > 0 {
 				return benchScopes(cmd.Context(), a, sizes, flags, scopes, rounds)
 			}
+			if comparison.flags, comparison.rounds = flags, rounds; compare {
+				return withCertificate(comparison.tls, func(cert testCertificate) error { return comparison.run(cmd.Context(), a, sizes, cert) })
+			}
 			return benchFanout(cmd.Context(), a, sizes, flags, rounds)
 		},
 	}
 	c.Flags().IntSliceVar(&sizes, "subscribers", []int{1, 1000, 5000}, "subscriber counts, separated by commas")
 	c.Flags().IntVar(&flags, "flags", 100, "flags in the environment")
 	c.Flags().IntVar(&rounds, "rounds", 30, "changes")
+	c.Flags().BoolVar(&compare, "compare-baseline", false, "measure a bare loop too, in alternating rounds, and print the ratio")
+	c.Flags().BoolVar(&comparison.tls, "tls", false, "with --compare-baseline, use TLS")
+	c.Flags().BoolVar(&comparison.sdk, "sdk", false, "with --compare-baseline, subscribe with the HTTP client of the Go SDK and of edges")
+	c.Flags().BoolVar(&comparison.reports, "reports", false, "with --sdk, each subscriber also keeps a connection for reports")
 	c.Flags().IntVar(&scopes, "scopes", 0, "compare this many scoped keys with unscoped keys instead")
 	c.Flags().BoolVar(&confirm, "confirm", false, "measure delivery confirmation and the cost of reports instead")
 	c.Flags().IntVar(&o.edges, "edges", 0, "with --confirm, edges between the server and the subscribers")
@@ -204,6 +220,10 @@ type subscriberPool struct {
 	current atomic.Pointer[delivery] // the change being measured; nil between changes
 	key     string                   // key of the flag to toggle
 	on      bool                     // last enabled state written
+
+	tls        *tls.Config                                           // nil: no TLS
+	subscribe  func(ctx context.Context, i int) (*subscriber, error) // nil: subscribeRaw
+	deltaBytes atomic.Int64                                          // size of the last change
 }
 
 // delivery tracks the delivery of one change to all subscribers.
@@ -216,9 +236,9 @@ type delivery struct {
 
 // subscriber is one stream on its own connection.
 type subscriber struct {
-	connection net.Conn
-	once       sync.Once  // guards the send on ready
-	ready      chan error // receives nil once the subscriber has caught up, or the error
+	close func()     // stops the reader
+	once  sync.Once  // guards the send on ready
+	ready chan error // receives nil once the subscriber has caught up, or the error
 }
 
 // grow adds subscribers until there are size, and waits until all have caught up. It paces the connections, because the server rate-limits
@@ -226,32 +246,21 @@ type subscriber struct {
 func (c *subscriberPool) grow(ctx context.Context, size int) error {
 	pace := time.NewTicker(time.Second / subscribeRate)
 	defer pace.Stop()
-	from := len(c.all)
+	from, subscribe := len(c.all), c.subscribe
+	if subscribe == nil {
+		subscribe = c.subscribeRaw
+	}
 	for i := from; i < size; i++ {
 		select {
 		case <-pace.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		header := ""
-		if len(c.headers) > 0 {
-			header = c.headers[i%len(c.headers)]
-		}
-		request, err := followPost(header, "", 0)
-		if err != nil {
-			return err
-		}
-		var dialer net.Dialer
-		connection, err := dialer.DialContext(ctx, "tcp", c.addr)
+		s, err := subscribe(ctx, i)
 		if err != nil {
 			return fmt.Errorf("subscriber %d: %w", i, err)
 		}
-		s := &subscriber{connection: connection, ready: make(chan error, 1)}
 		c.all = append(c.all, s)
-		if _, err := connection.Write(request); err != nil {
-			return fmt.Errorf("subscriber %d: %w", i, err)
-		}
-		c.running.Go(func() { s.signalReady(s.read(func() { c.recordArrival(i) })) })
 	}
 	for i, s := range c.all[from:] {
 		if err := <-s.ready; err != nil {
@@ -261,22 +270,45 @@ func (c *subscriberPool) grow(ctx context.Context, size int) error {
 	return nil
 }
 
+// subscribeRaw opens subscriber i without an HTTP client.
+func (c *subscriberPool) subscribeRaw(ctx context.Context, i int) (*subscriber, error) {
+	header := ""
+	if len(c.headers) > 0 {
+		header = c.headers[i%len(c.headers)]
+	}
+	request, err := followPost(header, "", 0)
+	if err != nil {
+		return nil, err
+	}
+	connection, err := target{addr: c.addr, tls: c.tls}.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := connection.Write(request); err != nil {
+		return nil, errors.Join(err, connection.Close())
+	}
+	s := &subscriber{close: func() { _ = connection.Close() }, ready: make(chan error, 1)}
+	c.running.Go(func() { s.signalReady(s.read(connection, func(size int) { c.recordArrival(i, size) })) })
+	return s, nil
+}
+
 // closeAll ends all subscriptions.
 func (c *subscriberPool) closeAll() {
 	for _, s := range c.all {
-		_ = s.connection.Close() // stops the reader
+		s.close()
 	}
 	c.running.Wait()
 }
 
 // recordArrival records that subscriber i has received the current change. The last arrival unblocks toggleFlag.
-func (c *subscriberPool) recordArrival(i int) {
+func (c *subscriberPool) recordArrival(i, size int) {
 	now := c.current.Load()
 	if now == nil || now.times[i] != 0 {
 		return // a new subscriber is catching up
 	}
 	now.times[i] = time.Since(now.sent)
 	if now.pending.Add(-1) == 0 {
+		c.deltaBytes.Store(int64(size))
 		close(now.arrived)
 	}
 }
@@ -298,8 +330,8 @@ func (s *subscriber) signalReady(err error) { s.once.Do(func() { s.ready <- err 
 
 // read calls arrived for every delta and signals readiness at the first progress marker. It does not decode messages: the first byte
 // identifies the kind, and the rest is skipped.
-func (s *subscriber) read(arrived func()) error {
-	frames, err := openFrames(s.connection)
+func (s *subscriber) read(connection net.Conn, arrived func(size int)) error {
+	frames, err := openFrames(connection)
 	if err != nil {
 		return err
 	}
@@ -318,7 +350,7 @@ func (s *subscriber) read(arrived func()) error {
 		switch head[5] {
 		case tagDifference:
 			if size > maxEmptyDifference {
-				arrived()
+				arrived(int(size))
 			}
 		case tagProgress:
 			s.signalReady(nil)
@@ -354,8 +386,7 @@ func followPost(header, epoch string, revision uint64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	envelope := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(body))), body...)
-	return rawPostWith(header, hoistv1connect.SyncServiceFollowProcedure, "application/connect+proto", envelope), nil
+	return rawPostWith(header, hoistv1connect.SyncServiceFollowProcedure, "application/connect+proto", enveloped(body)), nil
 }
 
 // measure toggles the flag rounds times and waits for all subscribers each time.

@@ -18,6 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/net/http2/hpack"
+
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 )
 
@@ -25,9 +27,10 @@ import (
 type target struct {
 	name     string
 	addr     string
-	tls      string // TLS server name; empty for plain HTTP
-	status   int    // expected status; 0 means 200
-	base     bool   // this target is the baseline
+	tls      *tls.Config         // nil for plain HTTP
+	grpc     []hpack.HeaderField // if set, the requests are gRPC messages with these headers
+	status   int                 // expected status; 0 means 200
+	base     bool                // this target is the baseline
 	requests func(client int) [][]byte
 }
 
@@ -51,11 +54,33 @@ func rawPostWith(header, path, contentType string, body []byte) []byte {
 
 func (t target) dial(ctx context.Context) (net.Conn, error) {
 	var dialer net.Dialer
-	if t.tls == "" {
+	if t.tls == nil {
 		return dialer.DialContext(ctx, "tcp", t.addr)
 	}
-	secure := tls.Dialer{NetDialer: &dialer, Config: &tls.Config{ServerName: t.tls, MinVersion: tls.VersionTLS12}}
+	secure := tls.Dialer{NetDialer: &dialer, Config: t.tls}
+	if t.grpc != nil {
+		secure.Config = t.tls.Clone()
+		secure.Config.NextProtos = []string{"h2"}
+	}
 	return secure.DialContext(ctx, "tcp", t.addr)
+}
+
+// exchange sends one request and copies the response's body.
+type exchange func(request []byte, body io.Writer) (etag string, err error)
+
+// exchangeOn returns the target's protocol on a new connection.
+func (t target) exchangeOn(connection net.Conn) (exchange, error) {
+	if t.grpc != nil {
+		c, err := newGRPCConn(connection, t.grpc)
+		return func(request []byte, body io.Writer) (string, error) { return "", c.call(request, body) }, err
+	}
+	reader := bufio.NewReaderSize(connection, 32<<10)
+	return func(request []byte, body io.Writer) (string, error) {
+		if _, err := connection.Write(request); err != nil {
+			return "", err
+		}
+		return t.readResponse(reader, body)
+	}, nil
 }
 
 // runLoad keeps one request in flight on each connection for the given duration. With a rate, each connection sends on a fixed schedule
@@ -126,17 +151,17 @@ func (p *pace) due(turn int) (time.Time, bool) {
 
 // runClient sends requests sequentially over one connection. With a rate, latency counts from the scheduled time, not from the send.
 func (t target) runClient(ctx context.Context, connection net.Conn, requests [][]byte, p *pace) ([]time.Duration, error) {
-	reader := bufio.NewReaderSize(connection, 32<<10)
+	send, err := t.exchangeOn(connection)
+	if err != nil {
+		return nil, err
+	}
 	var times []time.Duration
 	for turn := 0; ctx.Err() == nil; turn++ {
 		from, ok := p.due(turn)
 		if !ok {
 			break
 		}
-		if _, err := connection.Write(requests[turn%len(requests)]); err != nil {
-			return nil, err
-		}
-		if _, err := t.readResponse(reader, io.Discard); err != nil {
+		if _, err := send(requests[turn%len(requests)], io.Discard); err != nil {
 			return nil, err
 		}
 		times = append(times, time.Since(from))
@@ -157,11 +182,12 @@ func (t target) sendOnce(ctx context.Context) (targetResponse, error) {
 		return targetResponse{}, err
 	}
 	defer func() { _ = connection.Close() }() // the response has been read
-	if _, err := connection.Write(t.requests(0)[0]); err != nil {
+	send, err := t.exchangeOn(connection)
+	if err != nil {
 		return targetResponse{}, err
 	}
 	var body bytes.Buffer
-	etag, err := t.readResponse(bufio.NewReader(connection), &body)
+	etag, err := send(t.requests(0)[0], &body)
 	return targetResponse{body.Bytes(), etag}, err
 }
 

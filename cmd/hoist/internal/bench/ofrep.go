@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,8 +34,10 @@ type evaluationOptions struct {
 	keys                    []string // flags to evaluate
 	context                 string   // attributes common to all users, as JSON
 	connections, users      int
-	flags                   int  // number of flags on the in-process server
-	noCounts                bool // the in-process server does not count evaluations
+	flags                   int             // number of flags on the in-process server
+	noCounts                bool            // the in-process server does not count evaluations
+	tls                     bool            // the in-process server and the baselines use TLS
+	cert                    testCertificate // set by run
 }
 
 func (q *evaluationOptions) register(c *cobra.Command, size int) {
@@ -47,6 +50,7 @@ func (q *evaluationOptions) register(c *cobra.Command, size int) {
 	f.IntVar(&q.users, "users", 1000, "number of distinct users")
 	f.IntVar(&q.connections, "connections", 64, "keep-alive connections")
 	f.IntVar(&q.flags, "flags", size, "number of flags on the in-memory server")
+	f.BoolVar(&q.tls, "tls", false, "use TLS for the in-process server and the baselines")
 	f.IntVar(&q.rate, "rate", 0, "fixed request rate per second; 0 for unlimited")
 }
 
@@ -59,6 +63,14 @@ func (q *evaluationOptions) check(cmd *cobra.Command) error {
 		return failure.Usage(cmd, "--context-json must be a JSON object: %v", err)
 	}
 	return q.benchmark.check(cmd)
+}
+
+// run calls measure with the certificate of --tls.
+func (q *evaluationOptions) run(ctx context.Context, a *command.App, measure func(context.Context, *command.App, *evaluationOptions) error) error {
+	return withCertificate(q.tls, func(cert testCertificate) error {
+		q.cert = cert
+		return measure(ctx, a, q)
+	})
 }
 
 // bodies returns one request body per user. The first user, user-9999, is in the key list of the list workload.
@@ -77,9 +89,12 @@ func (q *evaluationOptions) bodies() [][]byte {
 	return all
 }
 
-// endpoint is a request destination: the address, the TLS server name (empty for plain HTTP), a path prefix, and header lines for every
-// request.
-type endpoint struct{ addr, tls, prefix, header string }
+// endpoint is a request destination.
+type endpoint struct {
+	addr, prefix string
+	header       string      // header lines for every request
+	tls          *tls.Config // nil for plain HTTP
+}
 
 // open starts an in-memory server with the workloads, or returns the endpoint of --url.
 func (q *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint, func() error, error) {
@@ -87,14 +102,19 @@ func (q *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint,
 		p, err := q.remote()
 		return p, func() error { return nil }, err
 	}
-	running, err := server.Start(ctx, server.Config{HTTP: "127.0.0.1:0", NoCounts: q.noCounts,
+	keeper, keeperErr := q.cert.keeper()
+	trust, trustErr := q.cert.clientConfig()
+	if err := errors.Join(keeperErr, trustErr); err != nil {
+		return endpoint{}, nil, err
+	}
+	running, err := server.Start(ctx, server.Config{HTTP: "127.0.0.1:0", Certificate: keeper, NoCounts: q.noCounts,
 		Cluster: cluster.Config{NodeName: "bench", BootstrapExpect: 1, Logger: slog.New(slog.DiscardHandler)}})
 	if err != nil {
 		return endpoint{}, nil, err
 	}
 	content := generateFlags(q.flags - len(workloads()))
 	content.Flags = append(workloads(), content.Flags...)
-	w := remote.Target{Addr: running.Address(), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
+	w := remote.Target{Addr: q.cert.url(running.Address()), Trust: q.cert.trust(), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
 	made, err := command.MakeTokens(ctx, w, command.NewSeed()) // requests carry a token, so authentication is included in the measurement
 	var n *remote.Node
 	if err == nil {
@@ -107,7 +127,7 @@ func (q *evaluationOptions) open(ctx context.Context, a *command.App) (endpoint,
 	if err != nil {
 		return endpoint{}, nil, errors.Join(err, running.Close())
 	}
-	return endpoint{addr: running.Address(), header: bearerLine(made.Server)}, running.Close, nil
+	return endpoint{addr: running.Address(), header: bearerLine(made.Server), tls: trust}, running.Close, nil
 }
 
 func bearerLine(token string) string { return "Authorization: Bearer " + token + "\r\n" }
@@ -125,7 +145,7 @@ func (q *evaluationOptions) remote() (endpoint, error) {
 	p := endpoint{addr: u.Host, prefix: strings.TrimSuffix(u.EscapedPath(), "/")}
 	port := "80"
 	if u.Scheme == "https" {
-		p.tls, port = u.Hostname(), "443"
+		p.tls, port = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}, "443"
 	}
 	if u.Port() == "" {
 		p.addr = net.JoinHostPort(u.Hostname(), port)
@@ -220,9 +240,9 @@ the rounds.
 				if q.url != "" || q.compare || len(q.keys) > 0 {
 					return failure.Usage(cmd, "--compare-counting cannot be combined with --url, --flag or --compare-baseline")
 				}
-				return benchCounting(cmd.Context(), a, q)
+				return q.run(cmd.Context(), a, benchCounting)
 			}
-			return benchOFREP(cmd.Context(), a, q)
+			return q.run(cmd.Context(), a, benchOFREP)
 		},
 	}
 	q.register(c, 1000)
@@ -279,7 +299,7 @@ func measureAndShow(ctx context.Context, a *command.App, q *evaluationOptions, t
 		if err != nil {
 			return err
 		}
-		base, stop, err := startBaselines(ctx, first.body, targets[0].requests)
+		base, stop, err := startBaselines(ctx, first.body, targets[0], q.cert)
 		if err != nil {
 			return err
 		}

@@ -29,6 +29,15 @@ func TestBenchFanout_ReachesEverySubscriber(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(out), &compared))
 	require.Len(t, compared.Results, 2)
 	require.Positive(t, compared.Results[0].ScopedLast)
+	for _, options := range [][]string{nil, {"--tls"}, {"--tls", "--sdk", "--reports"}} {
+		var baseline struct{ Results []comparisonResult }
+		out = mustRun(t, append([]string{"bench", "fanout", "--compare-baseline", "--subscribers", "2,9", "--rounds", "2", "--flags", "5", "-o", "json"}, options...)...)
+		require.NoError(t, json.Unmarshal([]byte(out), &baseline))
+		require.Len(t, baseline.Results, 2)
+		require.Positive(t, baseline.Results[1].BaselineLast)
+		require.Positive(t, baseline.Results[1].Ratio)
+	}
+	mustFail(t, failure.ExitUsage, "require --compare-baseline", "bench", "fanout", "--tls")
 	mustFail(t, failure.ExitUsage, "--scopes must be", "bench", "fanout", "--scopes", "5", "--flags", "5")
 	mustFail(t, failure.ExitUsage, "ascending order", "bench", "fanout", "--subscribers", "5,1")
 }

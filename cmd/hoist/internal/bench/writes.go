@@ -24,6 +24,7 @@ const benchClients = 64
 
 func benchWritesCommand(a *command.App) *cobra.Command {
 	b := &benchmark{}
+	var secure bool
 	c := &cobra.Command{
 		Use: "writes", Short: "Benchmark writes to a 3-server cluster with 1 and 64 clients",
 		Long: `Start three server processes on loopback and enable and disable flags through the leader's API, first with one client and then with 64, each
@@ -35,25 +36,29 @@ measured in alternating rounds.`,
 			if err := b.check(cmd); err != nil {
 				return err
 			}
-			return benchWrites(cmd.Context(), a, b)
+			return withCertificate(secure, func(cert testCertificate) error { return benchWrites(cmd.Context(), a, b, cert) })
 		},
 	}
 	b.flags(c, "a bare Raft cluster")
+	c.Flags().BoolVar(&secure, "tls", false, "use TLS for the API of hoist; the baseline has none")
 	return a.Printing(c, "table", "json", "yaml")
 }
 
 // benchWrites starts all clusters first and measures them in alternating rounds, so that background noise affects all of them equally.
-func benchWrites(ctx context.Context, a *command.App, b *benchmark) (err error) {
+func benchWrites(ctx context.Context, a *command.App, b *benchmark, cert testCertificate) (err error) {
 	var targets []target
 	for _, log := range []cluster.LogStore{cluster.LogBolt, cluster.LogWAL} {
 		a.Notef("starting 3 servers with log store %s …", log)
-		children, stop, err := processes.Start(processes.ClusterSize, log)
+		children, stop, err := processes.Start(processes.ClusterSize, log, cert.configure)
 		if err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, stop()) }()
 		t, err := writeTarget(ctx, children)
 		if err != nil {
+			return err
+		}
+		if t.tls, err = cert.clientConfig(); err != nil {
 			return err
 		}
 		t.name += ", log in " + string(log)

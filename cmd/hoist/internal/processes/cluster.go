@@ -18,8 +18,9 @@ import (
 // ClusterSize is the smallest cluster that tolerates the loss of one server.
 const ClusterSize = 3
 
-// Start starts a cluster in a temporary directory, which stop removes. An empty logStore selects the default.
-func Start(count int, logStore cluster.LogStore) (servers []*Server, stop func() error, err error) {
+// Start starts a cluster in a temporary directory, which stop removes. An empty logStore selects the default. Each option is
+// applied to each server before it starts.
+func Start(count int, logStore cluster.LogStore, options ...func(*Server) error) (servers []*Server, stop func() error, err error) {
 	dir, err := os.MkdirTemp("", "hoist-bench-")
 	if err != nil {
 		return nil, nil, fmt.Errorf("creating the servers' directory: %w", err)
@@ -30,6 +31,11 @@ func Start(count int, logStore cluster.LogStore) (servers []*Server, stop func()
 	}
 	for _, s := range servers {
 		s.Log = string(logStore)
+		for _, configure := range options {
+			if err := configure(s); err != nil {
+				return nil, nil, errors.Join(err, stop())
+			}
+		}
 		if err := s.Start(); err != nil {
 			return nil, nil, errors.Join(err, stop())
 		}

@@ -18,6 +18,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/certificate"
+	"github.com/hoistflags/hoist/transport/client"
 )
 
 // Server is one server process. It keeps its ports and data across restarts, and may be queried concurrently while it restarts.
@@ -68,6 +70,15 @@ func New(dir string, count int) ([]*Server, error) {
 		}
 	}
 	return all, nil
+}
+
+// UseTLS makes the server's API require TLS from its next start, and its client use it.
+func (c *Server) UseTLS(files certificate.Files, trust client.TLSFiles) (err error) {
+	c.Variables = append(c.Variables, "HOIST_SERVER__TLS_CERT_FILE="+files.Cert, "HOIST_SERVER__TLS_KEY_FILE="+files.Key)
+	target := c.Node.Target
+	target.Addr, target.Trust = "https://"+c.HTTP, trust
+	c.Node, err = remote.Dial(target)
+	return err
 }
 
 // Start runs the server process.

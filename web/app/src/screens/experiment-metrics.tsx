@@ -45,7 +45,7 @@ export function MetricsStep({ env, metrics, reload, form, update }: StepProps & 
         </label>
       )}
       <div class="btns">
-        <ActionButton verb="metric.put" env={env} onClick={() => editMetric(env, metrics, undefined, reload)}>
+        <ActionButton verb="metric.put" env={env} class="btn quiet" onClick={() => editMetric(env, metrics, undefined, reload)}>
           <Icon name="plus" />
           New metric
         </ActionButton>

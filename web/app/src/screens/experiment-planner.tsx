@@ -24,7 +24,7 @@ function fieldsOf(isMean: boolean, capped: boolean, byDays: boolean): Field[] {
   ];
   return [
     ...(isMean ? [...mean, ...(capped ? [rate] : [])] : [rate]),
-    byDays ? { name: "days", label: "Duration, in days", hint: "How long the experiment may run." } : { name: "change", label: "Minimum detectable effect, in percent", hint: "Relative: 10 is a rate of 4.4 % instead of 4 %." },
+    byDays ? { name: "days", label: "Duration, in days", hint: "How long the experiment may run." } : { name: "change", label: "Minimum detectable effect", hint: "In percent of the baseline: 10 means 4.4 instead of 4." },
     { name: "usersPerDay", label: "New users per day", hint: "Users who enter the experiment, in all variants.", optional: !byDays },
     { name: "correlation", label: "Correlation", hint: "Of the covariate with the metric, such as 0.6.", optional: true },
   ];

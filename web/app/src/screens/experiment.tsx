@@ -34,14 +34,14 @@ function WhatNext({ x }: { x: ExperimentJson }) {
               <div key={v}>
                 <dt>Ship {v}</dt>
                 <dd>
-                  {audience(x)} get {v}.
+                  Serves <code>{v}</code> to the whole audience.
                 </dd>
               </div>
             ))}
             <div>
               <dt>Keep {control(x)}</dt>
               <dd>
-                {audience(x)} get {control(x)} again.
+                Serves <code>{control(x)}</code> to the whole audience again.
               </dd>
             </div>
           </dl>

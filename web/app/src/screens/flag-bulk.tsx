@@ -73,8 +73,12 @@ export function editTags(current: string, keys: string[], done: () => void): voi
 
 /** promoteFlags shows what a promotion of the flags would change in a target environment, and then promotes them. */
 export function promoteFlags(source: string, keys: string[], done: () => void): void {
-  const others = environments.value.map((e) => e.key ?? "").filter((env) => env !== source);
-  const target = signal(targetsOf(environments.value, source)[0] ?? "");
+  const targets = targetsOf(environments.value, source);
+  if (targets.length === 0) {
+    toast.value = { text: `No environment accepts promotions from ${source}. An environment's policy sets its sources.` };
+    return;
+  }
+  const target = signal(targets[0] ?? "");
   const result = signal<{ comparison?: Comparison; error?: string }>({});
   const wanted = new Set(keys);
   const picked = () => result.value.comparison?.candidates.filter((c) => wanted.has(c.key)) ?? [];
@@ -89,7 +93,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
   const Preview = () => {
     const { comparison, error } = result.value;
     if (!comparison) {
-      return error ? <ErrorMessage text={`Could not compare the environments: ${error}`} /> : target.value ? <p class="muted" aria-busy="true">Comparing…</p> : null;
+      return error ? <ErrorMessage text={`Could not compare the environments: ${error}`} /> : <p class="muted" aria-busy="true">Comparing…</p>;
     }
     const promoted = new Set(picked().map((c) => c.key));
     const skipped = keys.filter((key) => !promoted.has(key));
@@ -104,9 +108,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
       </>
     );
   };
-  if (target.value) {
-    void compare();
-  }
+  void compare();
   openDialog({
     title: `Promote ${counted(keys.length, "flag")} from ${source}`,
     text: "The flags and the segments that they use change atomically. You can revert the promotion.",
@@ -116,9 +118,8 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
       <>
         <div class="field">
           <label for="promotion-target">Target environment</label>
-          <select id="promotion-target" required value={target.value} onChange={(e) => ((target.value = e.currentTarget.value), void compare())}>
-            <option value="" disabled>Choose an environment</option>
-            {others.map((env) => <option key={env}>{env}</option>)}
+          <select id="promotion-target" value={target.value} onChange={(e) => ((target.value = e.currentTarget.value), void compare())}>
+            {targets.map((env) => <option key={env}>{env}</option>)}
           </select>
         </div>
         <Preview />

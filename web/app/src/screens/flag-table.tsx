@@ -28,10 +28,10 @@ function useVisible(lines: Line[]) {
   };
   useLayoutEffect(measure, [lines.length]);
   useEffect(() => {
-    addEventListener("scroll", measure, { passive: true });
+    addEventListener("scroll", measure, { passive: true, capture: true }); // the table may scroll in its own box
     addEventListener("resize", measure);
     return () => {
-      removeEventListener("scroll", measure);
+      removeEventListener("scroll", measure, { capture: true });
       removeEventListener("resize", measure);
     };
   }, []);

@@ -28,6 +28,9 @@ import { Referrers } from "./segments";
 /** Up to this many keys are edited as text. Larger lists are paged. */
 const maxEditableKeys = 500;
 
+/** A draft cannot change the keys of a large segment, so its diff does not compare them. */
+const withoutKeys = (segment: SegmentJson): SegmentJson => ({ ...segment, include: undefined, exclude: undefined });
+
 /** useSegment loads a segment. Unless paused, it follows changes, and fetches the keys again only if the segment itself has changed. */
 function useSegment(env: string, key: string, paused: boolean) {
   const [state, setState] = useState<SegmentStateJson>();
@@ -218,7 +221,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
             <div class="panel stack">
               <h2>Not saved yet</h2>
               <p class="small muted">This change affects {state.referrers?.length ?? 0} {state.referrers?.length === 1 ? "flag or segment" : "flags and segments"}.</p>
-              <Diff kind="segment" before={saved} after={draft} />
+              <Diff kind="segment" before={large ? withoutKeys(saved) : saved} after={large ? withoutKeys(draft) : draft} />
               {overtaken && (
                 <MergeNotice
                   key={state.revision}

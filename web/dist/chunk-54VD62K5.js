@@ -1,1 +1,0 @@
-import{g as f}from"./chunk-W7GIXS5D.js";import{c as r,d as u}from"./chunk-JMWRJJHN.js";function w(s,c){let[a,n]=r(),[m,o]=r("");return u(()=>{let i=0,e=!1,d=async()=>{if(!document.hidden)try{let t=await s();e||(n(t),o(""))}catch(t){e||o(f(t))}e||(i=window.setTimeout(d,1e3))};return n(void 0),d(),()=>{e=!0,clearTimeout(i)}},[c]),{known:a,error:m,put:n}}export{w as a};

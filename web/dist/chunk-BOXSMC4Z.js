@@ -1,1 +1,0 @@
-function u(e){let[,t,r,s]=/^(?:(\d+)h)?(?:(\d+)m)?(?:([\d.]+)s)?$/.exec(e)??[];return Object.entries({h:t,min:r,s}).filter(([,n])=>Number(n)>0).map(([n,o])=>`${o}\xA0${n}`).join(" ")||e}var a=e=>e.replace(/(measured \[?-?)(\d+\.\d{6,})/g,(t,r,s)=>`${r}${+Number(s).toPrecision(3)}`),c=e=>e.verb==="schedule.move"?"":e.reason??"";export{u as a,a as b,c};

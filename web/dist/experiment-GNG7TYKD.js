@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-5GBDI6XP.js";import"./chunk-AIKV4ORB.js";import"./chunk-M7BVJVIY.js";import"./chunk-54VD62K5.js";import"./chunk-HQPTJDNY.js";import"./chunk-BOXSMC4Z.js";import"./chunk-DN6M435R.js";import"./chunk-WCV2PO7Z.js";import"./chunk-5QEN5SHJ.js";import"./chunk-KQO453XQ.js";import"./chunk-W7GIXS5D.js";import"./chunk-JMWRJJHN.js";export{b as Experiment,a as State};

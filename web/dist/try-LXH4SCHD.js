@@ -1,1 +1,0 @@
-import{a,b,c,d,e}from"./chunk-HQLXATCQ.js";import"./chunk-3HJFZJA5.js";import"./chunk-W7GIXS5D.js";import"./chunk-JMWRJJHN.js";export{e as Try,d as TryPanel,c as describeOutcome,a as typedContext,b as useExplanation};

@@ -8,12 +8,12 @@ import (
 
 // streamGoals returns the groups for fan-out, subscriber memory and evaluation throughput.
 func streamGoals() []goalGroup {
-	const fanout = "fanout --compare-baseline --subscribers 10000 --rounds 21"
+	const fanout = "fanout --compare-baseline --subscribers 10000"
 	const evaluation = " --compare-baseline --tls --rounds 9 --round 500ms"
 	return []goalGroup{
-		{"fanout", strings.Fields(fanout), fanoutRows("without TLS", 10)},
-		{"fanout-tls", strings.Fields(fanout + " --tls"), fanoutRows("with TLS", 17)},
-		{"fanout-sdk", strings.Fields(fanout + " --tls --sdk"), fanoutRows("with TLS and the HTTP client of the Go SDK and edges", 17)},
+		{"fanout", strings.Fields(fanout + " --rounds 21"), fanoutRows("without TLS", 10)},
+		{"fanout-tls", strings.Fields(fanout + " --rounds 21 --tls"), fanoutRows("with TLS", 17)},
+		{"fanout-sdk", strings.Fields(fanout + " --rounds 11 --tls --sdk"), fanoutRows("with TLS and the HTTP client of the Go SDK and edges", 17)},
 		{"grpc", strings.Fields("connect --grpc" + evaluation), throughputRow("gRPC evaluations with TLS, over a bare HTTP/2 handler", 1.05)},
 		{"ofrep-tls", strings.Fields("ofrep --flag static" + evaluation), throughputRow("OFREP evaluations with TLS, over a bare HTTP/1.1 handler", 1.25)},
 	}

@@ -40,6 +40,8 @@ func sections() []section {
 		{"fanout", bench("fanout")},
 		{"confirm", bench("fanout", "--confirm", "--subscribers", "1000,10000", "--rounds", "10")},
 		{"confirmedges", bench("fanout", "--confirm", "--subscribers", "1000", "--edges", "10", "--rounds", "10")},
+		{"tlsclients", bench("fanout", "--compare-baseline", "--tls", "--sdk", "--reports", "--subscribers", "5000", "--rounds", "11")},
+		{"tlswrites", bench("writes", "--tls", "--rounds", "3", "--round", "1s")},
 		{"reconnect", bench("reconnect")},
 		{"reconnectkilled", bench("reconnect", "--kill")},
 		{"kill", bench("growth", "--rows", "kill")},

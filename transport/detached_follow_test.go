@@ -37,7 +37,7 @@ func followRaw(t *testing.T, web *http.Client, version, token string, r *hoistv1
 		followPath, version, token, len(message)+5, enveloped(string(message)))
 	require.NoError(t, err)
 	reader := bufio.NewReader(conn)
-	response, err := http.ReadResponse(reader, nil) //nolint:bodyclose // the connection is closed
+	response, err := http.ReadResponse(reader, nil)
 	require.NoError(t, err)
 	result = make(chan rawResponse, 1)
 	go func() {

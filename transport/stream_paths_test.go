@@ -206,7 +206,7 @@ func (r *streamRig) open(name string) *testStream {
 		uri := apitest.StreamURI(r.t, apitest.Response{Body: s.text(r.t, "POST", "/ofrep/v1/evaluate/flags", "{}", token)})
 		method, path, body = "GET", strings.TrimPrefix(uri, "http://node"), ""
 	}
-	response := s.call(r.t, method, path, r.kind.contentType, body, token) //nolint:bodyclose // read closes it
+	response := s.call(r.t, method, path, r.kind.contentType, body, token)
 	require.Equal(r.t, r.http2, response.ProtoMajor == 2)
 	go s.read(response)
 	synctest.Wait()

@@ -32,7 +32,7 @@ const (
 var (
 	// The packages that an application compiles when it imports the Go SDK, and their third-party dependencies.
 	sdkPackages = []string{"evaluator", "transport/api", "transport/certificate", "transport/client", "transport/sealed", "transport/wire",
-		"transport/internal/counter", "transport/internal/report", "internal/sdkfile"}
+		"transport/internal/counter", "transport/internal/report", "transport/internal/upstream", "internal/sdkfile"}
 	sdkModules = []string{"connectrpc.com/connect", "github.com/google/uuid", "google.golang.org/protobuf"}
 
 	allLayers = []string{"internal", "evaluator", "fsm", "cluster", "rollout", "transport"}
@@ -69,6 +69,7 @@ var architecture = []rule{
 	{folder: "transport/client", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/counter", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/internal/report", imports: sdkPackages, modules: sdkModules},
+	{folder: "transport/internal/upstream", imports: sdkPackages, modules: sdkModules},
 	{folder: "internal/sdkfile", modules: []string{}},
 	{folder: "transport/sealed", modules: sdkModules},
 	{folder: "transport/wire", imports: append([]string{"fsm"}, sdkPackages...), modules: sdkModules},

@@ -98,7 +98,7 @@ func (c *Cursor) advance(ctx context.Context) (_ *Frame, err error) {
 		case c.feed.stopped.Load():
 			err = ErrClosed
 		default:
-			return nil, nil //nolint:nilnil // at the tail
+			return nil, nil // at the tail
 		}
 	}
 	return nil, err

@@ -29,7 +29,7 @@ func (c *Cursor) Poll(ctx context.Context) (*Frame, error) {
 			return frame, err
 		}
 		if c.park(ctx) {
-			return nil, nil //nolint:nilnil // parked
+			return nil, nil // parked
 		}
 	}
 }

@@ -97,7 +97,7 @@ func (h *fanoutHelper) serveSubscribers(ctx context.Context, addr string, reques
 		}
 		var r helperRequest
 		if requests.Decode(&r) != nil {
-			return nil //nolint:nilerr // the parent has exited
+			return nil // the parent has exited
 		}
 		if err := pool.grow(ctx, r.Subscribers); err != nil {
 			return err

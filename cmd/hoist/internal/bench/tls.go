@@ -56,7 +56,7 @@ func (c testCertificate) url(addr string) string {
 // keeper returns the server's side, or nil without TLS.
 func (c testCertificate) keeper() (*certificate.Keeper, error) {
 	if c.dir == "" {
-		return nil, nil //nolint:nilnil // no TLS
+		return nil, nil // no TLS
 	}
 	return certificate.Open(c.files(), slog.New(slog.DiscardHandler))
 }

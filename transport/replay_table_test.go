@@ -246,6 +246,9 @@ func procedureRows() []replayCase {
 		return replayCase{pattern: "FlagService/" + name, write: always(connectCall("FlagService/"+name, of("checkout", more))), other: other,
 			refused: always(connectCall("FlagService/"+name, of("fresh", more))), mend: doing(ann("POST", devFlags, freshFlag()))}
 	}
+	addTag := func(key, tag string) string {
+		return `{"environment":"dev","keys":["` + key + `"],"add":["` + tag + `"]}`
+	}
 	b64 := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 	manifest := func(more string) string {
 		return `{"environment":"dev","manifest":{"flags":["` + b64(otherFlag) + `"],"segments":["` + b64(segment("crew", "u")) + `"]}` + more + `}`
@@ -282,6 +285,8 @@ func procedureRows() []replayCase {
 			refused: always(connectCall("FlagService/Put", strings.Replace(putFlag("a"), `"dev"`, `"qa"`, 1))), mend: qa},
 		flag("SetEnabled", `,"enabled":false`, of("checkout", `,"enabled":true`)), flag("SetArchived", `,"archived":true`, of("checkout", "")),
 		flag("Kill", `,"reason":"r"`, of("checkout", `,"reason":"s"`)), flag("Unkill", "", of("spare", "")), flag("Delete", "", of("spare", "")),
+		{pattern: "FlagService/EditTags", write: always(connectCall("FlagService/EditTags", addTag("checkout", "a"))), other: addTag("checkout", "b"),
+			refused: always(connectCall("FlagService/EditTags", addTag("fresh", "a"))), mend: doing(ann("POST", devFlags, freshFlag()))},
 		{pattern: "FlagService/Restore", write: restoreOf("FlagService", devFlags+"/checkout", "checkout", otherFlag), other: of("checkout", `,"revision":"1"`),
 			refused: always(connectCall("FlagService/Restore", of("fresh", `,"revision":"1"`)))},
 		{pattern: "SegmentService/Put", write: always(connectCall("SegmentService/Put", `{"environment":"dev","segment":{"key":"staff","include":["a"]}}`)),

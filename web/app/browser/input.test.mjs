@@ -104,7 +104,7 @@ test("text fields: every field of every screen keeps its text and focus across r
   await button(page, "Sign out").click();
   await typeInto(page.getByLabel("Token", { exact: true }), "1. x0");
 
-  const covered = new Set(["sign-in", ...forms.flatMap(([files]) => files.split(" "))]);
+  const covered = new Set(["sign-in", "segment-keys", ...forms.flatMap(([files]) => files.split(" "))]);
   const hasTextField = /<(textarea|TextField|ListField|input(?!\s+type="(checkbox|radio)"))\b/;
   for (const folder of ["src/parts", "src/screens"]) {
     const missing = readdirSync(folder).filter((file) => hasTextField.test(readFileSync(`${folder}/${file}`, "utf8")) && !covered.has(file.replace(".tsx", "")));

@@ -9,6 +9,8 @@ export interface Row {
   state: FlagStateJson;
   /** The searchable text, in lower case. */
   text: string;
+  /** When the definition last changed, in Unix milliseconds. */
+  changedAt: number;
 }
 
 /** rowsOf returns the flags of all environments, sorted by key. An environment that comes first supplies a row's state. */
@@ -18,7 +20,7 @@ export function rowsOf(flags: FlagsByEnvironment, envs: string[]): Row[] {
     for (const [key, state] of flags.get(env) ?? []) {
       if (!rows.has(key)) {
         const { name = "", description = "", tags = [] } = state.flag ?? {};
-        rows.set(key, { key, state, text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase() });
+        rows.set(key, { key, state, changedAt: Date.parse(state.updatedAt ?? "") || 0, text: `${key} ${name} ${description} ${tags.join(" ")}`.toLowerCase() });
       }
     }
   }
@@ -50,8 +52,6 @@ export function sortRows(rows: Row[], valueOf: (row: Row) => string | number | u
   const compare = (a: string | number, b: string | number) => (typeof a === "number" ? a - Number(b) : collator.compare(a, String(b)));
   return valued.sort(({ value: a }, { value: b }) => (a && b ? (descending ? -1 : 1) * compare(a, b) : Number(!a) - Number(!b))).map(({ row }) => row);
 }
-
-export const changedAt = (row: Row): number => Date.parse(row.state.updatedAt ?? "") || 0;
 
 /** countValues returns the distinct values of the rows, sorted, with the number of rows that have each. */
 export function countValues(rows: Row[], valuesOf: (flag: FlagJson) => string[]): [string, number][] {

@@ -8,14 +8,16 @@ import { actorName, Ago, Icon, ServedLabel } from "../parts/basics";
 import { currentEnv, flags, rollouts, summarizeIn } from "../store";
 import { kill, unkill } from "../switch";
 
-/** A line is a row or a heading. A row can appear under two headings, so id identifies the line. */
-export type Line = { id: string; row: Row } | { id: string; heading: string; count: number };
+export type Line = Row | { heading: string; count: number };
 
 /** differsBetween reports whether two environments both have a flag and serve it differently. */
 export function differsBetween(key: string, env: string, other: string | undefined): boolean {
   const [a, b] = [flags.value.get(env)?.get(key), flags.value.get(other ?? "")?.get(key)];
   return Boolean(other && a?.flag && b?.flag && (targetingOf(a.flag) !== targetingOf(b.flag) || summarizeIn(env, a).text !== summarizeIn(other, b).text));
 }
+
+/** The number of lines that are rendered above and below the viewport. */
+const overscan = 6;
 
 /** useVisible virtualizes the list: only visible lines are rendered, and spacer rows replace the others. */
 function useVisible(lines: Line[]) {
@@ -24,7 +26,8 @@ function useVisible(lines: Line[]) {
   const measure = () => {
     const top = body.current?.getBoundingClientRect().top ?? 0;
     const height = body.current?.querySelector("tr.flag")?.getBoundingClientRect().height ?? 36;
-    setAt({ first: Math.max(0, Math.floor(-top / height) - 10), count: Math.ceil(innerHeight / height) + 20, height });
+    const next = { first: Math.max(0, Math.floor(-top / height) - overscan), count: Math.ceil(innerHeight / height) + 2 * overscan, height };
+    setAt((now) => (now.first === next.first && now.count === next.count && now.height === next.height ? now : next));
   };
   useLayoutEffect(measure, [lines.length]);
   useEffect(() => {
@@ -36,7 +39,7 @@ function useVisible(lines: Line[]) {
     };
   }, []);
   const first = Math.min(at.first, Math.max(0, lines.length - at.count));
-  return { body, shown: lines.slice(first, first + at.count), above: first * at.height, below: Math.max(0, lines.length - first - at.count) * at.height };
+  return { body, first, shown: lines.slice(first, first + at.count), above: first * at.height, below: Math.max(0, lines.length - first - at.count) * at.height };
 }
 
 // Avoid colspan: narrow screens hide some columns, and a cell that spans them would take width from the key column.
@@ -125,7 +128,7 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
   const note = notes?.get(key) ?? (name || description);
   const author = state.updatedBy && actorName(state.updatedBy);
   return (
-    <tr class="flag">
+    <tr class={selected.has(key) ? "flag selected" : "flag"}>
       <th scope="row">
         <div class="flag-name">
           <label class="select-row">
@@ -174,7 +177,7 @@ function SortHeader({ column, sort, kind, label, children }: { column: string; s
 
 export function FlagTable(props: Props) {
   const { lines, keys, columns, sort, selected, select } = props;
-  const { body, shown, above, below } = useVisible(lines);
+  const { body, first, shown, above, below } = useVisible(lines);
   const count = selected.size === 0 ? 0 : keys.filter((key) => selected.has(key)).length;
   return (
     <div class={columns.length > 4 ? "scroll many-envs" : undefined}>
@@ -204,11 +207,11 @@ export function FlagTable(props: Props) {
         </thead>
         <tbody ref={body}>
           <Gap height={above} />
-          {shown.map((line) =>
-            "row" in line ? (
-              <FlagRow key={line.id} {...props} row={line.row} />
+          {shown.map((line, i) =>
+            "key" in line ? (
+              <FlagRow key={first + i} {...props} row={line} />
             ) : (
-              <tr class="group" key={line.id}>
+              <tr class="group" key={line.heading}>
                 <th scope="rowgroup">
                   <b>{line.heading}</b> {line.count.toLocaleString("en")}
                 </th>

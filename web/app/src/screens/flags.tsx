@@ -4,7 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import { navigate, href, query } from "../address";
 import { FirstRun } from "../first-run";
-import { changedAt, columnsOf, countValues, matcher, type Row, rowsOf, sortRows } from "../flag-rows";
+import { columnsOf, countValues, matcher, type Row, rowsOf, sortRows } from "../flag-rows";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
@@ -63,19 +63,16 @@ function sortBy(rows: Row[], sort: string): Row[] {
   if (column === "key") {
     return sort === column ? rows : [...rows].reverse();
   }
-  return sortRows(rows, column === "changed" ? changedAt : column === "owner" ? (row) => row.state.flag?.owner : served, sort !== column);
+  return sortRows(rows, column === "changed" ? (row) => row.changedAt : column === "owner" ? (row) => row.state.flag?.owner : served, sort !== column);
 }
 
 /** The size and maximum age of the "Recently changed" group. */
 const recent = { most: 5, days: 7 };
 
 function linesOf(rows: Row[], grouped: boolean): Line[] {
-  const lines = rows.map((row) => ({ id: row.key, row }));
   const since = Date.now() - recent.days * 86_400_000;
-  const changed = grouped && rows.length > 2 * recent.most ? sortRows(rows.filter((r) => changedAt(r) > since), changedAt, true).slice(0, recent.most) : [];
-  return changed.length === 0
-    ? lines
-    : [{ id: ":recent", heading: "Recently changed", count: changed.length }, ...changed.map((row) => ({ id: `recent:${row.key}`, row })), { id: ":all", heading: "By key", count: rows.length }, ...lines];
+  const changed = grouped && rows.length > 2 * recent.most ? sortRows(rows.filter((r) => r.changedAt > since), (r) => r.changedAt, true).slice(0, recent.most) : [];
+  return changed.length === 0 ? rows : [{ heading: "Recently changed", count: changed.length }, ...changed, { heading: "By key", count: rows.length }, ...rows];
 }
 
 /** Picker filters by one exact value, which it keeps in the URL parameter name. */

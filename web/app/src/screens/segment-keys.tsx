@@ -1,5 +1,6 @@
 // The dialog that adds, removes or replaces the keys of a segment, from a CSV file or from pasted lines.
 import { computed, signal } from "@preact/signals";
+import { useMemo } from "preact/hooks";
 import { api, ApiError } from "../api";
 import type { SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { isProtected, writeOrPropose } from "../approval";
@@ -103,7 +104,7 @@ function FileLayout({ source, table }: { source: Source; table: Table }) {
 function Summary({ report, edit, list, action }: { report: KeyReport; edit: MemberEdit; list: MemberList; action: MemberAction }) {
   const { keys, blank, duplicates, short } = report;
   const unchanged = edit.keys.length - (action === "remove" ? edit.removed : edit.added);
-  const suspicious = tableRows(keys, []);
+  const suspicious = useMemo(() => tableRows(keys, []), [keys]);
   return (
     <ul class="facts" aria-label="Summary" aria-live="polite">
       <Fact icon="check">{counted(keys.length, "key")} read: {listed(keys)}</Fact>
@@ -150,7 +151,7 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
         {fromFile ? (
           <div class="field">
             <label for="key-file">CSV file</label>
-            <input id="key-file" type="file" accept=".csv,.tsv,.txt,text/csv,text/plain" autofocus onChange={(e) => void readFile(source, e.currentTarget)} />
+            <input id="key-file" type="file" accept=".csv,.tsv,.txt,text/csv,text/plain" autofocus onInput={(e) => void readFile(source, e.currentTarget)} />
           </div>
         ) : (
           <TextField id="key-lines" label="Keys, one per line" rows={6} focus spellcheck={false} value={source.text.value ?? ""} change={(text) => (source.text.value = text)} />

@@ -3,6 +3,7 @@ package evaluator
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // Difference is the exact net change between two revisions of one epoch. It lists what to put and what to remove, sorted by key, and omits
@@ -54,13 +55,38 @@ func (s *Snapshot) since(revision uint64, reissued bool) (Difference, bool) {
 			d.RemovedSegments = append(d.RemovedSegments, t.Key)
 		}
 	})
-	slices.SortFunc(d.Flags, byFlagKey)
+	sortFlags(d.Flags)
 	slices.SortFunc(d.Segments, bySegmentKey)
 	slices.Sort(d.RemovedFlags)
 	slices.Sort(d.RemovedSegments)
 	d.RemovedFlags = slices.Compact(d.RemovedFlags)
 	d.RemovedSegments = slices.Compact(d.RemovedSegments)
 	return d, true
+}
+
+// sortFlags sorts flags by key. The keys of a long list are copied to adjacent memory first, because the flags are scattered over the
+// heap and each comparison would miss the cache.
+func sortFlags(flags []*Compiled) {
+	const longList = 1024
+	if len(flags) < longList {
+		slices.SortFunc(flags, byFlagKey)
+		return
+	}
+	type keyedFlag struct {
+		key  string
+		flag *Compiled
+	}
+	keyed := make([]keyedFlag, len(flags))
+	var keys strings.Builder
+	for i, f := range flags {
+		start := keys.Len()
+		keys.WriteString(f.key)
+		keyed[i] = keyedFlag{keys.String()[start:], f}
+	}
+	slices.SortFunc(keyed, func(a, b keyedFlag) int { return strings.Compare(a.key, b.key) })
+	for i, one := range keyed {
+		flags[i] = one.flag
+	}
 }
 
 func byFlagKey(a, b *Compiled) int           { return cmp.Compare(a.key, b.key) }
@@ -98,7 +124,7 @@ func (s *Snapshot) Flags() []*Compiled {
 			o.flags = append(o.flags, f)
 			return true
 		})
-		slices.SortFunc(o.flags, byFlagKey)
+		sortFlags(o.flags)
 	}
 	if !s.order.CompareAndSwap(nil, o) {
 		return s.order.Load().flags // another reader won the race; share its slice

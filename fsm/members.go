@@ -104,9 +104,12 @@ type editPlan struct {
 	staysLong   bool // the edit is stored as a delta
 }
 
-// maxIncrementalBytes is the size of the largest edit that is added to an overlay, which cannot be precomputed because it holds the
-// revision. Subscribers receive a larger edit as a whole segment in any case.
-const maxIncrementalBytes = 1 << 20
+// The largest edit that is added to an overlay, which cannot be precomputed because it holds the revision. A larger edit gains little from
+// an overlay: it exceeds a stream frame, or fills a quarter of the largest overlay.
+const (
+	maxIncrementalKeys  = 32_000
+	maxIncrementalBytes = 1 << 20
+)
 
 func (c EditMembers) plan(m *memo, served *evaluator.CompiledSegment) *editPlan {
 	type key struct {
@@ -115,7 +118,8 @@ func (c EditMembers) plan(m *memo, served *evaluator.CompiledSegment) *editPlan 
 	}
 	return memoized(m, key{served, idOf(c.Add), idOf(c.Remove)}, func() *editPlan {
 		p := &editPlan{edit: served.Plan(c.Add, c.Remove)}
-		p.incremental = keyBytes(p.edit.Append)+keyBytes(p.edit.Remove) <= maxIncrementalBytes && served.Takes(p.edit)
+		p.incremental = len(p.edit.Append)+len(p.edit.Remove) <= maxIncrementalKeys &&
+			keyBytes(p.edit.Append)+keyBytes(p.edit.Remove) <= maxIncrementalBytes && served.Takes(p.edit)
 		p.staysLong = p.incremental || served.StaysLong(p.edit)
 		return p
 	})

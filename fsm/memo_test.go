@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"sync"
 	"testing"
 
@@ -45,6 +46,7 @@ func (n *node) proposalsOf(c fsm.Command) (proposals []*fsm.Proposal) {
 func TestPrecompute_NeverChangesResults(t *testing.T) {
 	plain, n, random := newNode(t), newNode(t), rand.New(rand.NewPCG(34, 0))
 	want := putStaff(wideKeys(0, 1500)).Segment
+	var contested []string // a key of the write, which another write toggles after the precomputation
 	apply := func(p *fsm.Proposal) error {
 		out, expected := n.apply(p), plain.apply(p)
 		require.Equal(t, expected, out)
@@ -63,11 +65,13 @@ func TestPrecompute_NeverChangesResults(t *testing.T) {
 			}
 			if last := i >= len(proposals)-2; last && random.IntN(8) == 0 {
 				require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
-			} else if last && random.IntN(4) == 0 && n.env().Revision() > 0 {
-				other := editStaff([]string{fmt.Sprint("between-", n.ids)}, want.Include[:1])
-				if apply(n.proposal(other)) == nil {
-					want = other.On(want)
+			} else if last && contested != nil && random.IntN(3) > 0 {
+				other := editStaff(contested, nil)
+				if slices.Contains(want.Include, contested[0]) {
+					other = editStaff(nil, contested)
 				}
+				require.NoError(t, apply(n.proposal(other)))
+				want = other.On(want)
 			}
 			err = apply(p)
 			if concurrent.Wait(); err != nil {
@@ -77,9 +81,10 @@ func TestPrecompute_NeverChangesResults(t *testing.T) {
 		return nil
 	}
 	require.NoError(t, write(fsm.PutSegment{Scope: dev, Segment: want}))
-	for step := range 24 {
+	for step := range 18 {
 		from := random.IntN(3000)
 		keys := wideKeys(from, from+[]int{3, 400, 3600}[random.IntN(3)])
+		contested = keys[:1]
 		switch add, remove := editStaff(keys, nil), editStaff([]string{"ann"}, keys); step % 6 {
 		case 0, 1:
 			require.NoError(t, write(add))

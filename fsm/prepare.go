@@ -47,6 +47,12 @@ type prepared struct {
 	precomputed
 }
 
+// stagedFacts are values that a commit would otherwise derive from each of its flags while other writes wait.
+type stagedFacts struct {
+	declared, object sum // the flag's declaredLeaf and objectLeaf
+	noSchema         bool
+}
+
 // precomputed holds values derived from a record: its form, which is zero until needed, and its compiled form without overrides, which is
 // nil if unknown.
 type precomputed struct {
@@ -55,6 +61,7 @@ type precomputed struct {
 	segment  *evaluator.CompiledSegment
 	members  *evaluator.MemberEdit // replaces segment: the delta from the currently served segment
 	edit     *storedEdit           // set if the record is a delta
+	staged   *stagedFacts          // nil unless the flag was staged
 }
 
 // prepare computes the stored form of a staged PutFlag, and returns nil for other commands. fresh is the result of Entry.Prepare, computed
@@ -89,6 +96,9 @@ func prepareOn(base *item, put PutFlag) *prepared {
 	r.complete = f == put.Flag
 	r.item = newItem(f.Key, f.Canonical(), f.References())
 	r.form = form{digest: digestOf(r.item.Record), archived: f.Archived, ranges: hasRanges(r.item.Record)}
+	v := &version{form: r.form}
+	r.staged = &stagedFacts{declared: declaredLeaf(model.ObjectFlag, f.Key, v), object: objectLeafOf(put.Scope, model.ObjectFlag, f.Key, v),
+		noSchema: !mayHaveSchema(r.item.Record)}
 	var err error
 	if r.compiled, err = evaluator.CompileOf(f, r.item.Record); err != nil {
 		return nil // the commit reports the error

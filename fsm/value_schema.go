@@ -100,6 +100,9 @@ func overrideValue(x model.Override) *evaluator.Value {
 // newValues returns what the touch requires to be validated: every value if the schema is new or changed, and otherwise the values that
 // the flag did not have. A kill, a disable or a step of a rollout or schedule adds no value, so no schema can block it.
 func (t *touch) newValues(e *Environment) (flagValues, bool) {
+	if known := t.ready.staged; known != nil && known.noSchema {
+		return flagValues{}, false
+	}
 	if t.kind != model.ObjectFlag || t.now == nil || !mayHaveSchema(t.now.Record) || t.declared().Schema == nil {
 		return flagValues{}, false
 	}
@@ -242,7 +245,7 @@ func (s *State) mayAddValues(c Command) bool {
 	case PutFlag:
 		return c.Flag != nil && c.Flag.Schema != nil
 	case preparedPut:
-		return mayHaveSchema(c.ready.item.Record)
+		return !c.ready.staged.noSchema
 	case PutSchedule:
 		return c.Schedule != nil && c.Schedule.Value != nil
 	case StartRollout:

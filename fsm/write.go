@@ -181,10 +181,17 @@ func (d recorder) rehash() {
 		if t.before != nil {
 			d.dropLeaves(t.kind, t.before)
 		}
-		if t.now != nil {
-			d.addLeaves(t.kind, t.now)
-			d.state.rest.add(versionLeaf(d.env, t.node, t.now.newest()))
+		if t.now == nil {
+			continue
 		}
+		if known := t.ready.staged; known != nil {
+			d.env.declared.add(known.declared)
+			d.state.domain.add(known.object)
+			d.state.rest.add(stampLeaf(d.env, t.kind, t.now))
+		} else {
+			d.addLeaves(t.kind, t.now)
+		}
+		d.state.rest.add(versionLeaf(d.env, t.node, t.now.newest()))
 	}
 }
 
@@ -366,7 +373,11 @@ func declaredLeaf(kind model.ObjectKind, key string, v *version) sum {
 }
 
 func objectLeaf(e *Environment, kind model.ObjectKind, it *item) sum {
-	return newLeaf(leafObject, e.tenant, e.key, string(kind), it.Key).digest(it.newest().digest).sum()
+	return objectLeafOf(model.Scope{Tenant: e.tenant, Environment: e.key}, kind, it.Key, it.newest())
+}
+
+func objectLeafOf(scope model.Scope, kind model.ObjectKind, key string, v *version) sum {
+	return newLeaf(leafObject, scope.Tenant, scope.Environment, string(kind), key).digest(v.digest).sum()
 }
 
 func stampLeaf(e *Environment, kind model.ObjectKind, it *item) sum {

@@ -100,7 +100,8 @@ func (g *growth) segmentWrites(ctx context.Context, n *remote.Node) []largeWrite
 	}
 	addMany := func() error { return edit(many, nil) }
 	var restorable uint64
-	medium, large, kept := max(len(many)/mediumEdits, 1), max(len(many)/12, 1), len(many)/4 // the history keeps 4 MiB
+	// The large edits are about the largest that do not recompile the list. The history keeps versions of up to 4 MiB.
+	medium, large, kept := max(len(many)/mediumEdits, 1), max(len(many)/30, 1), len(many)/4
 	return []largeWrite{
 		{"adding " + count + " keys to " + withCommas(longList), put(keys[:longList], nil), addMany},
 		{"removing them", nil, func() error { return edit(nil, many) }},
@@ -110,8 +111,8 @@ func (g *growth) segmentWrites(ctx context.Context, n *remote.Node) []largeWrite
 			}
 			return err
 		}},
-		{"removing them in edits of " + withCommas(large) + " keys", nil, func() (err error) {
-			for part := range slices.Chunk(many, large) {
+		{"removing a third in edits of " + withCommas(large) + " keys", nil, func() (err error) {
+			for part := range slices.Chunk(many[:len(many)/3], large) {
 				err = errors.Join(err, edit(nil, part))
 			}
 			return err

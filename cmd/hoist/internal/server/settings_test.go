@@ -29,7 +29,7 @@ func TestSettings_Precedence(t *testing.T) {
 	require.Equal(t, "127.0.0.1:2001 environment", from["http"])
 	require.Equal(t, "127.0.0.1:1002 "+path, from["peer"])
 	require.Equal(t, "127.0.0.1:3003 flag", from["gossip"])
-	require.Equal(t, "lan default", from["profile"])
+	require.Equal(t, "auto default", from["profile"])
 
 	var values map[string]any
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "config", "check", "--config", path, "-o", "json", "--join", "a:1,b:2")), &values))
@@ -52,7 +52,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"a list at the top":             {"- http\n", nil, "expected a mapping"},
 		"a wrong type":                  {"bootstrap_expect: many\n", nil, "bootstrap_expect"},
 		"no port":                       {"http: localhost\n", nil, "host:port"},
-		"an unknown profile":            {"", []string{"--profile", "moon"}, "expected lan or wan"},
+		"an unknown profile":            {"", []string{"--profile", "moon"}, "expected auto, lan or wan"},
 		"a public address":              {"", []string{"--http", "0.0.0.0:7700", "--insecure-no-auth"}, "can be reached from other machines"},
 		"open peers without a key":      {"", []string{"--peer", "10.0.0.1:7701"}, "without a key"},
 		"a key that is none":            {"", []string{"--gossip-key-file", file(t, "key", "abc")}, "64 hex digits"},

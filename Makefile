@@ -149,7 +149,7 @@ rest: build $(SCHEMATHESIS) ## Call every route of the REST API with generated r
 web: ## Build the web UI from web/app, and run its unit tests (needs Node)
 	cd web/app && npm ci --no-audit --no-fund --loglevel error && npx tsc -p . && npx eslint . && node build.mjs test && node build.mjs
 
-checkweb: web build ## Test the web UI in a real browser (needs Chromium), and fail if web/dist is out of date
+checkweb: web build ## Test the web UI in a real browser (needs Chromium and Python), and fail if web/dist is out of date
 	git diff --exit-code -- web/dist
 	cd web/app && node --test browser/
 
@@ -233,6 +233,9 @@ same-answers-java: $(JAVA_JAR)
 	cd sdk/java && $(MVN) surefire:test -Dtest='CasesTest#evaluate_matchesGo'
 
 contract-service-java: $(JAVA_JAR)
+
+# The browser tests run the web UI's snippets against the SDKs.
+checkweb: package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v mvn),$(JAVA_JAR))
 
 GROWTHBOOK_GIT ?= https://github.com/growthbook/growthbook-sdk-java
 GROWTHBOOK_JAVA = bin/growthbook-java-0.10.10

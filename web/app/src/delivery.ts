@@ -19,7 +19,7 @@ export function summarizeDelivery({ confirmed, counts, partial = [] }: WaitForDe
   const reporting = total - unconfirmed;
   const progress = `${current.toLocaleString("en")} of ${counted(total, "client")}`;
   if (!confirmed || current < reporting) {
-    const headline = total === 0 ? "Delivery is not confirmed." : `Delivery is not confirmed: ${progress}${partial.length > 0 ? " that are known" : ""} so far.`;
+    const headline = total === 0 ? "Delivery is not confirmed." : `Delivery is not confirmed yet: it has reached ${progress}${partial.length > 0 ? " that are known" : ""}.`;
     return { state: "waiting", headline, reporting };
   }
   if (current === 0) {

@@ -2,7 +2,7 @@
 import { effect, signal } from "@preact/signals";
 import { useState } from "preact/hooks";
 import { screen } from "../address";
-import { api } from "../api";
+import { api, ApiError } from "../api";
 import type { TokenJson } from "../api/hoist/v1/token_pb";
 import { ActionButton } from "../parts/act";
 import { CodeBlock } from "../parts/copy";
@@ -41,7 +41,9 @@ async function verifyKey(secret: string, env: string, kind: Kind): Promise<Token
   if (!new RegExp(`^hst_${kind}_[\\w-]+$`).test(secret)) {
     throw new Error(`${secret.startsWith("hst_adm_") ? "This is a personal token, which does not belong in code." : "Invalid key."} Paste a ${kindNames[kind]} SDK key, which starts with hst_${kind}_.`);
   }
-  const { token } = await api.readAs(secret, "TokenService/Self", {});
+  const { token } = await api.readAs(secret, "TokenService/Self", {}).catch((e: unknown) => {
+    throw e instanceof ApiError && e.code.startsWith("AUTH") ? new Error("The server rejected this key. It is incomplete, revoked or expired.") : e;
+  });
   if (!token) {
     throw new Error("This server runs without authentication, so it cannot verify the key.");
   }

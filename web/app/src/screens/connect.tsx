@@ -30,9 +30,9 @@ const isHidden = (sdk: Sdk, flag: FlagJson) => sdk.kind === "cli" && !flag.clien
 /** FirstEvaluation waits for one application. Browsers request all flags at once, and are counted under the name of their key. */
 function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: FlagJson; sdk: Sdk; application: string }) {
   const key = flag.key ?? "";
-  const { known, error } = usePolled(() => api.read("UsageService/Get", { environment: env, key, window: "1h", step: "1h" }), `${env}/${key}`);
+  const { known, error } = usePolled(() => api.read("UsageService/List", { environment: env, keys: [key], window: "1h", include: ["flags"] }), `${env}/${key}`);
   const clientSide = sdk.kind === "cli";
-  const users = [...(known?.flag?.applications?.filter((a) => Number(a.evaluations ?? 0) > 0) ?? []), ...(known?.bulkReaders?.filter((r) => r.clientToken && Number(r.requests ?? 0) > 0) ?? [])];
+  const users = [...(known?.flags?.[0]?.applications?.filter((a) => Number(a.evaluations ?? 0) > 0) ?? []), ...(known?.bulkReaders?.filter((r) => r.clientToken && Number(r.requests ?? 0) > 0) ?? [])];
   const own = users.find((u) => u.application === application && Boolean(u.clientToken) === clientSide);
   const others = [...new Set(users.filter((u) => u !== own && (!u.clientToken || flag.clientVisible)).map((u) => u.application))];
   const arrived = own && !isHidden(sdk, flag);
@@ -45,7 +45,7 @@ function FirstEvaluation({ env, flag, sdk, application }: { env: string; flag: F
             <>
               <b>Evaluation received from {application}.</b>{" "}
               <span aria-live="off">
-                {clientSide ? "It loaded the client-side flags, including" : "It evaluated"} {key} <Ago at={own.lastUsed} /> ago.
+                {clientSide ? "It requested all client-side flags" : `It evaluated ${key}`} <Ago at={own.lastUsed} /> ago.
               </span>
             </>
           ) : own ? (
@@ -148,7 +148,7 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
         )}
       </Step>
       <Step id="verify" title="Verify the connection">
-        {key && reportedAs ? <FirstEvaluation env={env} flag={flag} sdk={sdk} application={reportedAs} /> : <p class="muted">The first evaluation will appear here.</p>}
+        {key && reportedAs ? <FirstEvaluation key={`${env}/${flag.key}`} env={env} flag={flag} sdk={sdk} application={reportedAs} /> : <p class="muted">The first evaluation will appear here.</p>}
       </Step>
     </ol>
   );

@@ -85,9 +85,8 @@ export function UsageGraph({ columns, stepMs, variants, off, changes }: Props) {
     let y = 100;
     return served.flatMap((v) => {
       const height = (100 * (c.counts.get(v) ?? 0)) / top;
-      const kind = variantClass(v, variants, off);
       y -= height;
-      return height > 0 ? [<rect key={`${c.start}/${v}`} class={kind} fill={`url(#${kind})`} x={`${(i + 0.1) * width}%`} width={`${0.8 * width}%`} y={`${y}%`} height={`${height}%`} />] : [];
+      return height > 0 ? [<rect key={`${c.start}/${v}`} class={variantClass(v, variants, off)} x={`${(i + 0.1) * width}%`} width={`${0.8 * width}%`} y={`${y}%`} height={`${height}%`} />] : [];
     });
   };
   const point = (e: PointerEvent) => {
@@ -148,7 +147,7 @@ export function UsageGraph({ columns, stepMs, variants, off, changes }: Props) {
                 {group.changes.length > 5 && <li class="muted">{group.changes.length - 5} earlier changes</li>}
                 {group.changes.slice(-5).map((c, n) => (
                   <li key={n}>
-                    <When at={c.at} /> <span class={c.kill ? "killed" : undefined}>{c.what}</span> <span class="muted">{c.who}</span>
+                    <When at={c.at} /> <span class={c.kill ? "killed" : undefined}>{c.what}</span> <span class="muted">· {c.who}</span>
                   </li>
                 ))}
               </ul>

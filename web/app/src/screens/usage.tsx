@@ -42,7 +42,7 @@ function ApplicationRow({ user, bulk }: { user: FlagUserJson | BulkReaderJson; b
       <th scope="row">
         <bdi>{user.application}</bdi> {user.clientToken && <span class="tag">client-side</span>}
       </th>
-      <td class="num">{bulk || (uncounted && !evaluations) ? "–" : number(evaluations)}</td>
+      <td class="num who">{bulk || (uncounted && !evaluations) ? "–" : number(evaluations)}</td>
       <td class={bulk ? "muted" : undefined}>{details.filter(Boolean).join(", ")}</td>
       <td class="num">
         <Ago at={user.lastUsed} /> ago
@@ -51,10 +51,10 @@ function ApplicationRow({ user, bulk }: { user: FlagUserJson | BulkReaderJson; b
   );
 }
 
-function Applications({ usage, clientVisible }: { usage: GetUsageResponseJson; clientVisible: boolean }) {
+function Applications({ usage }: { usage: GetUsageResponseJson }) {
   const users = usage.flag?.applications ?? [];
   const sameAs = (r: BulkReaderJson) => (u: FlagUserJson) => u.application === r.application && u.clientToken === r.clientToken;
-  const readers = (usage.bulkReaders ?? []).filter((r) => (clientVisible || !r.clientToken) && !users.some(sameAs(r)));
+  const readers = (usage.bulkReaders ?? []).filter((r) => !users.some(sameAs(r)));
   if (users.length + readers.length === 0) {
     return <p class="muted">No application has reported this flag in this period.</p>;
   }
@@ -64,7 +64,7 @@ function Applications({ usage, clientVisible }: { usage: GetUsageResponseJson; c
         <thead>
           <tr>
             <th scope="col">Application</th>
-            <th scope="col" class="num">
+            <th scope="col" class="num who">
               Evaluations
             </th>
             <th scope="col">Variants and use</th>
@@ -133,8 +133,7 @@ export function Usage({ env, state }: Props) {
         <div class="head">
           <h2 id="evaluations">Evaluations</h2>
           <p class="small muted">
-            {flag && `${number(flag.evaluations)} in this period${flag.indirectEvaluations ? `, and ${number(flag.indirectEvaluations)} of flags that depend on it` : ""}. `}
-            <LastEvaluated env={env} state={state} />
+            {flag && `${number(flag.evaluations)} in this period${flag.indirectEvaluations ? `, and ${number(flag.indirectEvaluations)} of flags that depend on it` : ""}`}
           </p>
           <div class="inline end">
             <select aria-label="Period" value={period.hours} onChange={(e) => selectPeriod(periods[e.currentTarget.selectedIndex])}>
@@ -166,7 +165,7 @@ export function Usage({ env, state }: Props) {
             </a>
           </div>
         </div>
-        {known && <Applications usage={known.usage} clientVisible={Boolean(state.flag?.clientVisible)} />}
+        {known && <Applications usage={known.usage} />}
         <p class="small muted">SDKs report their counts about every 25 s. Evaluations in the web UI are not counted.</p>
       </section>
     </div>

@@ -152,7 +152,7 @@ test("schedules: schedule a change in 4 steps", async (t) => {
   assert.ok(steps() <= 4);
   const { schedules } = await call("ScheduleService/List", { environment: "dev", flag: "search" });
   assert.equal(new Date(schedules[0].start).getHours(), 18);
-  await page.getByRole("button", { name: "Remove" }).click();
+  await page.getByRole("button", { name: "Remove", exact: true }).click();
   await page.getByRole("cell", { name: "The default serves on" }).waitFor({ state: "detached" });
 });
 
@@ -373,7 +373,7 @@ test("permissions: a viewer sees disabled buttons with the required role", async
   await page.setViewportSize({ width: 375, height: 720 });
   assert.ok(await page.evaluate("document.documentElement.scrollWidth <= innerWidth"), "the names of the roles make the page wider than a phone");
   await page.setViewportSize({ width: 1440, height: 900 });
-  await page.getByRole("link", { name: "Settings" }).click();
+  await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Settings" }).click();
   await page.getByRole("button", { name: "New environment needs admin" }).waitFor();
   await page.getByRole("link", { name: "Members" }).click();
   await page.getByText("Listing members requires the admin role").waitFor();

@@ -23,9 +23,13 @@ function Owner({ flag: { owner = "" }, problems, change }: DetailProps) {
   return <TextField id="flag-owner" label="Owner" value={typed.trim() === owner ? typed : owner} change={type} error={messageAt(problems, "/owner")} />;
 }
 
+/** defaultExpiry returns the date in 90 days. */
+const defaultExpiry = (): string => new Date(Date.now() + 90 * 86_400_000).toISOString().slice(0, 10);
+
 /** DetailFields edits the description, owner, tags, client visibility and expiry. */
 export function DetailFields({ flag, problems, change, savedTags }: DetailProps & { savedTags?: string[] }) {
   const tags = flag.tags ?? [];
+  const [editingDate, setEditingDate] = useState(false); // the date is empty while a part of it is retyped
   const expiryError = messageAt(problems, "/expires");
   return (
     <>
@@ -59,10 +63,10 @@ export function DetailFields({ flag, problems, change, savedTags }: DetailProps 
           Temporary
         </label>
         <p class="small muted">The flag is listed as stale after its expiry date. It is still served.</p>
-        {(flag.temporary || flag.expires) && (
+        {(flag.temporary || flag.expires || editingDate) && (
           <div class="inline">
             <label for="flag-expires">Expiry date</label>
-            <input type="date" id="flag-expires" max="9999-12-31" aria-invalid={Boolean(expiryError)} value={flag.expires ?? ""} onInput={(e) => change({ expires: e.currentTarget.value || undefined })} />
+            <input type="date" id="flag-expires" max="9999-12-31" aria-invalid={Boolean(expiryError)} value={flag.expires ?? ""} onFocus={() => setEditingDate(true)} onInput={(e) => change({ expires: e.currentTarget.value || undefined })} />
           </div>
         )}
         <ErrorMessage text={expiryError} />
@@ -70,5 +74,3 @@ export function DetailFields({ flag, problems, change, savedTags }: DetailProps 
     </>
   );
 }
-
-const defaultExpiry = (): string => new Date(Date.now() + 90 * 86_400_000).toISOString().slice(0, 10);

@@ -8,6 +8,7 @@ import { writeOrPropose } from "../approval";
 import { validateFlag } from "../flag-editor";
 import { keyFromName, uniqueName } from "../flag-edits";
 import { Icon } from "../parts/basics";
+import { SelectField } from "../parts/choices";
 import { errorText, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { EnvironmentChoice, type Outcomes, succeeded, summarizeOutcomes, writeInEach } from "../parts/outcomes";
@@ -35,6 +36,7 @@ interface Form {
 
 type Change = (fields: Partial<Form>) => void;
 
+const kinds = { flag: "Flag: variants and targeting", config: "Config: one value for all users" };
 const types = { boolean: "boolean", string: "string", number: "number", object: "JSON" };
 
 const keyOf = (form: Form) => form.key?.trim() ?? keyFromName(form.details.name ?? "");
@@ -66,21 +68,6 @@ function parseForm(form: Form): { flag: FlagJson; problems: ProblemJson[] } {
     return { key: v.key.trim(), value: attempt(`/variants/${i}/value`, () => parseValue(form.type, v.text)) };
   });
   return { flag: { ...common, variants, off: variants[form.off]?.key, default: { variant: variants[form.on]?.key } }, problems };
-}
-
-function Select({ id, label, value, options, change }: { id: string; label: string; value: string | number; options: Record<string, string> | string[]; change: (value: string) => void }) {
-  return (
-    <div class="field">
-      <label for={id}>{label}</label>
-      <select id={id} value={String(value)} onChange={(e) => change(e.currentTarget.value)}>
-        {Object.entries(options).map(([option, words]) => (
-          <option key={option} value={option}>
-            {words}
-          </option>
-        ))}
-      </select>
-    </div>
-  );
 }
 
 function VariantRows({ form, change }: { form: Form; change: Change }) {
@@ -115,15 +102,15 @@ function VariantRows({ form, change }: { form: Form; change: Change }) {
 }
 
 function Definition({ form, change }: { form: Form; change: Change }) {
-  const keys = form.variants.map((v) => v.key);
+  const keys = Object.entries(form.variants.map((v) => v.key));
   const setType = (type: string) => change({ type, ...((type === "boolean") !== (form.type === "boolean") && initialVariants(type)) });
   return (
     <>
       <div class="field-pair">
         <TextField id="flag-name" label="Name" focus value={form.details.name ?? ""} change={(name) => change({ details: { ...form.details, name } })} error={messageAt(form.problems, "/name")} />
         <TextField id="flag-key" label="Key" spellcheck={false} value={form.key ?? keyOf(form)} change={(key) => change({ key })} error={messageAt(form.problems, "/key")} hint="Used in code. It cannot be changed later." />
-        <Select id="flag-kind" label="Kind" value={form.config ? "config" : "flag"} options={{ flag: "Flag: variants and targeting", config: "Config: one value for all users" }} change={(kind) => change({ config: kind === "config" })} />
-        <Select id="flag-type" label="Type" value={form.type} options={types} change={setType} />
+        <SelectField id="flag-kind" label="Kind" value={form.config ? "config" : "flag"} options={Object.entries(kinds)} change={(kind) => change({ config: kind === "config" })} />
+        <SelectField id="flag-type" label="Type" value={form.type} options={Object.entries(types)} change={setType} />
       </div>
       {form.config ? (
         <TextField id="flag-value" label="Value" rows={form.type === "object" ? 4 : undefined} value={form.value} change={(value) => change({ value })} error={messageAt(form.problems, "/value")} hint="A config is served as soon as it is created." />
@@ -131,8 +118,8 @@ function Definition({ form, change }: { form: Form; change: Change }) {
         <>
           {form.type !== "boolean" && <VariantRows form={form} change={change} />}
           <div class="field-pair">
-            <Select id="flag-off" label="Off variant, while targeting is off" value={form.off} options={keys} change={(i) => change({ off: Number(i) })} />
-            <Select id="flag-on" label="Default, while targeting is on" value={form.on} options={keys} change={(i) => change({ on: Number(i) })} />
+            <SelectField id="flag-off" label="Off variant, while targeting is off" value={String(form.off)} options={keys} change={(i) => change({ off: Number(i) })} />
+            <SelectField id="flag-on" label="Default, while targeting is on" value={String(form.on)} options={keys} change={(i) => change({ on: Number(i) })} />
           </div>
         </>
       )}

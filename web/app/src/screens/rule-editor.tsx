@@ -9,8 +9,6 @@ import { messageAt, problemsAt } from "../problems";
 import { ClauseEditor, FieldProblems } from "./clause-editor";
 import { Split } from "./split-editor";
 
-export { ClauseEditor };
-
 /** The option that selects a split. It cannot collide with a variant, because keys contain no spaces. */
 const split = "a percentage split";
 

@@ -3,7 +3,7 @@ import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentRuleJson } from "../api/hoist/v1/segment_pb";
 import { Icon } from "../parts/basics";
 import { problemsAt } from "../problems";
-import { ClauseEditor } from "./rule-editor";
+import { ClauseEditor } from "./clause-editor";
 
 interface Props {
   rules: SegmentRuleJson[];

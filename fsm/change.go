@@ -27,6 +27,8 @@ type Change struct {
 	Promotion *Promotion   `json:"promotion,omitzero"`
 	Files     bool         `json:"files,omitzero"` // the commands come from flag files; see files.go
 
+	Reviewers []string `json:"reviewers,omitempty"` // see RequestReview
+
 	Guard *model.GuardOptions `json:"guard,omitzero"` // for the entry that applies the request; nil selects the policy's default
 
 	Correlation string `json:"correlationId"` // set on all audit events of the change; defaults to its ID
@@ -124,6 +126,7 @@ type ChangeWas struct {
 	NotBefore  int64       `json:"notBefore,omitzero"`
 	Zone       string      `json:"zone,omitempty"`
 	Required   *int        `json:"required,omitzero"`
+	Reviewers  []string    `json:"reviewers,omitempty"`
 }
 
 // Promotion selects the source environment and the items to promote.
@@ -331,6 +334,8 @@ func (c *Change) revertEvent(e ChangeEvent) {
 		c.NotBefore, c.Zone = 0, ""
 	case ChangeMoveValidate:
 		c.setValidation(nil)
+	case ChangeMoveRequestReview:
+		c.Reviewers = nil
 	}
 	was := e.Was
 	if was == nil {
@@ -342,6 +347,9 @@ func (c *Change) revertEvent(e ChangeEvent) {
 	}
 	if was.Validation != nil {
 		c.setValidation(was.Validation)
+	}
+	if len(was.Reviewers) > 0 {
+		c.Reviewers = was.Reviewers
 	}
 	if was.Required != nil {
 		c.Required = *was.Required
@@ -385,7 +393,10 @@ func replacedValues(old, c *Change) *ChangeWas {
 		v.Findings = v.Findings[:min(maxPastFindings, len(v.Findings))]
 		was.Validation = &v
 	}
-	if len(was.Approvals) == 0 && was.NotBefore == 0 && was.Validation == nil && was.Required == nil {
+	if !slices.Equal(old.Reviewers, c.Reviewers) {
+		was.Reviewers = old.Reviewers
+	}
+	if len(was.Approvals) == 0 && was.NotBefore == 0 && was.Validation == nil && was.Required == nil && len(was.Reviewers) == 0 {
 		return nil
 	}
 	return &was

@@ -112,6 +112,9 @@ func beginChange(d *draft, cmd Command, id string, move ChangeMove, why string) 
 	}
 	c := *d.state.Asked(d.env, old)
 	m := &changeMove{d: d, cmd: cmd, old: old, c: &c, move: move, why: why}
+	if move == ChangeMoveRequestReview {
+		move = ChangeMoveApprove // a review can be requested whenever it can be given
+	}
 	if !slices.Contains(c.Allowed(), move) {
 		return nil, m.illegalActionError()
 	}

@@ -103,6 +103,7 @@ func commandDescriptors() []*descriptor {
 		&editChangeDescriptor,
 		&openPromotionDescriptor,
 		&moveChangeDescriptor,
+		&requestReviewDescriptor,
 		&putMetricDescriptor,
 		&deleteMetricDescriptor,
 		&putExperimentDescriptor,

@@ -34,6 +34,7 @@ func TestEncodeCommand_RoundTrip(t *testing.T) {
 		fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: ptr(2), AllowFrom: &[]string{"qa"}, Protected: ptr(true)}, Reset: true},
 		fsm.OrderEnvironments{Tenant: "t", Environments: []string{"b", "a"}},
 		fsm.OpenChange{Scope: dev, Title: "t", Since: 7, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}},
+		fsm.RequestReview{Scope: dev, ID: "c", Reviewers: []string{"bob"}, Comment: "please"},
 		fsm.EditChange{Scope: dev, ID: "c", Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}},
 		fsm.OpenPromotion{Scope: dev, Source: "qa", Type: fsm.PromotionPattern, KeyPatterns: []string{"a*"}, Notes: "n"},
 		fsm.MoveChange{Scope: dev, ID: "c", Move: fsm.ChangeMoveSchedule, Hash: "ab", At: 9, Zone: "UTC", Force: true},

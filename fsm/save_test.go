@@ -177,6 +177,7 @@ func sampleLog(t *testing.T) *node {
 	sampleScopes(n)
 	sampleValueSchemas(n)
 	sampleOffboarding(n)
+	sampleReviewers(n)
 	n.fillShop()
 	n.do(dropShop)
 	require.NoError(t, n.tell(fsm.TellNotices{Next: 7, Notices: []fsm.Telling{{To: []string{"releases"}, Notice: fsm.Notice{Kind: "flag.killed", At: 5, Revision: 6,

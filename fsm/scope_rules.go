@@ -50,7 +50,7 @@ var scopeRules = map[string]scopeRule{
 
 	changeVerb(ChangeMoveValidate): scopeItems, changeVerb(ChangeMoveApprove): scopeItems, changeVerb(ChangeMoveReturn): scopeItems,
 	changeVerb(ChangeMoveReject): scopeItems, changeVerb(ChangeMoveApply): scopeItems, changeVerb(ChangeMoveSchedule): scopeItems,
-	changeVerb(ChangeMoveCancel): scopeItems, changeVerb(ChangeMoveRollback): scopeItems,
+	changeVerb(ChangeMoveCancel): scopeItems, changeVerb(ChangeMoveRollback): scopeItems, verbRequestReview: scopeItems,
 
 	verbCreateToken: scopeTokens, verbRevokeToken: scopeTokens,
 

@@ -121,6 +121,9 @@ func TestScope_LimitsEveryWrite(t *testing.T) {
 		"approve": func(n *node) fsm.Command {
 			return moved(dev, n.opened("ann", dev, requestOf(disable)), fsm.ChangeMoveApprove)
 		},
+		"request review": func(n *node) fsm.Command {
+			return fsm.RequestReview{Scope: dev, ID: n.opened("ann", dev, requestOf(disable)), Reviewers: []string{"bob"}}
+		},
 		"replace request": func(n *node) fsm.Command {
 			return fsm.EditChange{Scope: dev, ID: n.opened("ann", dev, requestOf(disable)), Commands: []fsm.Command{put(t, dark("shared"))}}
 		},

@@ -320,6 +320,9 @@ func commandMatrix() map[string]commandRow {
 		"change.edit": {prepare: func(f *fixture) fsm.Command {
 			return fsm.EditChange{Scope: env, ID: f.open(openChange), Commands: []fsm.Command{disable}}
 		}, audit: "change.edit", webhook: "change.edited"},
+		"change.request-review": {prepare: func(f *fixture) fsm.Command {
+			return fsm.RequestReview{Scope: env, ID: f.open(openChange), Reviewers: []string{"bob"}}
+		}, audit: "change.request-review", webhook: "change.review_requested"},
 		"change.approve":         {prepare: change(openChange, approve), audit: "change.approve", webhook: "change.approved"},
 		"change.request-changes": {prepare: change(openChange, fsm.ChangeMoveReturn), audit: "change.request-changes", webhook: "change.sent_back"},
 		"change.reject":          {prepare: change(openChange, fsm.ChangeMoveReject), audit: "change.reject", webhook: "change.rejected"},

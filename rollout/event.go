@@ -59,7 +59,7 @@ var eventActions = map[string]string{
 	"commit": "changed", "execute": "executed", "fail": "failed", "rollback": "rolled_back", "rollback-requested": "rollback_requested",
 	"override": "overridden", "start": "started", "pause": "paused", "resume": "resumed", "ship": "shipped", "keep": "kept", "drop": "dropped",
 	"move": "moved", "revoke": "revoked", "bootstrap": "created", "members": "changed", "guardrail-failed": "guardrail_failed",
-	"revert": "reverted", "offboard": "offboarded", "update": "changed",
+	"revert": "reverted", "offboard": "offboarded", "update": "changed", "request-review": "review_requested",
 }
 
 // silentVerbs are audit verbs that cause no notification: sign-ins, periodic measurements, the firing of a trigger, whose effects

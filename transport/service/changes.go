@@ -13,6 +13,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/auth"
+	"github.com/hoistflags/hoist/transport/rest"
 )
 
 // changeService implements hoist.v1.ChangeService.
@@ -173,15 +174,33 @@ func (s changeService) Move(ctx context.Context, r *hoistv1.MoveChangeRequest) (
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := s.writeChangeAction(ctx, req, r.GetId(), findChange, func(*fsm.Change) fsm.MoveChange {
-		return fsm.MoveChange{Move: fsm.ChangeMove(r.GetMove()), Comment: r.GetComment(), Hash: r.GetDiffHash(),
-			At: unixMillis(r.GetScheduledAt()), Zone: r.GetTimezone()}
-	})
+	receipt, err := s.writeMove(ctx, req, r)
 	if err != nil {
 		return nil, err
 	}
 	m, err := s.message(req.who, r.GetId(), receipt)
 	return &hoistv1.MoveChangeResponse{Change: m, Receipt: receipt}, err
+}
+
+// writeMove proposes the command for the action of r.
+func (s changeService) writeMove(ctx context.Context, req request, r *hoistv1.MoveChangeRequest) (*hoistv1.Receipt, error) {
+	if fsm.ChangeMove(r.GetMove()) == fsm.ChangeMoveRequestReview {
+		return s.write(ctx, req, computed(func(state *fsm.State) (fsm.Command, error) {
+			env, _, err := findChange(state, req.who, r.GetId())
+			if err != nil {
+				return nil, err
+			}
+			scope := model.Scope{Tenant: req.who.Tenant, Environment: env.Key()}
+			return fsm.RequestReview{Scope: scope, ID: r.GetId(), Reviewers: r.GetReviewers(), Comment: r.GetComment()}, nil
+		}))
+	}
+	if len(r.GetReviewers()) > 0 {
+		return nil, rest.Malformed("reviewers", "only the action request-review takes reviewers")
+	}
+	return s.writeChangeAction(ctx, req, r.GetId(), findChange, func(*fsm.Change) fsm.MoveChange {
+		return fsm.MoveChange{Move: fsm.ChangeMove(r.GetMove()), Comment: r.GetComment(), Hash: r.GetDiffHash(),
+			At: unixMillis(r.GetScheduledAt()), Zone: r.GetTimezone()}
+	})
 }
 
 func unixMillis(t *timestamppb.Timestamp) int64 {

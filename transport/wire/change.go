@@ -14,7 +14,7 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		Author: EncodeActor(c.Author), Approvals: encodeConsents(c.Approvals), RequiredApprovals: int32(c.Required),
 		BaseRevision: c.Base, DiffHash: c.Hash, CreatedAt: millis(c.CreatedAt), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone,
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: fsm.Reword(c.Cause), CorrelationId: c.Correlation,
-		Revision: c.Revision, Allowed: c.Moves(), Guard: EncodeChangeGuard(env, c),
+		Revision: c.Revision, Allowed: c.Moves(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 	}
 	if detail {
 		m.Events = encodeChangeEvents(c)
@@ -31,7 +31,7 @@ func EncodePromotion(state *fsm.State, env *fsm.Environment, c *fsm.Change, deta
 		RequiredApprovals: int32(c.Required), ScheduledAt: optionalMillis(c.NotBefore), Timezone: c.Zone, CreatedBy: EncodeActor(c.Author),
 		CreatedAt: millis(c.CreatedAt), ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, CorrelationId: c.Correlation,
 		Revision: c.Revision, Stale: state.Stale(env, c), Cause: fsm.Reword(c.Cause), Allowed: c.Moves(), RollbackRequests: encodeConsents(c.Undo),
-		Guard: EncodeChangeGuard(env, c),
+		Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 	}
 	if v := p.Validation; v != nil {
 		m.Validation = &hoistv1.PromotionValidation{Valid: v.Valid, At: millis(v.At), SourceRevision: v.SourceRevision,

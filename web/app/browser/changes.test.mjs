@@ -32,6 +32,18 @@ const stored = async (environment, key) => (await hoist.call("FlagService/Get", 
 const setPolicy = (environment, policy) => hoist.call("EnvironmentService/SetPolicy", { environment, policy, fields: Object.keys(policy) });
 const lastEvent = async () => (await hoist.call("AuditService/List", { newest: true, limit: 1 })).rows[0];
 
+/** advanceClock writes tokens until the time of the audit log has advanced, and returns that time. */
+async function advanceClock() {
+  const { at } = await lastEvent();
+  for (;;) {
+    await tokenOf("vera", "viewer");
+    const event = await lastEvent();
+    if (event.at !== at) {
+      return event.at;
+    }
+  }
+}
+
 /** assertMarked checks which words of a diff are marked as removed and as added. */
 async function assertMarked(scope, removed, added) {
   await scope.locator("ins, del").first().waitFor();
@@ -42,7 +54,7 @@ test("review: an approver is notified, and approves and applies on a phone", asy
   const page = await open(t, "?env=dev&at=reviews&show=waiting", await tokenOf("bob", "approver"), phone);
   await page.getByText("No reviews are waiting for you").waitFor();
   const { changeId: id } = (await put("production", "gifts", forCountries("DE"), { changeTitle: "Gift cards" }, editor)).receipt;
-  await page.getByRole("status").getByText("ann requests your approval in production: Gift cards").waitFor();
+  await page.getByRole("status").getByText("ann requests approval in production: Gift cards").waitFor();
   await button(page, "Hide").tap();
   await page.getByRole("link", { name: "Gift cards" }).tap();
   await page.getByText("If country is DE").waitFor();
@@ -70,13 +82,21 @@ test("review: an approver is notified, and approves and applies on a phone", asy
   assert.deepEqual((await stored("production", "gifts")).flag.rules[0].if[0].values, ["FR"]);
 });
 
-test("review: the author cannot approve, and schedules the approved request", async (t) => {
+test("review: the author cannot approve, requests a reviewer, and schedules the approved request", async (t) => {
   const { changeId: id } = (await put("production", "later", {}, { changeTitle: "Later" })).receipt;
   const page = await open(t, `?env=dev&review=${id}`, hoist.admin, { timezoneId: "Asia/Tokyo" });
   await page.getByText("You cannot approve a request that you opened").waitFor();
   assert.equal(await page.getByRole("button", { name: /^(Approve|Reject)/ }).count(), 0);
   await page.waitForURL(/env=production/);
-  await hoist.call("ChangeService/Move", { id, move: "approve" }, await tokenOf("bob", "approver"));
+  const bob = await tokenOf("bob", "approver");
+  const inbox = await open(t, "?env=dev&at=reviews&show=waiting", bob);
+  await button(page, "Choose reviewers").click();
+  await typeInto(page.getByRole("textbox", { name: "Reviewers" }), "Bob\nqa");
+  await button(page, "Request review").click();
+  await inbox.getByRole("status").getByText("Your review is requested in production: Later").waitFor();
+  await inbox.getByRole("row", { name: /Later Requested from you/ }).waitFor();
+  assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.reviewers, ["Bob", "qa"]);
+  await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
   await button(page, "Schedule").click();
   await typeInto(page.getByLabel("Apply at (Asia/Tokyo)"), "2040-01-01T18:00");
   await button(page.getByRole("dialog"), "Schedule").click();
@@ -140,6 +160,20 @@ test("promotions: one source feeds two regions", async (t) => {
   });
 });
 
+test("history: shows the diff of a segment version, and restores it", async (t) => {
+  for (const include of [["ann"], ["bob"]]) {
+    await hoist.call("SegmentService/Put", { environment: "dev", segment: { key: "vip", include } });
+  }
+  const page = await open(t, "?env=dev&segment=vip");
+  await button(page, "bob added; ann removed").press("Enter");
+  await assertMarked(page, ["ann"], ["bob"]);
+  await button(page, "Restore").press("Enter");
+  await assertMarked(page.getByRole("dialog"), ["bob"], ["ann"]);
+  await page.keyboard.press("Enter");
+  await button(page, "ann added; bob removed").waitFor();
+  assert.deepEqual((await hoist.call("SegmentService/Get", { environment: "dev", key: "vip" })).state.segment.include, ["ann"]);
+});
+
 test("audit log: filters, shows a diff, and exports what matches", async (t) => {
   await put("dev", "audited", forCountries("DE"));
   await put("dev", "audited", forCountries("DE", "PL"), { comment: "=HYPERLINK(1)" });
@@ -162,15 +196,9 @@ test("audit log: filters, shows a diff, and exports what matches", async (t) => 
 });
 
 test("incident: finds the cause, kills and reverts on a phone", async (t) => {
-  // The range starts with the millisecond of the last write, so the later writes must have a later time.
-  const start = await lastEvent();
-  do {
-    await tokenOf("vera", "viewer");
-  } while ((await lastEvent()).at === start.at);
-  const since = (await lastEvent()).at;
-  while ((await lastEvent()).at === since) {
-    await tokenOf("vera", "viewer");
-  }
+  // The range starts at a millisecond in which no flag was written.
+  const since = await advanceClock();
+  await advanceClock();
   await put("dev", "delivery", forCountries("FR"), { comment: "typo" }, editor);
   await hoist.call("SegmentService/EditMembers", { environment: "dev", key: "testers", remove: ["ann"] });
   const page = await open(t, `?env=dev&at=incident&since=${since}`, hoist.admin, phone);

@@ -5,6 +5,8 @@ export interface Token {
   /** A value is shown as code, and a name in bold. */
   style?: "value" | "name";
   changed?: boolean;
+  /** The next token is another piece of the same value. */
+  continues?: boolean;
 }
 
 export interface Line {
@@ -76,6 +78,33 @@ export function findChanged(items: string[], others: string[]): boolean[] {
   return findMissing(items, others).map((missing, i) => missing || common[next++] !== items[i]);
 }
 
+/** The length of the pieces into which long strings are split, so that they can be folded. */
+const pieceLength = 60;
+
+/** splitLongValue splits a long string into pieces, and marks only those between the prefix and the suffix that it shares with other. */
+function splitLongValue(token: Token, other = ""): Token[] {
+  if (token.text.length <= 2 * pieceLength) {
+    return [token];
+  }
+  const [mine, theirs] = [[...token.text], [...other]];
+  const most = Math.min(mine.length, theirs.length);
+  let [prefix, suffix] = [0, 0];
+  while (prefix < most && mine[prefix] === theirs[prefix]) {
+    prefix++;
+  }
+  while (prefix + suffix < most && mine.at(-1 - suffix) === theirs.at(-1 - suffix)) {
+    suffix++;
+  }
+  // The changed range includes some context, which also marks the place of an insertion on the side that lacks it.
+  const [from, to] = [prefix - 10, mine.length - suffix + 10];
+  return Array.from({ length: Math.ceil(mine.length / pieceLength) }, (_, i) => i * pieceLength).map((start) => ({
+    ...token,
+    text: mine.slice(start, start + pieceLength).join(""),
+    changed: token.changed && start < to && start + pieceLength > from,
+    continues: start + pieceLength < mine.length,
+  }));
+}
+
 /** markSides marks the lines that differ between two sides, and the tokens that differ within them. */
 export function markSides(before: Line[], after: Line[]): [Line[], Line[]] {
   const markLines = (lines: Line[], others: Line[]) => {
@@ -89,7 +118,8 @@ export function markSides(before: Line[], after: Line[]): [Line[], Line[]] {
     return lines.map((line) => {
       const other = line.changed ? counterparts.get(line.key)?.shift() : undefined;
       const changed = other && findChanged(texts(line), texts(other));
-      return changed ? { ...line, tokens: line.tokens.map((token, i) => ({ ...token, changed: changed[i] })) } : line;
+      const tokens = changed ? line.tokens.map((token, i) => ({ ...token, changed: changed[i] })) : line.tokens;
+      return { ...line, tokens: tokens.flatMap((token, i) => splitLongValue(token, other?.tokens[i]?.text)) };
     });
   };
   const [left, right] = [markLines(before, after), markLines(after, before)];

@@ -81,7 +81,7 @@ function clauseLines({ attribute, operator, values, negate, clauses, ...options 
   if (clauses) {
     const subject: (string | Token)[] = operator === "some" ? [{ text: literal(attribute ?? ""), style: "name" }, negate ? "has no item where" : "has an item where"] : [`${negate ? "not " : ""}${operator} of`];
     const rest = { ...options, values, attribute: operator === "some" ? undefined : attribute };
-    return [line(key, depth, prefix, ...subject), ...optionLines(rest, depth + 1), ...conditionLines(clauses, depth + 1, "–", "–")];
+    return [line(key, depth, prefix, ...subject), ...optionLines(rest, depth + 1), ...conditionLines(clauses, depth + 1, "•", "•")];
   }
   const pieces = describeClause({ attribute: attribute && literal(attribute), operator, negate, values: operator === "exists" ? values : values?.map(literal) }, Infinity);
   const tokens = pieces.map((p): Token => (typeof p === "string" ? { text: p.trim() } : "attribute" in p ? { text: p.attribute, style: "name" } : { text: Object.values(p).join(), style: "value" }));
@@ -98,7 +98,7 @@ function serveLines({ variant, split, ...rest }: ServeJson = {}): Line[] {
     ...(variant || !split ? [line("serve", 0, "Serve", variant ? valueToken(variant) : "the default in your code")] : []),
     ...(weights ?? []).map((w) => line(`weight ${w.variant}`, 0, "Serve", w.variant ? valueToken(w.variant) : shareName(""), "to", percent((w.weight ?? 0) / 1000))),
     ...(by ? [line("by", 1, "Split by", { text: literal(by), style: "name" })] : []),
-    ...(ranges ? [line("ranges", 1, "Buckets:", ...ranges.map((r) => valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)}–${bucket(r.to)}${r.down ? " ↓" : ""}`)))] : []),
+    ...(ranges ? [line("ranges", 1, "Buckets:", ...ranges.map((r) => valueToken(`${r.variant ?? "next rule"} ${bucket(r.from)} to ${bucket(r.to)} %${r.down ? " from the top" : ""}`)))] : []),
     ...optionLines({ ...bucketing, ...rest }, 1),
   ];
 }
@@ -230,11 +230,17 @@ function compareSegments(before: SegmentJson, after: SegmentJson): Difference[] 
 
 const omit = (fields: object, names: string[]) => Object.fromEntries(Object.entries(fields).filter(([name]) => !names.includes(name)));
 
+/** withoutRanges removes the bucket ranges of a flag's splits. They belong to one environment, and a promotion does not copy them. */
+export function withoutRanges(flag: FlagJson | undefined): FlagJson | undefined {
+  const strip = (serve: ServeJson | undefined) => (serve?.split ? { ...serve, split: { ...serve.split, ranges: undefined } } : serve);
+  return flag && { ...flag, default: strip(flag.default), rules: flag.rules?.map((rule) => ({ ...rule, then: strip(rule.then) })) };
+}
+
 /** diffDefinitions returns the parts that differ. A missing version is compared as an empty definition with the same key. */
 export function diffDefinitions(kind: DefinitionKind, before: Definition | undefined, after: Definition | undefined): Difference[] {
   const empty = { key: (before ?? after)?.key };
   const [was, is] = [normalize(before ?? empty) as Definition, normalize(after ?? empty) as Definition];
-  return kind === "segment" ? compareSegments(was as SegmentJson, is as SegmentJson) : compareFlags(was as FlagJson, is as FlagJson);
+  return kind === "segment" ? compareSegments(was, is) : compareFlags(was, is);
 }
 
 /** summarizeDiff describes each change in a few words. A missing version means that the object was created or deleted. */

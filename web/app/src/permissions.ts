@@ -28,6 +28,7 @@ export const roles = {
   "change.request-changes": "approver",
   "change.reject": "approver",
   "change.apply": "editor",
+  "change.request-review": "editor",
   "change.schedule": "editor",
   "change.cancel": "editor",
   "change.rollback": "editor",

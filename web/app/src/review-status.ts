@@ -76,11 +76,17 @@ export function awaitsApprovalBy(c: ChangeJson, me: SelfResponseJson | undefined
   return Boolean(mayApprove) && needsApproval(c) && !hasApproved(c, me) && !approvalObstacle(c, me, policy);
 }
 
+/** isRequestedReviewer reports whether a request names the caller, by user name, email address or group. */
+export function isRequestedReviewer(c: ChangeJson, me: SelfResponseJson | undefined): boolean {
+  const names = [me?.actor?.id, me?.actor?.email, ...(me?.token?.groups ?? [])].filter(Boolean).map(normalizeName);
+  return Boolean(c.reviewers?.some((name) => names.includes(normalizeName(name))));
+}
+
 /** promotionAsChange returns a promotion in the form in which ChangeService returns it. */
 export function promotionAsChange(p: PromotionJson): ChangeJson {
-  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals } = p;
+  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers } = p;
   const keys = [...(p.flagIds ?? []), ...(p.configIds ?? []), ...(p.keyPatterns ?? [])];
   const what = keys.length === 0 ? "everything" : keys.length > 2 ? `${keys[0]} and ${keys.length - 1} more` : keys.join(" and ");
   const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
-  return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
+  return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
 }

@@ -80,6 +80,7 @@ test("diffDefinitions: sides never read the same", () => {
     [withValues(many), withValues([...many.slice(0, 498), "user-499", "user-498"])],
     [withValues([5]), withValues(["5"])],
     [withValues([5], "gt"), withValues([5], "lte", true)],
+    [{ value: `${"x".repeat(20_000)}a${"x".repeat(20_000)}` }, { value: "x".repeat(40_000) }],
     [{ value: false }, { value: 0 }],
     [{ value: { a: { b: 1 } } }, { value: { "a.b": 1 } }],
     [{ value: [] }, { value: {} }],
@@ -91,6 +92,7 @@ test("diffDefinitions: sides never read the same", () => {
     const [part, ...others] = render("flag", before, after);
     assert.ok(part && others.length === 0, JSON.stringify(after));
     assert.notEqual(part[1], part[2]);
+    assert.ok(part.join().length < 1000, "long values are folded");
   }
   assert.match(render("flag", ...(pairs[0] ?? []))[0]?.[2] ?? "", /… other …/);
 });

@@ -20,7 +20,7 @@ import (
 // Change returns the "hoist change" command.
 func Change(a *command.App) *cobra.Command {
 	c := command.Noun("change", "Manage change requests: writes that require approval", "  hoist change list --open\n  hoist change approve ID", []string{"changes"},
-		changeOpenCommand(a), changeEditCommand(a), changeListCommand(a), changeGetCommand(a),
+		changeOpenCommand(a), changeEditCommand(a), changeListCommand(a), changeGetCommand(a), requestReviewCommand(a),
 		transitionCommand(a, changeRequests, "approve", "Approve the diff of a change request; its author cannot approve it", "approved"),
 		transitionCommand(a, changeRequests, "request-changes", "Return a change request to its author; requires --comment", "sent back"),
 		transitionCommand(a, changeRequests, "reject", "Reject a change request; requires --comment", "rejected"),
@@ -131,6 +131,32 @@ func changeListCommand(a *command.App) *cobra.Command {
 	return a.Printing(a.Scoped(c), output.ListFormats...)
 }
 
+func requestReviewCommand(a *command.App) *cobra.Command {
+	var w *command.Writing
+	var reviewers []string
+	c := &cobra.Command{
+		Use: "request-review ID --reviewer NAME", Short: "Request the review of a change request or promotion from users or approver groups",
+		Long: `Request a review. The reviewers replace those requested earlier, and are notified in the web UI and by the event change.review_requested.
+The policy alone decides whose approval counts.`,
+		Example: "  hoist change request-review 0192f000-0000-7000-8000-000000000001 --reviewer bob --reviewer release-managers",
+		Args:    command.Takes("ID"),
+	}
+	c.RunE = a.Connected(func(ctx context.Context, n *remote.Node, args []string) error {
+		r := &hoistv1.MoveChangeRequest{Id: args[0], Move: string(fsm.ChangeMoveRequestReview), Reviewers: reviewers, Comment: w.Comment}
+		return transitionChange(ctx, a, n, w, r, "sent to its reviewers")
+	})
+	c.Flags().StringArrayVar(&reviewers, "reviewer", nil, "user name, email address or approver group; repeatable")
+	c, w = a.ChangingAnywhere(c, fsm.RequestReview{})
+	return command.Required(c, "reviewer")
+}
+
+// showReviewers prints the requested reviewers of a change request or promotion, if there are any.
+func showReviewers(a *command.App, reviewers []string) {
+	if len(reviewers) > 0 {
+		a.Print("review requested from %s\n", strings.Join(reviewers, ", "))
+	}
+}
+
 // actorLabel returns an actor's ID for a list, falling back to the email and then the kind.
 func actorLabel(by *hoistv1.Actor) string { return cmp.Or(by.GetId(), by.GetEmail(), by.GetKind()) }
 
@@ -155,6 +181,7 @@ func showChangeRequest(a *command.App, c *hoistv1.Change) {
 	if c.GetNotes() != "" {
 		fmt.Fprintln(a.Stdout, output.Paragraph(c.GetNotes()))
 	}
+	showReviewers(a, c.GetReviewers())
 	showApprovals(a, c.GetApprovals(), c.GetRequiredApprovals())
 	if c.GetScheduledAt() != nil {
 		a.Print("scheduled for %s\n", output.TimeIn(c.GetScheduledAt(), c.GetTimezone()))

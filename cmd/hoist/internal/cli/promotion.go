@@ -261,6 +261,7 @@ func showPromotion(a *command.App, p *hoistv1.Promotion) {
 	if p.GetNotes() != "" {
 		fmt.Fprintln(a.Stdout, output.Paragraph(p.GetNotes()))
 	}
+	showReviewers(a, p.GetReviewers())
 	showApprovals(a, p.GetApprovals(), p.GetRequiredApprovals())
 	if p.GetScheduledAt() != nil {
 		a.Print("scheduled for %s\n", output.TimeIn(p.GetScheduledAt(), p.GetTimezone()))

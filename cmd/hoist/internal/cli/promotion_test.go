@@ -155,3 +155,13 @@ func TestPromotionCreate_ExecuteWarnsFirst(t *testing.T) {
 		})
 	}
 }
+
+func TestChangeRequestReview_ShowsReviewers(t *testing.T) {
+	dev(t)
+	mustRun(t, "flag", "create", "checkout")
+	id := memberText(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
+	mustRun(t, "change", "request-review", id, "--reviewer", "bob", "--reviewer", "release, EU")
+	for _, noun := range []string{"change", "promotion"} {
+		require.Contains(t, mustRun(t, noun, "get", id), "review requested from bob, release, EU")
+	}
+}

@@ -27,7 +27,8 @@ var listableArgument = regexp.MustCompile(` \[?(KEY|ID|NAME|FLAG|ENV)\b`)
 var listFilters = map[string][]string{
 	"hoist rollout pause": {"--live"}, "hoist rollout resume": {"--live"}, "hoist rollout promote": {"--live"}, "hoist rollout skip": {"--live"},
 	"hoist rollout approve": {"--live"}, "hoist rollout abort": {"--live"},
-	"hoist change approve": {"--open"}, "hoist change apply": {"--open"}, "hoist change edit": {"--open"}, "hoist change reject": {"--open"},
+	"hoist change request-review": {"--open"},
+	"hoist change approve":        {"--open"}, "hoist change apply": {"--open"}, "hoist change edit": {"--open"}, "hoist change reject": {"--open"},
 	"hoist change schedule": {"--open"}, "hoist change cancel": {"--open"}, "hoist change request-changes": {"--open"},
 }
 

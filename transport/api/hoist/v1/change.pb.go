@@ -58,6 +58,8 @@ type Change struct {
 	Blockers []*ChangeBlocker `protobuf:"bytes,23,rep,name=blockers,proto3" json:"blockers,omitempty"`
 	// How applying it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,24,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The users and approver groups whose review was requested. The policy alone decides whose approval counts.
+	Reviewers []string `protobuf:"bytes,25,rep,name=reviewers,proto3" json:"reviewers,omitempty"`
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard         *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -258,6 +260,13 @@ func (x *Change) GetBlockers() []*ChangeBlocker {
 func (x *Change) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *Change) GetReviewers() []string {
+	if x != nil {
+		return x.Reviewers
 	}
 	return nil
 }
@@ -562,7 +571,7 @@ type ChangeEvent struct {
 	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	At       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=at,proto3" json:"at,omitempty"`
 	Actor    *Actor                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
-	// open, edit, validate, approve, request-changes, reject, apply, schedule, cancel, rollback, due.
+	// open, edit, validate, request-review, approve, request-changes, reject, apply, schedule, cancel, rollback, due.
 	Move          string `protobuf:"bytes,4,opt,name=move,proto3" json:"move,omitempty"`
 	From          string `protobuf:"bytes,5,opt,name=from,proto3" json:"from,omitempty"`
 	To            string `protobuf:"bytes,6,opt,name=to,proto3" json:"to,omitempty"`
@@ -880,7 +889,7 @@ func (x *ListChangesResponse) GetPosition() *Position {
 type MoveChangeRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// approve, request-changes, reject, apply, schedule or cancel.
+	// approve, request-changes, reject, apply, schedule, cancel or request-review. request-review is possible whenever approve is.
 	Move string `protobuf:"bytes,2,opt,name=move,proto3" json:"move,omitempty"`
 	// Required by reject and request-changes.
 	Comment string `protobuf:"bytes,3,opt,name=comment,proto3" json:"comment,omitempty"`
@@ -889,7 +898,9 @@ type MoveChangeRequest struct {
 	// For schedule: when to apply the request.
 	ScheduledAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=scheduled_at,json=scheduledAt,proto3" json:"scheduled_at,omitempty"`
 	// IANA time zone of scheduled_at, for display only.
-	Timezone      string        `protobuf:"bytes,6,opt,name=timezone,proto3" json:"timezone,omitempty"`
+	Timezone string `protobuf:"bytes,6,opt,name=timezone,proto3" json:"timezone,omitempty"`
+	// For request-review: at most 20 user names, email addresses or approver groups. They replace the earlier ones.
+	Reviewers     []string      `protobuf:"bytes,7,rep,name=reviewers,proto3" json:"reviewers,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -967,6 +978,13 @@ func (x *MoveChangeRequest) GetTimezone() string {
 	return ""
 }
 
+func (x *MoveChangeRequest) GetReviewers() []string {
+	if x != nil {
+		return x.Reviewers
+	}
+	return nil
+}
+
 func (x *MoveChangeRequest) GetWrite() *WriteOptions {
 	if x != nil {
 		return x.Write
@@ -1030,7 +1048,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xb1\a\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xcf\a\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1058,7 +1076,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\aallowed\x18\x15 \x03(\tR\aallowed\x12-\n" +
 	"\x06events\x18\x16 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x123\n" +
 	"\bblockers\x18\x17 \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
-	"\bwarnings\x18\x18 \x03(\tR\bwarnings\x12+\n" +
+	"\bwarnings\x18\x18 \x03(\tR\bwarnings\x12\x1c\n" +
+	"\treviewers\x18\x19 \x03(\tR\treviewers\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\"m\n" +
 	"\vChangeGuard\x12\x1a\n" +
 	"\bduration\x18\x01 \x01(\tR\bduration\x12\x1a\n" +
@@ -1101,14 +1120,15 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x04read\x18\x0f \x01(\v2\x15.hoist.v1.ReadOptionsR\x04read\"q\n" +
 	"\x13ListChangesResponse\x12*\n" +
 	"\achanges\x18\x01 \x03(\v2\x10.hoist.v1.ChangeR\achanges\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xf7\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\x95\x02\n" +
 	"\x11MoveChangeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04move\x18\x02 \x01(\tR\x04move\x12\x18\n" +
 	"\acomment\x18\x03 \x01(\tR\acomment\x12\x1b\n" +
 	"\tdiff_hash\x18\x04 \x01(\tR\bdiffHash\x12=\n" +
 	"\fscheduled_at\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\vscheduledAt\x12\x1a\n" +
-	"\btimezone\x18\x06 \x01(\tR\btimezone\x12,\n" +
+	"\btimezone\x18\x06 \x01(\tR\btimezone\x12\x1c\n" +
+	"\treviewers\x18\a \x03(\tR\treviewers\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"k\n" +
 	"\x12MoveChangeResponse\x12(\n" +
 	"\x06change\x18\x01 \x01(\v2\x10.hoist.v1.ChangeR\x06change\x12+\n" +

@@ -63,6 +63,8 @@ type Promotion struct {
 	Blockers []*ChangeBlocker `protobuf:"bytes,27,rep,name=blockers,proto3" json:"blockers,omitempty"`
 	// How executing it now would harm clients, as in Receipt.warnings. Only Get sets it.
 	Warnings []string `protobuf:"bytes,28,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// As in Change.reviewers. ChangeService.Move sets them for promotions too.
+	Reviewers []string `protobuf:"bytes,29,rep,name=reviewers,proto3" json:"reviewers,omitempty"`
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard         *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -291,6 +293,13 @@ func (x *Promotion) GetBlockers() []*ChangeBlocker {
 func (x *Promotion) GetWarnings() []string {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *Promotion) GetReviewers() []string {
+	if x != nil {
+		return x.Reviewers
 	}
 	return nil
 }
@@ -1340,7 +1349,7 @@ var File_hoist_v1_promotion_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\n" +
-	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xab\t\n" +
+	"\x18hoist/v1/promotion.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/change.proto\x1a\x15hoist/v1/common.proto\"\xc9\t\n" +
 	"\tPromotion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12-\n" +
@@ -1376,7 +1385,8 @@ const file_hoist_v1_promotion_proto_rawDesc = "" +
 	"\x06events\x18\x19 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x12E\n" +
 	"\x11rollback_requests\x18\x1a \x03(\v2\x18.hoist.v1.ChangeApprovalR\x10rollbackRequests\x123\n" +
 	"\bblockers\x18\x1b \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
-	"\bwarnings\x18\x1c \x03(\tR\bwarnings\x12+\n" +
+	"\bwarnings\x18\x1c \x03(\tR\bwarnings\x12\x1c\n" +
+	"\treviewers\x18\x1d \x03(\tR\treviewers\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\"\xfe\x01\n" +
 	"\x13PromotionValidation\x12\x14\n" +
 	"\x05valid\x18\x01 \x01(\bR\x05valid\x12*\n" +

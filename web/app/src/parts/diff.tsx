@@ -11,7 +11,7 @@ const initialLimit = 30;
 
 const isGap = (item: object): item is Gap => "omitted" in item;
 
-const gapText = ({ omitted, differing }: Gap) => `… ${omitted.toLocaleString("en")} ${differing > 0 ? `more, ${differing.toLocaleString("en")} of them changed` : "unchanged"}`;
+const gapText = ({ omitted, differing }: Gap) => `… ${omitted.toLocaleString("en")} ${differing === 0 ? "unchanged" : differing === omitted ? "more changes" : `more, ${differing.toLocaleString("en")} of them changed`}`;
 
 interface SideProps {
   side: "before" | "after";
@@ -43,7 +43,7 @@ function Side({ side, lines, limit, serve, off, alone }: SideProps) {
           <p class="diff-line muted">{gapText(line)}</p>
         ) : (
           <p class={`diff-line depth-${Math.min(line.depth ?? 0, 4)}${line.changed && !alone ? " changed" : ""}`}>
-            {visible(line.tokens, limit).map((t) => [isGap(t) ? <span class="muted">{gapText(t)}</span> : token(t), " "])}
+            {visible(line.tokens, limit).map((t) => [isGap(t) ? <span class="muted">{gapText(t)}</span> : token(t), !isGap(t) && t.continues ? "" : " "])}
           </p>
         ),
       )}

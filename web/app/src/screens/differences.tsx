@@ -2,9 +2,9 @@
 import { useMemo, useState } from "preact/hooks";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
-import { type DefinitionKind, decodeRecord, summarizeDiff } from "../diff";
+import { type DefinitionKind, decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { Diff } from "../parts/diff";
-import { describeStoredSchedule, type StoredSchedule } from "../schedule-text";
+import { describeStoredSchedule } from "../schedule-text";
 
 /** definitionKind returns how an item is compared, or undefined if it is not a definition. */
 export const definitionKind = (kind: string | undefined): DefinitionKind | undefined => (kind === "segment" ? kind : kind === "flag" || kind === "config" ? "flag" : undefined);
@@ -14,7 +14,7 @@ const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1
 /** Description shows an item that has no two versions to compare, such as a kill, a schedule or the plan of a rollout. */
 function Description({ item }: { item: ChangedItemJson }) {
   const record = definitionKind(item.kind) ? undefined : decodeRecord<unknown>(item.after);
-  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record as StoredSchedule) : (item.lines ?? []);
+  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record) : (item.lines ?? []);
   return (
     <>
       <ul>
@@ -35,11 +35,19 @@ function Description({ item }: { item: ChangedItemJson }) {
   );
 }
 
-function Differences({ item, env, linked }: { item: ChangedItemJson; env: string | undefined; linked: boolean }) {
+interface Options {
+  env: string | undefined;
+  /** Links each key to its screen. Turn it off in a dialog. */
+  linked?: boolean;
+  /** The two sides are from different environments. */
+  compared?: boolean;
+}
+
+function Differences({ item, env, linked = true, compared }: Options & { item: ChangedItemJson }) {
   // Kill and unkill do not change the definition, so their items have none. Do not show them as deletions.
   const kind = item.after || (item.change === "removed" && item.before) ? definitionKind(item.kind) : undefined;
   const { before, after, summary } = useMemo(() => {
-    const [before, after] = kind ? [decodeRecord(item.before), decodeRecord(item.after)] : [];
+    const [before, after] = kind ? [decodeRecord(item.before), compared && kind === "flag" ? withoutRanges(decodeRecord(item.after)) : decodeRecord(item.after)] : [];
     return { before, after, summary: kind ? summarizeDiff(kind, before, after) : [] };
   }, [kind, item.before, item.after]);
   const link = item.kind === "segment" ? { at: "segments", segment: item.key } : definitionKind(item.kind) && { flag: item.key };
@@ -57,13 +65,13 @@ function Differences({ item, env, linked }: { item: ChangedItemJson; env: string
 
 const pageSize = 50;
 
-/** ItemList shows the items in pages, because a promotion can have thousands. In a dialog, the keys must not be linked. */
-export function ItemList({ items, env, linked = true }: { items: ChangedItemJson[]; env: string | undefined; linked?: boolean }) {
+/** ItemList shows the items in pages, because a promotion can have thousands. */
+export function ItemList({ items, ...options }: Options & { items: ChangedItemJson[] }) {
   const [limit, setLimit] = useState(pageSize);
   return (
     <>
       {items.slice(0, limit).map((item, i) => (
-        <Differences key={`${i} ${item.kind} ${item.key}`} item={item} env={env} linked={linked} />
+        <Differences key={`${i} ${item.kind} ${item.key}`} item={item} {...options} />
       ))}
       {items.length > limit && (
         <button class="btn" type="button" onClick={() => setLimit(limit * 4)}>

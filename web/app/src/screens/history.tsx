@@ -84,7 +84,7 @@ function HistoryPage({ object, revision, upTo, current }: PageProps) {
               version?.record &&
               newest &&
               version.record !== newest.record && (
-                <ActionButton verb={`${object.kind}.restore`} env={object.env} class="btn quiet" onClick={() => confirmRestore(object, newest, version)}>
+                <ActionButton verb={`${object.kind}.restore`} env={object.env} of={object.kind === "flag" ? flags.value.get(object.env)?.get(object.key)?.flag : undefined} class="btn quiet" onClick={() => confirmRestore(object, newest, version)}>
                   Restore
                 </ActionButton>
               )

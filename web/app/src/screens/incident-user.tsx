@@ -1,5 +1,5 @@
 // The incident view for one user: the flags whose result changed for a context, and the writes that caused it.
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import type { EvaluationJson } from "../api/hoist/v1/evaluation_pb";
 import type { DiffRevertResponseJson, ResultChangeJson } from "../api/hoist/v1/history_pb";
@@ -11,6 +11,7 @@ import { counted, reasonOf } from "../format";
 import { useLoaded } from "../loaded";
 import { actorName, When } from "../parts/basics";
 import { errorText } from "../parts/dialog";
+import { Diff } from "../parts/diff";
 import { TextField } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { missingRole } from "../permissions";
@@ -36,23 +37,32 @@ function readContext(key: string, attributes: string): { context?: Context; erro
     if (key && "targetingKey" in parsed && parsed.targetingKey !== key) {
       return { error: "The attributes contain another targetingKey. Remove one of the two." };
     }
-    return key || attributes.trim() ? { context: { ...(parsed as Context), ...(key ? { targetingKey: key } : {}) } } : {};
+    return key || attributes.trim() ? { context: { ...parsed, ...(key ? { targetingKey: key } : {}) } } : {};
   } catch (e) {
     return { error: errorText(e) };
   }
 }
 
-/** Result shows the variant. It adds the value if the variant alone would read the same as on the other side. */
-function Result({ result, other }: { result?: EvaluationJson; other?: EvaluationJson }) {
+/** resultName names a result by its variant, or else by its value. */
+function resultName(result: EvaluationJson | undefined): string {
   if (!result || result.errorCode) {
-    return <b>{result ? `error ${result.errorCode}` : "not defined"}</b>;
+    return result ? `error ${result.errorCode}` : "not defined";
   }
   const value = result.value === undefined ? "the default in your code" : literal(result.value);
-  const showValue = !result.variant || result.variant === other?.variant;
-  return (
-    <>
-      <b>{result.variant}</b> {showValue && <code>{value.length > 200 ? `${value.slice(0, 200)}… (see the diff)` : value}</code>}
-    </>
+  return result.variant || (value.length > 40 ? "a value" : value);
+}
+
+/** ResultSides shows the diff of the two values if the names of the results are the same. */
+function ResultSides({ before, after }: ResultChangeJson) {
+  const [was, is] = [resultName(before), resultName(after)];
+  const sides = useMemo(() => ({ before: { value: before?.value }, after: { value: after?.value } }), [before, after]);
+  return was === is ? (
+    <Diff kind="flag" {...sides} />
+  ) : (
+    <div>
+      <b>{was}</b> → <b>{is}</b>
+      {after?.ruleId && <span class="muted"> by the rule {after.ruleId}</span>}
+    </div>
   );
 }
 
@@ -61,10 +71,7 @@ function ResultChange({ change, flag, env, plan }: { change: ResultChangeJson; f
     <li>
       <When at={change.at} />
       <div class="disclosure stack">
-        <div>
-          <Result result={change.before} other={change.after} /> → <Result result={change.after} other={change.before} />
-          {change.after?.ruleId && <span class="muted"> by the rule {change.after.ruleId}</span>}
-        </div>
+        <ResultSides {...change} />
         {change.causes?.map((cause) => {
           const { kind, key } = parseTarget(cause.target);
           const dependency = cause.target === `flag/${flag}` ? undefined : definitionKind(kind);

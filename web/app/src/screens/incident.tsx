@@ -61,7 +61,7 @@ function Changes({ env, since }: { env: string; since: string }) {
           </span>
         </p>
       )}
-      <div class="head">
+      <div class="head incident-views">
         <nav class="seg" aria-label="Users">
           <a href={href({ user: undefined, attributes: undefined })} aria-current={query.value.has("user") ? undefined : "true"}>
             All users

@@ -74,7 +74,7 @@ function confirmTargets(comparisons: Comparison[], keys: Set<string>, notes: str
             {target} {needsApproval(target) && <span class="badge">Needs approval</span>}
           </h3>
           {picked.length === 0 && <p class="muted">Already up to date.</p>}
-          <ItemList items={[...new Set(picked.flatMap((c) => c.items))]} env={target} linked={false} />
+          <ItemList items={[...new Set(picked.flatMap((c) => c.items))]} env={target} linked={false} compared />
         </section>
       )),
     action: plans.every((p) => needsApproval(p.comparison.target)) ? "Propose" : "Promote",

@@ -3,7 +3,7 @@ import { useMemo, useState } from "preact/hooks";
 import { api } from "../api";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { href, navigate, query, screen } from "../address";
-import { decodeRecord, summarizeDiff } from "../diff";
+import { decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { counted } from "../format";
 import { policyOf } from "../inbox";
 import { useLoaded } from "../loaded";
@@ -66,18 +66,21 @@ function EnvironmentSelect({ label, value, change }: { label: string; value: str
   );
 }
 
+/** Longer summaries would be cut off, and could then read the same. */
+const maxServedLength = 16;
+
 /** Summary names the changes of a row. It adds what the flag serves before and after only if that reads differently. */
 function Summary({ candidate }: { candidate: Candidate }) {
   const { changes, before, after } = useMemo(() => {
     const own = candidate.items.find((i) => i.kind !== "segment");
-    const [was, is] = [decodeRecord<FlagJson>(own?.before), decodeRecord<FlagJson>(own?.after)];
+    const [was, is] = [decodeRecord<FlagJson>(own?.before), withoutRanges(decodeRecord(own?.after))];
     const segments = candidate.items.filter((i) => i !== own).map((i) => `Segment ${i.key} ${i.change === "added" ? "created" : "changed"}`);
     return { changes: [...(own ? summarizeDiff("flag", was, is) : []), ...segments], before: was && summarizeServed({ flag: was }), after: is && summarizeServed({ flag: is }) };
   }, [candidate]);
   return (
     <span class="promotion-summary">
       <span>{changes.slice(0, 3).join("; ") + (changes.length > 3 ? `; ${changes.length - 3} more` : "")}</span>
-      {after && before?.text !== after.text && (
+      {after && before?.text !== after.text && Math.max(before?.text.length ?? 0, after.text.length) <= maxServedLength && (
         <span class="gets">
           {before && <ServedLabel gets={before} />}
           {before && "→"}
@@ -145,7 +148,7 @@ function Comparison({ source, target }: { source: string; target: string }) {
                 return (
                   <li key={c.key}>
                     <input type="checkbox" aria-label={`Promote ${c.key}`} disabled={!allowed || Boolean(blocked)} checked={selected.has(c.key) && !blocked} onChange={(e) => select([c.key], e.currentTarget.checked)} />
-                    <Disclosure summary={<b>{c.key}</b>} note={<Summary candidate={c} />} actions={blocked && <span class="muted">{blocked}</span>} details={() => <ItemList items={c.items} env={source} />} />
+                    <Disclosure summary={<b>{c.key}</b>} note={<Summary candidate={c} />} actions={blocked && <span class="muted">{blocked}</span>} details={() => <ItemList items={c.items} env={source} compared />} />
                   </li>
                 );
               })}

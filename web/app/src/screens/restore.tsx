@@ -1,18 +1,20 @@
 // The dialog that restores an earlier version of a flag or segment, after showing the diff.
 import { api } from "../api";
-import type { VersionJson } from "../api/hoist/v1/flag_pb";
+import type { FlagReceiptJson, VersionJson } from "../api/hoist/v1/flag_pb";
+import { isProtected, writeOrPropose } from "../approval";
 import { decodeRecord } from "../diff";
+import { formatInstant } from "../local-time";
 import { openDialog, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { cacheFlag, flags, rolloutsOf } from "../store";
 import type { ObjectRef } from "../versions";
-import { changeRequestOptions, receiptToast } from "./schedules";
+import { receiptToast } from "./schedules";
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
 export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJson, earlier: VersionJson): void {
   const [before, after] = [decodeRecord(current.record), decodeRecord(earlier.record)];
-  const proposal = changeRequestOptions(env, `${key.slice(0, 80)}: restore an earlier version`).write;
-  const saved = new Date(earlier.at ?? "").toLocaleString([], { dateStyle: "medium", timeStyle: "long", hourCycle: "h23" });
+  const proposal = isProtected(env);
+  const saved = formatInstant(earlier.at ?? "");
   const override = kind === "segment" ? "" : flags.value.get(env)?.get(key)?.killed ? " The flag stays killed." : rolloutsOf(env, key).length > 0 ? " Its rollout continues." : "";
   openDialog({
     title: `Restore this version of ${key}?`,
@@ -22,8 +24,10 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
     more: () => <Diff kind={kind} before={before} after={after} />,
     action: proposal ? "Propose" : "Restore",
     act: async (comment) => {
-      const request = { environment: env, key, revision: earlier.revision, write: { expectedRevision: before ? current.revision : "0", comment, ...proposal } };
-      const response = kind === "segment" ? { state: undefined, ...(await api.write("SegmentService/Restore", request)) } : await api.write("FlagService/Restore", request);
+      const response = await writeOrPropose<FlagReceiptJson>(env, `${key}: restore an earlier version`, (options) => {
+        const request = { environment: env, key, revision: earlier.revision, write: { expectedRevision: before ? current.revision : "0", comment, ...options } };
+        return kind === "segment" ? api.write("SegmentService/Restore", request) : api.write("FlagService/Restore", request);
+      });
       cacheFlag(env, response.state);
       toast.value = receiptToast(response.receipt, `${key} is restored.`);
     },

@@ -1,12 +1,13 @@
 // The dialogs that revert an environment to an earlier time, or a promotion. Both show the diff first.
 import { api, ApiError } from "../api";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
+import type { WriteOptionsJson } from "../api/hoist/v1/common_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
 import { navigate, screen } from "../address";
-import { requiresChangeRequest } from "../approval";
+import { isProtected, writeOrPropose } from "../approval";
+import { same } from "../draft";
 import { counted } from "../format";
-import { policyOf } from "../inbox";
 import { formatInstant } from "../local-time";
 import { Icon } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
@@ -31,15 +32,13 @@ async function loadItem(env: string, plan: DiffRevertResponseJson, change: Manif
 export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
   const plan = await api.read("HistoryService/DiffRevert", { environment: env, at });
   const items = await Promise.all((plan.changes ?? []).map((change, i) => loadItem(env, plan, change, i)));
-  const notes = (plan.notes ?? []).map((n) => `${n.key}: ${n.message}`);
+  const notes = (plan.notes ?? []).map((n) => n.message ?? "");
   const time = formatInstant(at);
   if (items.length === 0) {
     toast.value = { text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
     return;
   }
-  const propose = Boolean(policyOf(env)?.protected);
-  const revert = (comment: string, asRequest: boolean) =>
-    api.write("HistoryService/Revert", { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment, changeTitle: asRequest ? `Revert to ${time}` : undefined } });
+  const propose = isProtected(env);
   openDialog({
     title: `Revert ${env} to ${time}?`,
     text: `${propose ? "This opens a change request that changes" : "This changes"} ${counted(items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`,
@@ -59,10 +58,8 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
     action: propose ? "Propose" : "Revert",
     danger: !propose,
     act: async (comment) => {
-      const { receipt } = await revert(comment, propose).catch((e: unknown) => {
-        if (!propose && requiresChangeRequest(e)) {
-          return revert(comment, true);
-        }
+      const revert = (options: WriteOptionsJson) => api.write("HistoryService/Revert", { environment: env, at, write: { expectedRevision: plan.environmentRevision, comment, ...options } });
+      const { receipt } = await writeOrPropose(env, `Revert to ${time}`, revert).catch((e: unknown) => {
         throw e instanceof ApiError && e.code === "CONFLICT" ? new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`) : e;
       });
       toast.value = { text: receipt?.changeId ? "Change request opened. Nothing changes until it is approved and applied." : `${env} is reverted to ${time}.` };
@@ -99,6 +96,9 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
     action: "Revert",
     danger: true,
     act: async (comment) => {
+      if (edited.length > 0 && !same((await api.read("PromotionService/Drift", { id })).items, edited)) {
+        throw new Error(`Nothing was reverted: ${env} has changed since this diff was made. Cancel, and open the revert again.`);
+      }
       const response = await api.write("PromotionService/Move", { id, move: "rollback", comment, force: edited.length > 0 });
       toast.value = { text: response.promotion?.status === "ROLLED_BACK" ? `The promotion to ${env} is reverted.` : "Revert requested. It runs when enough approvers have requested it too." };
       done();

@@ -10,7 +10,8 @@ import { formatInstant, fromLocalInput, localZone } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { actorName, Fact, When } from "../parts/basics";
 import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
-import { ErrorMessage } from "../parts/fields";
+import { ErrorMessage, TextField } from "../parts/fields";
+import { missingRole } from "../permissions";
 import { allows, approvalObstacle, hasApproved, isBlocked, missingApprovals, needsApproval, reviewStatus, validApprovals } from "../review-status";
 import { self } from "../store";
 import { confirmPromotionRevert } from "./revert";
@@ -64,6 +65,22 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
   });
 }
 
+function confirmReviewers(change: ChangeJson, done: () => void): void {
+  const names = signal((change.reviewers ?? []).join("\n"));
+  openDialog({
+    title: "Request a review",
+    text: "Reviewers who can approve are notified. Other approvers can still approve.",
+    more: () => <TextField id="reviewers" label="Reviewers" hint="One user name, email address or approver group per line." rows={3} focus spellcheck={false} value={names.value} change={(text) => (names.value = text)} />,
+    action: "Request review",
+    act: async () => {
+      const reviewers = names.value.split("\n").map((name) => name.trim()).filter(Boolean);
+      await api.write("ChangeService/Move", { id: change.id, move: "request-review", reviewers });
+      toast.value = { text: reviewers.length > 0 ? `Review requested from ${reviewers.join(", ")}.` : "No reviewers are requested." };
+      done();
+    },
+  });
+}
+
 function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promotion?: PromotionJson; obstacle: string }) {
   const missing = missingApprovals(change);
   const groups = policyOf(change.environment)?.approvers ?? [];
@@ -81,6 +98,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
           {missing > 0 ? `Needs ${counted(missing, validApprovals(change).length > 0 ? "more approval" : "approval")} from ${groups.length > 0 ? `members of ${groups.join(", ")}` : "any approver"}.` : "Needs the approval of another team or approver group."} {obstacle}
         </Fact>
       )}
+      {needsApproval(change) && change.reviewers && <Fact icon="person">Requested reviewers: {change.reviewers.join("; ")}</Fact>}
       {change.status === "SCHEDULED" && change.scheduledAt && <Fact icon="clock">Scheduled for {formatInstant(change.scheduledAt, change.timezone)}.</Fact>}
       {change.executedAt && <Fact icon="check">Applied on {formatInstant(change.executedAt)}.</Fact>}
       {guard?.duration && !guard.id && <Fact icon="warn">{guard.duration === "off" ? "The author has turned off the guard for this change." : `Guarded for ${guard.duration} after it is applied.`}</Fact>}
@@ -168,6 +186,11 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         </div>
       )}
       <div class="btns pair">
+        {needsApproval(change) && !missingRole("change.request-review", env) && (
+          <button class="btn" type="button" onClick={() => confirmReviewers(change, done)}>
+            Choose reviewers
+          </button>
+        )}
         {allows(change, "schedule") && !acknowledge && (
           <ActionButton verb="change.schedule" env={env} onClick={() => confirmSchedule(change, done)}>
             {change.status === "SCHEDULED" ? "Reschedule" : "Schedule"}

@@ -28,8 +28,9 @@ function AffectedUsers({ change }: { change: ChangeJson }) {
 
 const activities: Record<string, string> = {
   open: "opened it",
-  edit: "edited it, which discards earlier approvals",
+  edit: "edited it",
   validate: "validated it",
+  "request-review": "requested a review",
   approve: "approved",
   "request-changes": "requested changes",
   reject: "rejected it",

@@ -7,7 +7,7 @@ import { waitingForMe } from "../inbox";
 import { useLoaded } from "../loaded";
 import { actorName, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
-import { allows, isBlocked, promotionAsChange, reviewStatus, samePerson, validApprovals } from "../review-status";
+import { allows, isBlocked, isRequestedReviewer, needsApproval, promotionAsChange, reviewStatus, samePerson, validApprovals } from "../review-status";
 import { latestRevision, reviews, self } from "../store";
 
 export function StatusBadge({ change }: { change: ChangeJson }) {
@@ -36,7 +36,7 @@ export function ReviewTable({ list, label }: { list: ChangeJson[]; label: string
           {list.slice(0, limit).map((c) => (
             <tr key={c.id}>
               <th scope="row" class="why">
-                <a href={screen({ review: c.id, env: c.environment })}>{c.title || "Untitled change request"}</a>
+                <a href={screen({ review: c.id, env: c.environment })}>{c.title || "Untitled change request"}</a> {needsApproval(c) && isRequestedReviewer(c, self.value) && <span class="tag">Requested from you</span>}
                 <span class="by muted">
                   {c.environment}, {actorName(c.author)}
                 </span>
@@ -102,7 +102,7 @@ export function Reviews() {
       </div>
       <div class="stack">
         <div class="filters">
-          <nav class="seg" aria-label="Filter">
+          <nav class="seg review-views" aria-label="Filter">
             {views.map((v) => (
               <a key={v.label} href={href({ show: v.name })} aria-current={v === view ? "true" : undefined}>
                 {v.label} {v.list && <span class="muted">{v.list.length}</span>}

@@ -1,0 +1,74 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// ChangeMoveRequestReview is the action of RequestReview. Like open and edit, it is not accepted by MoveChange.
+const ChangeMoveRequestReview ChangeMove = "request-review"
+
+const (
+	verbRequestReview = "change.request-review"
+	maxReviewers      = 20
+)
+
+// RequestReview replaces the requested reviewers of a change request or promotion that can be approved. Reviewers are only notified: the
+// policy alone decides whose approval counts, and existing approvals stay valid.
+type RequestReview struct {
+	model.Scope
+	ID        string   `json:"id"`
+	Reviewers []string `json:"reviewers,omitempty"` // user names, email addresses or approver groups; empty removes the request
+	Comment   string   `json:"comment,omitempty"`
+}
+
+var requestReviewDescriptor = descriptor{number: 120, decode: decode[RequestReview], rights: rights{
+	verbRequestReview: {Role: model.RoleEditor, Reach: model.ReachEnvironment},
+}}
+
+// Verb returns the name of the command in audit events and permissions.
+func (RequestReview) Verb() string { return verbRequestReview }
+
+func (RequestReview) descriptor() *descriptor { return &requestReviewDescriptor }
+func (RequestReview) since() int              { return 4 }
+func (c RequestReview) target() model.Target  { return c.Target(model.ObjectChange, c.ID) }
+
+func (c RequestReview) check() evaluator.Problems {
+	problems := append(checkKey("/id", c.ID), checkText("/comment", c.Comment, maxName)...)
+	if len(c.Reviewers) > maxReviewers {
+		return append(problems, problem("/reviewers", "change.reviewers", textf("at most %d reviewers; name an approver group instead", maxReviewers))...)
+	}
+	for i, name := range c.Reviewers {
+		field := "/reviewers/" + strconv.Itoa(i)
+		problems = append(problems, checkText(field, name, maxName)...)
+		if strings.TrimSpace(model.NormalizeUser(name)) == "" {
+			problems = append(problems, problem(field, "command.required", "a user name, an email address or an approver group is required")...)
+		}
+	}
+	return problems
+}
+
+func (c RequestReview) apply(d *draft) error {
+	var reviewers []string
+	for _, name := range c.Reviewers {
+		if !slices.ContainsFunc(reviewers, func(known string) bool { return model.NormalizeUser(known) == model.NormalizeUser(name) }) {
+			reviewers = append(reviewers, name)
+		}
+	}
+	why := "reviewers: " + cmp.Or(strings.Join(reviewers, ", "), "none")
+	if c.Comment != "" {
+		why += "; " + c.Comment
+	}
+	m, err := beginChange(d, c, c.ID, ChangeMoveRequestReview, why)
+	if err != nil {
+		return err
+	}
+	m.noop, m.c.Reviewers = slices.Equal(m.c.Reviewers, reviewers), reviewers
+	m.commit()
+	return nil
+}

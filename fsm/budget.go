@@ -20,6 +20,8 @@ const (
 type PutBudget struct {
 	model.Scope
 	Budget *model.Budget `json:"budget,omitzero"`
+
+	IfSettings string `json:"ifSettings,omitempty"` // the expected State.SettingsHash; empty: unconditional
 }
 
 var putBudgetDescriptor = descriptor{number: 31, decode: decode[PutBudget], rights: rights{verbPutBudget: {Role: model.RoleAdmin, Reach: model.ReachEnvironment}}}
@@ -32,6 +34,9 @@ func (c PutBudget) target() model.Target  { return c.Target(model.ObjectEnvironm
 func (c PutBudget) apply(d *draft) error  { return d.budgets().put(c) }
 
 func (c PutBudget) since() int {
+	if c.IfSettings != "" {
+		return sinceSettingsHash
+	}
 	if c.Budget != nil && c.Budget.Source != "" {
 		return model.VersionSources
 	}
@@ -94,6 +99,9 @@ func (d *draft) budgets() budgets { return budgets{d} }
 
 // put sets or removes the error budget of an environment, and ends any freeze that the old budget caused.
 func (d budgets) put(c PutBudget) error {
+	if err := d.checkSettingsHash(c, c.IfSettings); err != nil {
+		return err
+	}
 	switch old := d.env.budget; {
 	case c.Budget == nil && old == nil, c.Budget != nil && old != nil && *c.Budget == *old.Budget:
 		return nil

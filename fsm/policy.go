@@ -22,6 +22,8 @@ type SetPolicy struct {
 	model.Scope
 	Policy model.Policy `json:"policy"`
 	Reset  bool         `json:"reset,omitzero"`
+
+	IfSettings string `json:"ifSettings,omitempty"` // the expected State.SettingsHash; empty: unconditional
 }
 
 var setPolicyDescriptor = descriptor{number: 40, decode: decode[SetPolicy], rights: rights{verbSetPolicy: {Role: model.RoleAdmin, Reach: model.ReachEnvironment}}}
@@ -35,6 +37,9 @@ func (c SetPolicy) check() evaluator.Problems { return c.Policy.Check() }
 func (c SetPolicy) apply(d *draft) error      { return d.policies().set(c) }
 
 func (c SetPolicy) since() int {
+	if c.IfSettings != "" {
+		return sinceSettingsHash
+	}
 	if c.Policy.ApproverScopes != nil || c.Policy.TeamApproval != nil {
 		return model.VersionScopes
 	}
@@ -94,6 +99,9 @@ func (d policies) governance() model.Governance {
 
 // set updates the policy. An unchanged policy is a no-op, and an empty policy equals none.
 func (d policies) set(c SetPolicy) error {
+	if err := d.checkSettingsHash(c, c.IfSettings); err != nil {
+		return err
+	}
 	base := d.env.Policy()
 	if c.Reset {
 		base = model.Policy{}

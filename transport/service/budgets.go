@@ -27,7 +27,7 @@ func (s rolloutService) SetBudget(ctx context.Context, r *hoistv1.SetBudgetReque
 			return nil, err
 		}
 	}
-	receipt, err := s.write(ctx, req, fixed(c))
+	receipt, err := s.write(ctx, req, ifBudget(c, r.GetExpected()))
 	if err != nil {
 		return nil, err
 	}

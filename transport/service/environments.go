@@ -95,7 +95,7 @@ func (s environmentService) SetPolicy(ctx context.Context, r *hoistv1.SetPolicyR
 		return nil, err
 	}
 	scope := req.who.Scope(r.GetEnvironment())
-	receipt, err := s.write(ctx, req, fixed(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: r.GetDefaults()}))
+	receipt, err := s.write(ctx, req, ifPolicy(fsm.SetPolicy{Scope: scope, Policy: policy, Reset: r.GetDefaults()}, r.GetExpected()))
 	if err != nil {
 		return nil, err
 	}

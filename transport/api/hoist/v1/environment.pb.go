@@ -414,8 +414,11 @@ type SetPolicyRequest struct {
 	// Which fields of the policy to set, by their names in JSON, such as requiredApprovals.
 	Fields []string `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty"`
 	// Resets all fields that are not listed to their defaults.
-	Defaults      bool          `protobuf:"varint,4,opt,name=defaults,proto3" json:"defaults,omitempty"`
-	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	Defaults bool `protobuf:"varint,4,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	// If set, the write fails with CONFLICT unless the whole policy still equals this one, as List returned it. expected_revision cannot
+	// detect a concurrent save, because a policy does not advance the environment's revision.
+	Expected      *EnvironmentPolicy `protobuf:"bytes,5,opt,name=expected,proto3" json:"expected,omitempty"`
+	Write         *WriteOptions      `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -476,6 +479,13 @@ func (x *SetPolicyRequest) GetDefaults() bool {
 		return x.Defaults
 	}
 	return false
+}
+
+func (x *SetPolicyRequest) GetExpected() *EnvironmentPolicy {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
 }
 
 func (x *SetPolicyRequest) GetWrite() *WriteOptions {
@@ -887,12 +897,13 @@ const file_hoist_v1_environment_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"H\n" +
 	"\x19DeleteEnvironmentResponse\x12+\n" +
-	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\xcb\x01\n" +
+	"\areceipt\x18\x0f \x01(\v2\x11.hoist.v1.ReceiptR\areceipt\"\x84\x02\n" +
 	"\x10SetPolicyRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x123\n" +
 	"\x06policy\x18\x02 \x01(\v2\x1b.hoist.v1.EnvironmentPolicyR\x06policy\x12\x16\n" +
 	"\x06fields\x18\x03 \x03(\tR\x06fields\x12\x1a\n" +
-	"\bdefaults\x18\x04 \x01(\bR\bdefaults\x12,\n" +
+	"\bdefaults\x18\x04 \x01(\bR\bdefaults\x127\n" +
+	"\bexpected\x18\x05 \x01(\v2\x1b.hoist.v1.EnvironmentPolicyR\bexpected\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"y\n" +
 	"\x11SetPolicyResponse\x127\n" +
 	"\venvironment\x18\x01 \x01(\v2\x15.hoist.v1.EnvironmentR\venvironment\x12+\n" +
@@ -961,34 +972,35 @@ var file_hoist_v1_environment_proto_depIdxs = []int32{
 	14, // 2: hoist.v1.DeleteEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
 	15, // 3: hoist.v1.DeleteEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
 	1,  // 4: hoist.v1.SetPolicyRequest.policy:type_name -> hoist.v1.EnvironmentPolicy
-	14, // 5: hoist.v1.SetPolicyRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 6: hoist.v1.SetPolicyResponse.environment:type_name -> hoist.v1.Environment
-	15, // 7: hoist.v1.SetPolicyResponse.receipt:type_name -> hoist.v1.Receipt
-	14, // 8: hoist.v1.OrderEnvironmentsRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 9: hoist.v1.OrderEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
-	15, // 10: hoist.v1.OrderEnvironmentsResponse.receipt:type_name -> hoist.v1.Receipt
-	16, // 11: hoist.v1.ListEnvironmentsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 12: hoist.v1.ListEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
-	17, // 13: hoist.v1.ListEnvironmentsResponse.position:type_name -> hoist.v1.Position
-	14, // 14: hoist.v1.CreateEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 15: hoist.v1.CreateEnvironmentResponse.environment:type_name -> hoist.v1.Environment
-	15, // 16: hoist.v1.CreateEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
-	2,  // 17: hoist.v1.EnvironmentPolicy.ApproverScopesEntry.value:type_name -> hoist.v1.Scope
-	9,  // 18: hoist.v1.EnvironmentService.List:input_type -> hoist.v1.ListEnvironmentsRequest
-	11, // 19: hoist.v1.EnvironmentService.Create:input_type -> hoist.v1.CreateEnvironmentRequest
-	5,  // 20: hoist.v1.EnvironmentService.SetPolicy:input_type -> hoist.v1.SetPolicyRequest
-	7,  // 21: hoist.v1.EnvironmentService.Order:input_type -> hoist.v1.OrderEnvironmentsRequest
-	3,  // 22: hoist.v1.EnvironmentService.Delete:input_type -> hoist.v1.DeleteEnvironmentRequest
-	10, // 23: hoist.v1.EnvironmentService.List:output_type -> hoist.v1.ListEnvironmentsResponse
-	12, // 24: hoist.v1.EnvironmentService.Create:output_type -> hoist.v1.CreateEnvironmentResponse
-	6,  // 25: hoist.v1.EnvironmentService.SetPolicy:output_type -> hoist.v1.SetPolicyResponse
-	8,  // 26: hoist.v1.EnvironmentService.Order:output_type -> hoist.v1.OrderEnvironmentsResponse
-	4,  // 27: hoist.v1.EnvironmentService.Delete:output_type -> hoist.v1.DeleteEnvironmentResponse
-	23, // [23:28] is the sub-list for method output_type
-	18, // [18:23] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	1,  // 5: hoist.v1.SetPolicyRequest.expected:type_name -> hoist.v1.EnvironmentPolicy
+	14, // 6: hoist.v1.SetPolicyRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 7: hoist.v1.SetPolicyResponse.environment:type_name -> hoist.v1.Environment
+	15, // 8: hoist.v1.SetPolicyResponse.receipt:type_name -> hoist.v1.Receipt
+	14, // 9: hoist.v1.OrderEnvironmentsRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 10: hoist.v1.OrderEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
+	15, // 11: hoist.v1.OrderEnvironmentsResponse.receipt:type_name -> hoist.v1.Receipt
+	16, // 12: hoist.v1.ListEnvironmentsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 13: hoist.v1.ListEnvironmentsResponse.environments:type_name -> hoist.v1.Environment
+	17, // 14: hoist.v1.ListEnvironmentsResponse.position:type_name -> hoist.v1.Position
+	14, // 15: hoist.v1.CreateEnvironmentRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 16: hoist.v1.CreateEnvironmentResponse.environment:type_name -> hoist.v1.Environment
+	15, // 17: hoist.v1.CreateEnvironmentResponse.receipt:type_name -> hoist.v1.Receipt
+	2,  // 18: hoist.v1.EnvironmentPolicy.ApproverScopesEntry.value:type_name -> hoist.v1.Scope
+	9,  // 19: hoist.v1.EnvironmentService.List:input_type -> hoist.v1.ListEnvironmentsRequest
+	11, // 20: hoist.v1.EnvironmentService.Create:input_type -> hoist.v1.CreateEnvironmentRequest
+	5,  // 21: hoist.v1.EnvironmentService.SetPolicy:input_type -> hoist.v1.SetPolicyRequest
+	7,  // 22: hoist.v1.EnvironmentService.Order:input_type -> hoist.v1.OrderEnvironmentsRequest
+	3,  // 23: hoist.v1.EnvironmentService.Delete:input_type -> hoist.v1.DeleteEnvironmentRequest
+	10, // 24: hoist.v1.EnvironmentService.List:output_type -> hoist.v1.ListEnvironmentsResponse
+	12, // 25: hoist.v1.EnvironmentService.Create:output_type -> hoist.v1.CreateEnvironmentResponse
+	6,  // 26: hoist.v1.EnvironmentService.SetPolicy:output_type -> hoist.v1.SetPolicyResponse
+	8,  // 27: hoist.v1.EnvironmentService.Order:output_type -> hoist.v1.OrderEnvironmentsResponse
+	4,  // 28: hoist.v1.EnvironmentService.Delete:output_type -> hoist.v1.DeleteEnvironmentResponse
+	24, // [24:29] is the sub-list for method output_type
+	19, // [19:24] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_environment_proto_init() }

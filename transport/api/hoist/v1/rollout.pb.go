@@ -1703,7 +1703,10 @@ type SetBudgetRequest struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Environment string                 `protobuf:"bytes,1,opt,name=environment,proto3" json:"environment,omitempty"`
 	// The budget in YAML or JSON; empty removes it.
-	Budget        string        `protobuf:"bytes,2,opt,name=budget,proto3" json:"budget,omitempty"`
+	Budget string `protobuf:"bytes,2,opt,name=budget,proto3" json:"budget,omitempty"`
+	// If set, the write fails with CONFLICT unless the budget still equals this one, as GetBudget returned it. Its status is ignored. An
+	// empty message expects no budget.
+	Expected      *Budget       `protobuf:"bytes,3,opt,name=expected,proto3" json:"expected,omitempty"`
 	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1751,6 +1754,13 @@ func (x *SetBudgetRequest) GetBudget() string {
 		return x.Budget
 	}
 	return ""
+}
+
+func (x *SetBudgetRequest) GetExpected() *Budget {
+	if x != nil {
+		return x.Expected
+	}
+	return nil
 }
 
 func (x *SetBudgetRequest) GetWrite() *WriteOptions {
@@ -3434,10 +3444,11 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x06source\x18\v \x01(\tR\x06source\"\x1a\n" +
 	"\x18ListMetricSourcesRequest\"1\n" +
 	"\x19ListMetricSourcesResponse\x12\x14\n" +
-	"\x05names\x18\x01 \x03(\tR\x05names\"z\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"\xa8\x01\n" +
 	"\x10SetBudgetRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x16\n" +
 	"\x06budget\x18\x02 \x01(\tR\x06budget\x12,\n" +
+	"\bexpected\x18\x03 \x01(\v2\x10.hoist.v1.BudgetR\bexpected\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"j\n" +
 	"\x11SetBudgetResponse\x12(\n" +
 	"\x06budget\x18\x01 \x01(\v2\x10.hoist.v1.BudgetR\x06budget\x12+\n" +
@@ -3659,70 +3670,71 @@ var file_hoist_v1_rollout_proto_depIdxs = []int32{
 	39, // 33: hoist.v1.Freeze.since:type_name -> google.protobuf.Timestamp
 	39, // 34: hoist.v1.Freeze.until:type_name -> google.protobuf.Timestamp
 	39, // 35: hoist.v1.Budget.at:type_name -> google.protobuf.Timestamp
-	43, // 36: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
-	11, // 37: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	44, // 38: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 39: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
-	11, // 40: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
-	10, // 41: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
-	46, // 42: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
-	19, // 43: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
-	43, // 44: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	42, // 45: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
-	38, // 46: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
-	0,  // 47: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	20, // 48: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
-	44, // 49: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	45, // 50: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 51: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 52: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
-	45, // 53: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
-	26, // 54: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
-	46, // 55: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
-	47, // 56: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
-	45, // 57: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 58: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
-	46, // 59: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
-	43, // 60: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 61: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	44, // 62: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
-	0,  // 63: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
-	46, // 64: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
-	43, // 65: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
-	44, // 66: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
-	43, // 67: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	43, // 68: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
-	10, // 69: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
-	44, // 70: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
-	18, // 71: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
-	22, // 72: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
-	27, // 73: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
-	29, // 74: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
-	31, // 75: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
-	24, // 76: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
-	33, // 77: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
-	35, // 78: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
-	36, // 79: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
-	14, // 80: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
-	16, // 81: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
-	12, // 82: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
-	21, // 83: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
-	23, // 84: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
-	28, // 85: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
-	30, // 86: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
-	32, // 87: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
-	25, // 88: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
-	34, // 89: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
-	37, // 90: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
-	37, // 91: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
-	15, // 92: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
-	17, // 93: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
-	13, // 94: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
-	83, // [83:95] is the sub-list for method output_type
-	71, // [71:83] is the sub-list for method input_type
-	71, // [71:71] is the sub-list for extension type_name
-	71, // [71:71] is the sub-list for extension extendee
-	0,  // [0:71] is the sub-list for field type_name
+	11, // 36: hoist.v1.SetBudgetRequest.expected:type_name -> hoist.v1.Budget
+	43, // 37: hoist.v1.SetBudgetRequest.write:type_name -> hoist.v1.WriteOptions
+	11, // 38: hoist.v1.SetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	44, // 39: hoist.v1.SetBudgetResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 40: hoist.v1.GetBudgetRequest.read:type_name -> hoist.v1.ReadOptions
+	11, // 41: hoist.v1.GetBudgetResponse.budget:type_name -> hoist.v1.Budget
+	10, // 42: hoist.v1.GetBudgetResponse.freezes:type_name -> hoist.v1.Freeze
+	46, // 43: hoist.v1.GetBudgetResponse.position:type_name -> hoist.v1.Position
+	19, // 44: hoist.v1.StartRolloutRequest.from_template:type_name -> hoist.v1.TemplateStart
+	43, // 45: hoist.v1.StartRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	42, // 46: hoist.v1.TemplateStart.value:type_name -> google.protobuf.Value
+	38, // 47: hoist.v1.TemplateStart.args:type_name -> hoist.v1.TemplateStart.ArgsEntry
+	0,  // 48: hoist.v1.StartRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	20, // 49: hoist.v1.StartRolloutResponse.probes:type_name -> hoist.v1.RolloutProbe
+	44, // 50: hoist.v1.StartRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	45, // 51: hoist.v1.GetRolloutRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 52: hoist.v1.GetRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 53: hoist.v1.GetRolloutResponse.position:type_name -> hoist.v1.Position
+	45, // 54: hoist.v1.RolloutHistoryRequest.read:type_name -> hoist.v1.ReadOptions
+	26, // 55: hoist.v1.RolloutHistoryResponse.rows:type_name -> hoist.v1.RolloutHistoryRow
+	46, // 56: hoist.v1.RolloutHistoryResponse.position:type_name -> hoist.v1.Position
+	47, // 57: hoist.v1.RolloutHistoryRow.row:type_name -> hoist.v1.AuditRow
+	45, // 58: hoist.v1.ListRolloutsRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 59: hoist.v1.ListRolloutsResponse.rollouts:type_name -> hoist.v1.Rollout
+	46, // 60: hoist.v1.ListRolloutsResponse.position:type_name -> hoist.v1.Position
+	43, // 61: hoist.v1.MoveRolloutRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 62: hoist.v1.MoveRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	44, // 63: hoist.v1.MoveRolloutResponse.receipt:type_name -> hoist.v1.Receipt
+	0,  // 64: hoist.v1.WatchRolloutResponse.rollout:type_name -> hoist.v1.Rollout
+	46, // 65: hoist.v1.WatchRolloutResponse.position:type_name -> hoist.v1.Position
+	43, // 66: hoist.v1.KillRolloutsRequest.write:type_name -> hoist.v1.WriteOptions
+	44, // 67: hoist.v1.KillRolloutsResponse.receipt:type_name -> hoist.v1.Receipt
+	43, // 68: hoist.v1.FreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	43, // 69: hoist.v1.UnfreezeRequest.write:type_name -> hoist.v1.WriteOptions
+	10, // 70: hoist.v1.FreezeResponse.freeze:type_name -> hoist.v1.Freeze
+	44, // 71: hoist.v1.FreezeResponse.receipt:type_name -> hoist.v1.Receipt
+	18, // 72: hoist.v1.RolloutService.Start:input_type -> hoist.v1.StartRolloutRequest
+	22, // 73: hoist.v1.RolloutService.Get:input_type -> hoist.v1.GetRolloutRequest
+	27, // 74: hoist.v1.RolloutService.List:input_type -> hoist.v1.ListRolloutsRequest
+	29, // 75: hoist.v1.RolloutService.Move:input_type -> hoist.v1.MoveRolloutRequest
+	31, // 76: hoist.v1.RolloutService.Watch:input_type -> hoist.v1.WatchRolloutRequest
+	24, // 77: hoist.v1.RolloutService.History:input_type -> hoist.v1.RolloutHistoryRequest
+	33, // 78: hoist.v1.RolloutService.KillAll:input_type -> hoist.v1.KillRolloutsRequest
+	35, // 79: hoist.v1.RolloutService.Freeze:input_type -> hoist.v1.FreezeRequest
+	36, // 80: hoist.v1.RolloutService.Unfreeze:input_type -> hoist.v1.UnfreezeRequest
+	14, // 81: hoist.v1.RolloutService.SetBudget:input_type -> hoist.v1.SetBudgetRequest
+	16, // 82: hoist.v1.RolloutService.GetBudget:input_type -> hoist.v1.GetBudgetRequest
+	12, // 83: hoist.v1.RolloutService.ListMetricSources:input_type -> hoist.v1.ListMetricSourcesRequest
+	21, // 84: hoist.v1.RolloutService.Start:output_type -> hoist.v1.StartRolloutResponse
+	23, // 85: hoist.v1.RolloutService.Get:output_type -> hoist.v1.GetRolloutResponse
+	28, // 86: hoist.v1.RolloutService.List:output_type -> hoist.v1.ListRolloutsResponse
+	30, // 87: hoist.v1.RolloutService.Move:output_type -> hoist.v1.MoveRolloutResponse
+	32, // 88: hoist.v1.RolloutService.Watch:output_type -> hoist.v1.WatchRolloutResponse
+	25, // 89: hoist.v1.RolloutService.History:output_type -> hoist.v1.RolloutHistoryResponse
+	34, // 90: hoist.v1.RolloutService.KillAll:output_type -> hoist.v1.KillRolloutsResponse
+	37, // 91: hoist.v1.RolloutService.Freeze:output_type -> hoist.v1.FreezeResponse
+	37, // 92: hoist.v1.RolloutService.Unfreeze:output_type -> hoist.v1.FreezeResponse
+	15, // 93: hoist.v1.RolloutService.SetBudget:output_type -> hoist.v1.SetBudgetResponse
+	17, // 94: hoist.v1.RolloutService.GetBudget:output_type -> hoist.v1.GetBudgetResponse
+	13, // 95: hoist.v1.RolloutService.ListMetricSources:output_type -> hoist.v1.ListMetricSourcesResponse
+	84, // [84:96] is the sub-list for method output_type
+	72, // [72:84] is the sub-list for method input_type
+	72, // [72:72] is the sub-list for extension type_name
+	72, // [72:72] is the sub-list for extension extendee
+	0,  // [0:72] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_rollout_proto_init() }

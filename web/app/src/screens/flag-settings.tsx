@@ -4,10 +4,12 @@ import type { FlagEditor } from "../flag-editor";
 import { ActionButton } from "../parts/act";
 import { CodeBlock } from "../parts/copy";
 import { TextField } from "../parts/fields";
+import { missingRole } from "../permissions";
 import { messageAt } from "../problems";
 import { flags } from "../store";
 import { DetailFields } from "./flag-details";
 import { removeFlags } from "./flag-removal";
+import { Triggers } from "./triggers";
 
 function Lifecycle({ editor: { env, state } }: { editor: FlagEditor }) {
   const { key = "", archived } = state.flag ?? {};
@@ -56,6 +58,7 @@ export function FlagSettings({ editor, save }: { editor: FlagEditor; save: () =>
         </fieldset>
         <button class="hide" tabIndex={-1} aria-hidden="true" />
       </form>
+      {!missingRole("token.read") && <Triggers env={env} flag={flag.key} />}
       <Lifecycle editor={editor} />
       <details>
         <summary>Saved definition as JSON</summary>

@@ -7,7 +7,7 @@ import { text } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { launch, serve, signIn } from "./hoist.mjs";
-import { pasteInto, refresh, typeInto } from "./typing.mjs";
+import { pasteInto, typeInto } from "./typing.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } };
 const dev = { environment: "dev" };
@@ -129,7 +129,8 @@ test("policy: keeps concurrent changes of other fields, and reports those of edi
   await dialog.getByLabel("production").check();
   await assertAccessible(page);
   await setPolicy({ temporaryOwner: true });
-  await setPolicy({ requiredApprovals: 3 });
+  // This save arrives after the form has checked for conflicts, so only the server can detect it.
+  await page.route("**/hoist.v1.EnvironmentService/SetPolicy", (route) => setPolicy({ requiredApprovals: 3 }).then(() => route.continue()), { times: 1 });
   await submitRejected("Save", "another user changed Required approvals to “3”");
   assert.equal((await environment("staging")).policy.requiredApprovals, 3);
   await submit("Save");
@@ -158,9 +159,11 @@ test("environments: clone with kills, reorder, budget, freeze and delete", async
   await submit("Save");
   await click("Edit budget");
   await fill({ Period: "7d" });
+  const concurrent = JSON.stringify({ objective: 0.9995, address: receiverUrl, bad: "bad[{{window}}]", total: "other[{{window}}]" });
+  await page.route("**/hoist.v1.RolloutService/SetBudget", (route) => hoist.call("RolloutService/SetBudget", { environment: "qa", budget: concurrent }).then(() => route.continue()), { times: 1 });
   await submit("Save");
   const { budget } = await status();
-  assert.deepEqual([budget.objective, budget.period, budget.address, budget.bad], [0.9995, "168h0m0s", receiverUrl, "bad[{{window}}]"]);
+  assert.deepEqual([budget.objective, budget.period, budget.address, budget.total], [0.9995, "168h0m0s", receiverUrl, "other[{{window}}]"]);
   await click("Remove budget");
   await submit("Remove");
 
@@ -256,9 +259,7 @@ test("triggers: the shown URL kills the flag until the trigger is revoked", asyn
   await row("errors").getByText("none recorded").waitFor();
   const fire = async () => (await fetch(url, { method: "POST", body: '{"title": "High error rate"}' })).status;
   assert.deepEqual([await fire(), await hoist.served("checkout")], [200, "off"]);
-  await show("section=keys");
-  await refresh(page);
-  await page.getByRole("link", { name: "Triggers" }).click();
+  await page.evaluate(`history.pushState(null, "", "?env=dev&flag=checkout&tab=settings"); dispatchEvent(new PopStateEvent("popstate"))`);
   await row("errors").getByText("High error rate").waitFor();
   await assertAccessible(page);
   await click("Revoke errors");

@@ -12,36 +12,36 @@ function canonical(value: unknown): unknown {
 
 export const sameValue = (a: unknown, b: unknown): boolean => JSON.stringify(canonical(a)) === JSON.stringify(canonical(b));
 
-interface FieldStore<T> {
+interface FieldStore<T, Version> {
   /** The value that the form was opened with. */
   opened: T;
-  read: () => Promise<{ value: T; revision: string }>;
-  /** Writes the current value with the edits applied. It must fail with CONFLICT unless the object still has the revision. */
-  write: (merged: T, edited: (keyof T & string)[], revision: string) => Promise<unknown>;
+  read: () => Promise<{ value: T; version: Version }>;
+  /** Writes the current value with the edits applied. It must fail with CONFLICT unless the object still has the version that was read. */
+  write: (merged: T, edited: (keyof T & string)[], version: Version) => Promise<unknown>;
   /** Names a field and its current value for a conflict message. */
   describe: (field: keyof T & string, current: T) => string;
 }
 
-/** A revision can also advance for unrelated reasons: that of an environment does so with every flag change. */
+/** A write is repeated if another user saved other fields between the read and the write. */
 const maxAttempts = 5;
 
 /**
  * fieldSaver returns a function that saves the fields of a form that differ from the opened value. All other fields keep their current values.
  * If another user has changed an edited field, the function throws; calling it again then replaces that user's value.
  */
-export function fieldSaver<T extends object>({ opened, read, write, describe }: FieldStore<T>): (form: Partial<T>) => Promise<void> {
+export function fieldSaver<T extends object, Version>({ opened, read, write, describe }: FieldStore<T, Version>): (form: Partial<T>) => Promise<void> {
   const seen = { ...opened };
   return async (form) => {
     const edited = (Object.keys(form) as (keyof T & string)[]).filter((field) => !sameValue(form[field], opened[field]));
     for (let attempt = 1; edited.length > 0; attempt++) {
-      const { value: current, revision } = await read();
+      const { value: current, version } = await read();
       const conflicts = edited.filter((field) => !sameValue(current[field], seen[field]) && !sameValue(current[field], form[field]));
       if (conflicts.length > 0) {
         conflicts.forEach((field) => (seen[field] = current[field]));
         throw new Error(`Not saved: another user changed ${conflicts.map((field) => describe(field, current)).join(" and ")} while you were editing. Save again to replace that change.`);
       }
       try {
-        await write({ ...current, ...Object.fromEntries(edited.map((field) => [field, form[field]])) }, edited, revision);
+        await write({ ...current, ...Object.fromEntries(edited.map((field) => [field, form[field]])) }, edited, version);
         return;
       } catch (e) {
         if (attempt === maxAttempts || !(e instanceof ApiError) || e.code !== "CONFLICT") {

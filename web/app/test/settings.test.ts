@@ -8,10 +8,10 @@ import { compactDuration, type Policy, policyForm, policyOf } from "../src/polic
 function store(opened: Policy) {
   const server = { value: opened, revision: 1, written: [] as string[][], beforeWrite: () => {} };
   const change = (changes: Policy) => Object.assign(server, { value: { ...server.value, ...changes }, revision: server.revision + 1 });
-  const save = fieldSaver<Policy>({
+  const save = fieldSaver<Policy, string>({
     opened,
     describe: (field) => field,
-    read: () => Promise.resolve({ value: server.value, revision: String(server.revision) }),
+    read: () => Promise.resolve({ value: server.value, version: String(server.revision) }),
     write: (merged, edited, revision) => {
       server.beforeWrite();
       if (revision !== String(server.revision)) {

@@ -9,7 +9,6 @@ import { openDialog } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { compactDuration } from "../policy";
 import { numberIn } from "../values";
-import { readEnvironment } from "./policy-form";
 import { Detail, Section, settingsChanged, useSettings } from "./settings-section";
 
 /** A budget as the form shows it. The objective is a percentage. */
@@ -41,14 +40,14 @@ function SourceField({ source, change }: { source: string; change: (source: stri
 
 function editBudget(env: string, budget: BudgetJson | undefined): void {
   const form = formState(budget ? budgetForm(budget) : { ...budgetForm(), objective: "99.9", period: "30d", interval: "1m" });
-  const save = fieldSaver<BudgetForm>({
+  const save = fieldSaver<BudgetForm, BudgetJson>({
     opened: budgetForm(budget),
     describe: (field, current) => `${labels[field]} to “${current[field]}”`,
     read: async () => {
-      const { revision = "0" } = await readEnvironment(env);
-      return { revision, value: budgetForm((await api.read("RolloutService/GetBudget", { environment: env, read: { minRevision: revision } })).budget) };
+      const { budget: current = {} } = await api.read("RolloutService/GetBudget", { environment: env, read: { consistency: "CONSISTENCY_LINEARIZABLE" } });
+      return { value: budgetForm(current), version: current };
     },
-    write: (merged, _, expectedRevision) => api.write("RolloutService/SetBudget", { environment: env, budget: budgetDocument(merged), write: { expectedRevision } }),
+    write: (merged, _, expected) => api.write("RolloutService/SetBudget", { environment: env, budget: budgetDocument(merged), expected }),
   });
   const text = (field: keyof BudgetForm, options: { hint?: string; placeholder?: string; rows?: number; focus?: boolean }) => (
     <TextField id={`budget-${field}`} label={labels[field]} required spellcheck={false} value={form.value[field]} change={(value) => form.set({ [field]: value })} {...options} />
@@ -78,14 +77,14 @@ function editBudget(env: string, budget: BudgetJson | undefined): void {
   });
 }
 
-function removeBudget(env: string): void {
+function removeBudget(env: string, expected: BudgetJson): void {
   openDialog({
     title: `Remove the error budget of ${env}?`,
     text: "Rollouts no longer wait for it. If the budget has frozen the environment, that freeze ends.",
     action: "Remove",
     danger: true,
     act: async () => {
-      await api.write("RolloutService/SetBudget", { environment: env, budget: "" });
+      await api.write("RolloutService/SetBudget", { environment: env, budget: "", expected });
       settingsChanged(`Removed the error budget of ${env}.`);
     },
   });
@@ -140,7 +139,7 @@ export function Budget({ env, budget }: { env: string; budget: BudgetJson | unde
   const actions = (
     <>
       {budget && (
-        <ActionButton verb="environment.budget" env={env} class="btn quiet" onClick={() => removeBudget(env)}>
+        <ActionButton verb="environment.budget" env={env} class="btn quiet" onClick={() => removeBudget(env, budget)}>
           Remove budget
         </ActionButton>
       )}

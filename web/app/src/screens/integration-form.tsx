@@ -84,12 +84,12 @@ export function editIntegration(target?: NotificationTargetJson): void {
     const { key, url, secret, ...settings } = form.value;
     return { key: key.trim(), url: url.trim() || undefined, secret: (settings.format === "json" && secret.trim()) || undefined, settings };
   };
-  const update = fieldSaver<Editable>({
+  const update = fieldSaver<Editable, string>({
     opened: editable(target ?? {}),
     describe: describeField,
     read: async () => {
       const { target: current = {} } = await api.read("NotificationService/Get", { key: target?.key, read: { consistency: "CONSISTENCY_LINEARIZABLE" } });
-      return { value: editable(current), revision: current.revision ?? "0" };
+      return { value: editable(current), version: current.revision ?? "0" };
     },
     write: (merged, _, expectedRevision) => {
       const settings = { ...merged, urlRevision: undefined, secretRevision: undefined };

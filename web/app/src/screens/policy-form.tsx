@@ -2,7 +2,7 @@
 import { api } from "../api";
 import type { EnvironmentJson } from "../api/hoist/v1/environment_pb";
 import { rolloutsNeedApproval } from "../approval";
-import { fieldSaver, sameValue } from "../field-save";
+import { fieldSaver } from "../field-save";
 import { CheckField, CheckList, formState, SelectField } from "../parts/choices";
 import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
@@ -89,14 +89,14 @@ function PolicyFields({ env, value, set }: { env: string; value: PolicyForm; set
 
 export function editPolicy({ key = "", policy: opened = {} }: EnvironmentJson): void {
   const form = formState(policyForm(opened));
-  const save = fieldSaver<Policy>({
+  const save = fieldSaver<Policy, Policy>({
     opened,
     describe: (field, current) => `${policyLabels[field]} to “${policyValue(field, current)}”`,
     read: async () => {
-      const { policy = {}, revision = "0" } = await readEnvironment(key);
-      return { value: policy, revision };
+      const { policy = {} } = await readEnvironment(key);
+      return { value: policy, version: policy };
     },
-    write: (policy, fields, expectedRevision) => api.write("EnvironmentService/SetPolicy", { environment: key, policy, fields, write: { expectedRevision } }),
+    write: (policy, fields, expected) => api.write("EnvironmentService/SetPolicy", { environment: key, policy, fields, expected }),
   });
   openDialog({
     title: `Policy of ${key}`,
@@ -119,11 +119,7 @@ export function resetPolicy({ key = "", policy: opened }: EnvironmentJson): void
     action: "Reset",
     danger: true,
     act: async () => {
-      const { policy, revision = "0" } = await readEnvironment(key);
-      if (!sameValue(policy, opened)) {
-        throw new Error("Not reset: another user has just changed the policy. Cancel, and check it first.");
-      }
-      await api.write("EnvironmentService/SetPolicy", { environment: key, defaults: true, write: { expectedRevision: revision } });
+      await api.write("EnvironmentService/SetPolicy", { environment: key, defaults: true, expected: opened });
       await poll();
       settingsChanged(`Reset the policy of ${key}.`);
     },

@@ -112,7 +112,7 @@ function tokenColumns(typeOf: (token: TokenJson) => string | undefined, detailOf
     { title: "Type", cell: (token) => twoLines(typeOf(token), detailOf(token)) },
     { title: "Environments", cell: tokenEnvironments },
     { title: "Scope", cell: (token) => token.scope?.join(", ") || <span class="muted">all flags</span> },
-    { title: "Created", cell: (token) => twoLines(<When key="at" at={token.createdAt} />, `by ${actorName(token.createdBy)}`) },
+    { title: "Created", cell: (token) => twoLines(<When key="at" at={token.createdAt} />, token.createdBy?.id && `by ${actorName(token.createdBy)}`) },
     { title: "Expires", cell: (token) => <Expiry token={token} /> },
   ];
 }

@@ -135,7 +135,7 @@ test("policy: keeps concurrent changes of other fields, and reports those of edi
   assert.equal((await environment("staging")).policy.requiredApprovals, 3);
   await submit("Save");
   const { policy } = await environment("staging");
-  assert.deepEqual(policy, { requiredApprovals: 2, approvers: ["pay"], approverScopes: { pay: { terms: ["owner:payments"] } }, allowFrom: ["dev", "production"], protected: true, maxStep: 12.5, rollouts: "approval", temporaryOwner: true });
+  assert.deepEqual(policy, { requiredApprovals: 2, approvers: ["pay"], approverScopes: { pay: { terms: ["owner:payments"] } }, allowFrom: ["dev", "production"], protected: true, maxStep: 12.5, rollouts: "approval", temporaryOwner: true, guard: "off" });
   await row(/^staging/).getByText("2 approvals from pay").waitFor();
 });
 

@@ -48,9 +48,10 @@ export function SelectField({ id, label, value, change, hint, options }: FieldPr
 
 /** CheckField is a checkbox, or a radio button if it has a group. */
 export function CheckField({ id, label, value, change, hint, group }: FieldProps<boolean> & { group?: string }) {
+  const common = { id, checked: value, "aria-describedby": hint ? `${id}-hint` : undefined };
   return (
     <div class="check-field">
-      <input type={group ? "radio" : "checkbox"} id={id} name={group} checked={value} aria-describedby={hint ? `${id}-hint` : undefined} onChange={(e) => change(e.currentTarget.checked)} />
+      {group ? <input type="radio" name={group} {...common} onChange={() => change(true)} /> : <input type="checkbox" {...common} onChange={(e) => change(e.currentTarget.checked)} />}
       <label for={id}>{label}</label>
       <Hint id={id} text={hint} />
     </div>

@@ -269,7 +269,7 @@ test("save: every rejection is shown", async (t) => {
     const box = await page.locator("aside").getByRole("alert").boundingBox();
     assert.ok(box.y >= 0 && box.y + box.height < 720, "the error is on the screen");
     await page.setViewportSize({ width: 1440, height: 900 });
-    await typeInto(page.getByLabel("Owner", { exact: true }), "ab");
+    await typeInto(page.getByRole("textbox", { name: "Owner", exact: true }), "ab");
     await pasteInto(page.getByLabel("Reason for the change"), "x".repeat(600));
     await button(page, "Save").click();
     await rejected("aside", /512/);

@@ -24,7 +24,7 @@ func TestListRollouts_HasStructuredStepsMetricsAndEnd(t *testing.T) {
 	web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
 	call := func(method, path, body string, status int) string {
 		t.Helper()
-		a := apitest.Do(t, method, web.URL+path, body)
+		a := apitest.Do(t, method, web.URL+path, body, "Content-Type", "application/json")
 		require.Equal(t, status, a.Status, a.Body)
 		return a.Body
 	}

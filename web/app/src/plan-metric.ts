@@ -78,6 +78,12 @@ export function metricFormOf(m: PlanMetric): MetricForm {
   };
 }
 
+/** withUnit changes the displayed unit. The limit of an existing metric is converted, so that its condition stays the same. */
+export function withUnit(form: MetricForm, unit: string): MetricForm {
+  const limit = precise((parseNumber(form.limit) / unitScale(form.unit)) * unitScale(unit));
+  return { ...form, unit, limit: form.base && !Number.isNaN(limit) ? String(limit) : form.limit };
+}
+
 /** hasLimit reports whether the form edits a limit. Any other kind of condition is kept unchanged. */
 export const hasLimit = (form: MetricForm) => (form.base ? metricLimit(form.base) !== undefined : form.provider !== "outcomes");
 

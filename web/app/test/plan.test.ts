@@ -1,15 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { expandSteps, newPlanForm, type Plan, planError, planFormOf, planOf, presets, reusableMetrics, stepsError } from "../src/plan";
-import { metricErrors, metricFormOf, metricOf, metricsOf, newMetricForm, type PlanMetric } from "../src/plan-metric";
+import { metricErrors, metricFormOf, metricOf, metricsOf, newMetricForm, type PlanMetric, withUnit } from "../src/plan-metric";
 import { planDuration } from "../src/rollout-steps";
 
 const json = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 const prometheus = { source: "prom", query: 'errors{v="{{args.cohort}}"}\n', timeout: "5s" };
 
+const errors: PlanMetric = { name: "Errors", interval: "1m0s", unit: "ratio", failureCondition: "len(result) > 0 && result[0] >= 0.070", failureLimit: 3, initialDelay: "1m0s", guardStable: true, prometheus };
+const once: PlanMetric = { name: "once", successCondition: "result[0] < 2 * stable[0]", failureLimit: -1, noData: "fail", prometheus };
 const metrics: PlanMetric[] = [
-  { name: "Errors", interval: "1m0s", unit: "ratio", failureCondition: "len(result) > 0 && result[0] >= 0.070", failureLimit: 3, initialDelay: "1m0s", guardStable: true, prometheus },
-  { name: "once", successCondition: "result[0] < 2 * stable[0]", failureLimit: -1, noData: "fail", prometheus },
+  errors,
+  once,
   { name: "build", scope: "global", successCondition: 'result == "ok"', web: { source: "ci", path: "/x", body: "{}" } },
   { name: "crashes", interval: "30s", noData: "inconclusive", outcomes: { metric: "crash" } },
   { name: "burn", burnRate: { source: "prom", objective: 0.999 } },
@@ -55,16 +57,16 @@ test("planDuration: is the sum of the holds", () => {
 });
 
 test("metricOf: converts a percentage, and changes only the limit of an existing condition", () => {
-  const form = metricFormOf(metrics[0] as PlanMetric);
+  const form = metricFormOf(errors);
   assert.equal(form.limit, "7");
+  assert.equal(metricOf(withUnit(form, "s")).failureCondition, errors.failureCondition);
   assert.equal(metricOf({ ...form, limit: "1.1" }).failureCondition, "len(result) > 0 && result[0] >= 0.011");
   assert.equal(metricOf({ ...newMetricForm("web"), stays: "above", limit: "-2" }).failureCondition, "result < -2");
 });
 
 test("metricsOf: omits unselected metrics, and never reuses a name", () => {
   const added = { ...newMetricForm("prometheus"), name: "once", limit: "1" };
-  const [first, second] = metrics.map(metricFormOf);
-  assert.deepEqual(metricsOf([added, { ...first!, selected: false }, second!, added]).map((m) => m.name), ["once-2", "once", "once-3"]);
+  assert.deepEqual(metricsOf([added, { ...metricFormOf(errors), selected: false }, metricFormOf(once), added]).map((m) => m.name), ["once-2", "once", "once-3"]);
 });
 
 test("metricErrors: an empty form, and a query for all users, are incomplete", () => {

@@ -156,7 +156,9 @@ export function Metric({ metric: m, measurements, raises = [], cohort }: Props) 
         />
       )}
       {last && <Ticks measurements={measurements} />}
-      <p class="small muted">{describeCounts(m)}</p>
+      <p class="small muted">
+        {describeCounts(m)} {measurements.length > 0 && (m.count ?? 0) > measurements.length && `Only the newest ${measurements.length} are shown.`}
+      </p>
       {last?.verdict === "Error" && <ErrorMessage text={`The last query failed: ${last.detail}`} />}
       <Details metric={m} measurements={measurements} />
     </section>

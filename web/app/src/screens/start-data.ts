@@ -4,7 +4,7 @@ import type { MetricJson } from "../api/hoist/v1/experiment_pb";
 import type { RolloutProbeJson, TemplateStartJson } from "../api/hoist/v1/rollout_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { requiresChangeRequest } from "../approval";
-import { type Plan, planFor, type PlanForm, reusableMetrics, type Target } from "../plan";
+import { planFor, type PlanForm, reusableMetrics, type Target } from "../plan";
 import { isSameOutcome, outcomeMetricOf, type PlanMetric } from "../plan-metric";
 import { environments } from "../store";
 
@@ -27,7 +27,7 @@ export async function loadCatalog(env: string): Promise<Catalog> {
 export async function loadRecentMetrics(environment: string): Promise<PlanMetric[]> {
   const { rollouts = [] } = await api.read("RolloutService/List", { environment });
   const details = await Promise.all(rollouts.slice(0, 5).map(({ id }) => api.read("RolloutService/Get", { environment, id })));
-  return details.flatMap((d) => reusableMetrics(d.rollout?.plan as Plan | undefined)).filter((m, i, all) => all.findIndex((other) => other.name === m.name) === i);
+  return details.flatMap((d) => reusableMetrics(d.rollout?.plan)).filter((m, i, all) => all.findIndex((other) => other.name === m.name) === i);
 }
 
 /** createOutcomeMetrics creates an experiment metric for each new event, unless an equal one exists, and returns a form that refers to them. */
@@ -49,16 +49,20 @@ export async function createOutcomeMetrics(environment: string, form: PlanForm):
   return { ...form, metrics };
 }
 
-/** RunQuery runs the query of a metric once. It rejects with the reason if the server did not run it. */
-export type RunQuery = (metric: PlanMetric) => Promise<RolloutProbeJson>;
+export interface QueryRunner {
+  /** Runs the query of a metric once. It rejects with the reason if the server did not run it. */
+  run: (metric: PlanMetric) => Promise<RolloutProbeJson>;
+  /** Changes with the arguments of the queries, which makes earlier results obsolete. */
+  subject: string;
+}
 
 /**
  * queryRunner runs queries through a dry run of a start. No user has the new variant yet, so it also measures the stable one. Where only
  * templates start without approval, the server runs only a template's own queries.
  */
-export function queryRunner(environment: string, target: Target, args: Record<string, string>, template: TemplateStartJson | undefined): RunQuery {
+export function queryRunner(environment: string, target: Target, args: Record<string, string>, template: TemplateStartJson | undefined): QueryRunner {
   const policy = environments.value.find((e) => e.key === environment)?.policy;
-  return async (metric) => {
+  const run = async (metric: PlanMetric) => {
     const metrics = [{ ...metric, guardStable: !metric.scope }];
     const plan = planFor({ generate: { linear: { step: Math.max(1, Number(policy?.maxStep || 100)) }, hold: "1h" }, analysis: { args, background: { startingStep: 1, metrics } } }, target);
     const start = template && policy?.rollouts === "templates" ? { fromTemplate: template } : { plan };
@@ -71,4 +75,5 @@ export function queryRunner(environment: string, target: Target, args: Record<st
     }
     return probe;
   };
+  return { run, subject: JSON.stringify([target.controls, target.variant, args]) };
 }

@@ -90,7 +90,7 @@ export function StartFromFile({ env }: { env: string }) {
           </label>
         </div>
         <aside class="stack sticky" aria-labelledby="go">
-          <StartPanel env={env} title="Start a rollout from a plan file" blocker={plan.trim() ? "" : "Paste a plan."} proposes={needsApproval(env)} later={later} setLater={setLater} request={async () => ({ plan, supersede })} />
+          <StartPanel env={env} title="Start a rollout from a plan file" blocker={plan.trim() ? "" : "Paste a plan."} proposes={needsApproval(env)} later={later} setLater={setLater} request={() => Promise.resolve({ plan, supersede })} />
         </aside>
       </div>
     </>

@@ -3,7 +3,7 @@ import type { ComponentChildren } from "preact";
 import { duration } from "../format";
 import { unitSymbol } from "../measurements";
 import { TextField } from "../parts/fields";
-import { hasLimit, isQuery, metricErrors, type MetricForm } from "../plan-metric";
+import { hasLimit, isQuery, metricErrors, type MetricForm, withUnit } from "../plan-metric";
 import { displayName } from "../results";
 import type { Catalog } from "./start-data";
 
@@ -44,7 +44,7 @@ export function MetricFields({ form, catalog, change, showMissing, children }: P
   const choice = (name: ChoiceName, label: string, options: [string, string, ...string[]][], hint?: string) => (
     <div class="field" key={name}>
       <label for={id(name)}>{label}</label>
-      <select id={id(name)} value={form[name]} aria-describedby={hint && `${id(name)}-hint`} onChange={(e) => change({ [name]: e.currentTarget.value })}>
+      <select id={id(name)} value={form[name]} aria-describedby={hint && `${id(name)}-hint`} onChange={(e) => change(name === "unit" ? withUnit(form, e.currentTarget.value) : { [name]: e.currentTarget.value })}>
         {[...options, ...(options.some(([value]) => value === form[name]) ? [] : [[form[name], form[name] || "Address"]])].map(([value, words]) => (
           <option key={value} value={value}>
             {words}

@@ -7,19 +7,19 @@ import { errorText } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { hasLimit, isQuery, metricErrors, type MetricForm, metricOf, newMetricForm, type Provider, queryErrors } from "../plan-metric";
 import { parseNumber } from "../values";
-import type { Catalog, RunQuery } from "./start-data";
+import type { Catalog, QueryRunner } from "./start-data";
 import { MetricFields } from "./start-metric-fields";
 
 /** Today shows the current value of a metric's query. A result disappears when the query is edited. */
-function Today({ form, runQuery }: { form: MetricForm; runQuery: RunQuery }) {
+function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
   const [result, setResult] = useState<{ query: string; probe?: RolloutProbeJson; error?: string }>();
-  const query = JSON.stringify([form.source, form.address, form.query, form.path, form.jsonPath, form.cohorts]);
+  const query = JSON.stringify([runner.subject, form.source, form.address, form.query, form.path, form.jsonPath, form.cohorts]);
   const run = async () => {
     const [error] = Object.values(queryErrors(form));
     setResult({ query, error });
     if (!error) {
       const metric = metricOf({ ...form, limit: "0", failures: "0", interval: "1m" });
-      const done = await runQuery(metric).then((probe) => ({ probe }), (e: unknown) => ({ error: errorText(e) }));
+      const done = await runner.run(metric).then((probe) => ({ probe }), (e: unknown) => ({ error: errorText(e) }));
       setResult((now) => (now?.query === query ? { query, ...done } : now));
     }
   };
@@ -32,7 +32,7 @@ function Today({ form, runQuery }: { form: MetricForm; runQuery: RunQuery }) {
   const beyond = !Number.isNaN(parseNumber(form.limit)) && isBeyond(parseMeasurement(value, metric), metricLimit(metric));
   return (
     <div class="today">
-      {(form.open || problem) && (
+      {(form.open || problem || (result && result.query !== query)) && (
         <button class="btn" type="button" aria-busy={busy} aria-label={form.open ? undefined : `Run query of ${form.name}`} onClick={() => void run()}>
           Run query
         </button>
@@ -70,16 +70,16 @@ interface TableProps {
   /** Without it, the table is read-only. */
   change?: (id: number, changes: Partial<MetricForm>) => void;
   /** Without it, there is no column for today's values. */
-  runQuery?: RunQuery;
+  runner?: QueryRunner;
 }
 
-export function MetricTable({ forms, change, runQuery }: TableProps) {
+export function MetricTable({ forms, change, runner }: TableProps) {
   return forms.length === 0 ? null : (
     <table class="table guards wraps">
       <thead>
         <tr>
           <th scope="col">Metric</th>
-          {runQuery && <th scope="col">Today</th>}
+          {runner && <th scope="col">Today</th>}
           <th scope="col">Must stay</th>
           <th scope="col" class="who">
             Tolerated failures
@@ -100,7 +100,7 @@ export function MetricTable({ forms, change, runQuery }: TableProps) {
                 form.name
               )}
             </th>
-            {runQuery && <td>{isQuery(form) ? <Today form={form} runQuery={runQuery} /> : <span class="muted">measured after the start</span>}</td>}
+            {runner && <td>{isQuery(form) ? <Today form={form} runner={runner} /> : <span class="muted">measured after the start</span>}</td>}
             <td>
               <Condition form={form} change={change && ((changes) => change(form.id, changes))} />
             </td>
@@ -129,11 +129,11 @@ interface Props {
   forms: MetricForm[];
   change: (forms: MetricForm[]) => void;
   catalog: Catalog;
-  runQuery?: RunQuery;
+  runner?: QueryRunner;
   showMissing: boolean;
 }
 
-export function EditMetrics({ forms, change, catalog, runQuery, showMissing }: Props) {
+export function EditMetrics({ forms, change, catalog, runner, showMissing }: Props) {
   const put = (id: number, changes: Partial<MetricForm>) => change(forms.map((f) => (f.id === id ? { ...f, ...changes } : f)));
   // Opening or removing a panel also removes or displaces the button that had the focus.
   const [focusOn, setFocusOn] = useState<{ selector: string }>();
@@ -143,7 +143,7 @@ export function EditMetrics({ forms, change, catalog, runQuery, showMissing }: P
     <>
       <MetricTable
         forms={forms.filter((f) => !f.open)}
-        runQuery={runQuery}
+        runner={runner}
         change={(id, changes) => {
           put(id, changes);
           setFocusOn(changes.open ? firstField(id) : focusOn);
@@ -167,7 +167,7 @@ export function EditMetrics({ forms, change, catalog, runQuery, showMissing }: P
                 </button>
               </div>
               <MetricFields form={form} catalog={catalog} change={(changes) => put(form.id, changes)} showMissing={showMissing}>
-                {runQuery && isQuery(form) && <Today form={form} runQuery={runQuery} />}
+                {runner && isQuery(form) && <Today form={form} runner={runner} />}
               </MetricFields>
             </div>
           ),

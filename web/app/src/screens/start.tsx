@@ -50,7 +50,8 @@ function useTarget({ flag = {} }: FlagStateJson): { target: Target; error: strin
   const [to, setTo] = useState<string>();
   const key = flag.key ?? "";
   if (flag.kind === "config") {
-    let [value, error]: [Target["value"], string] = [undefined, ""];
+    let value: Target["value"];
+    let error: string;
     try {
       value = parseValue(flag.type, to ?? "");
       error = valueText(value) === valueText(flag.value) ? "The config already has this value." : "";
@@ -109,7 +110,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
   const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
   const fromTemplate = chosen && { ...target, template: chosen.template.key, by: form.by.trim(), args: chosen.args };
   const unchanged = chosen && JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
-  const runQuery = flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate);
+  const runner = flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate);
   const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
   const proposes = needsApproval(env) && !(policy?.rollouts === "templates" && unchanged);
   const blockers = [
@@ -185,7 +186,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
           </Section>
           <Section n={3} title="Guardrail metrics" note={`If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"} automatically.`}>
             {!chosen && form.metrics.some((m) => m.base && recent.includes(m.base)) && <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>}
-            {chosen ? <MetricTable forms={form.metrics} runQuery={runQuery} /> : <EditMetrics forms={form.metrics} change={(metrics) => setCustom({ ...custom, metrics })} catalog={catalog} runQuery={runQuery} showMissing={attempted} />}
+            {chosen ? <MetricTable forms={form.metrics} runner={runner} /> : <EditMetrics forms={form.metrics} change={(metrics) => setCustom({ ...custom, metrics })} catalog={catalog} runner={runner} showMissing={attempted} />}
             {chosen && watched.length === 0 && <p class="muted">This template has no metrics.</p>}
           </Section>
           <Section n={4} title="Options">

@@ -134,7 +134,8 @@ function Comparison({ source, target }: { source: string; target: string }) {
             <div class="filters">
               {allowed && (
                 <label class="inline">
-                  <input type="checkbox" checked={allSelected} onChange={() => select(selectable.map((c) => c.key), !allSelected)} /> Select all {selectable.length}
+                  <input type="checkbox" checked={allSelected} onChange={() => select(selectable.map((c) => c.key), !allSelected)} />
+                  Select all {selectable.length}
                 </label>
               )}
               <div class="find end">

@@ -1,6 +1,6 @@
 // The checklist that leads a newcomer from an empty server to a flag, a connected application and a colleague.
 import type { ComponentChildren } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import { screen } from "../address";
 import { api } from "../api";
 import { checklistStatus, setChecklistStatus } from "../first-run";
@@ -55,7 +55,7 @@ export function Checklist() {
     { title: "Colleague", text: "Changes in a protected environment need the approval of a second member.", done: colleague.known, action: link("Add a colleague", { at: "settings", section: "members" }) },
   ];
   const done = items.filter((item) => item.done).length;
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (done === items.length) {
       setChecklistStatus("closed"); // it stays until the user leaves the screen
     } else if (!checklistStatus()) {

@@ -1,0 +1,98 @@
+// Copies the commands and code of the Connect screen, and runs them against the SDKs of this checkout. `make checkweb` builds the SDKs.
+import assert from "node:assert/strict";
+import { exec, spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import * as esbuild from "esbuild";
+
+const root = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "");
+const pythonTools = join(root, "bin/sdk-python3/bin");
+
+/** The Makefile builds the Java SDK only where Maven is installed. */
+export const hasJava = !spawnSync("which", ["mvn"]).status;
+
+/** copyByButton presses a Copy button and returns the clipboard's text. The context needs the clipboard permissions. */
+async function copyByButton(page, label) {
+  const button = page.getByRole("button", { name: `Copy ${label}` });
+  await button.press("Enter");
+  await button.locator("..").getByText("Copied").waitFor();
+  return page.evaluate("navigator.clipboard.readText()");
+}
+
+/** copySnippet returns everything that the screen offers for the selected SDK. */
+export async function copySnippet(page) {
+  const snippet = { code: await copyByButton(page, "the code") };
+  for (const name of ["install", "run"]) {
+    if (await page.getByRole("button", { name: `Copy the ${name} command` }).count()) {
+      snippet[name] = await copyByButton(page, `the ${name} command`);
+    }
+  }
+  snippet.file = /Save this as (\S+\w)/.exec(await page.locator("main").innerText())?.[1];
+  return snippet;
+}
+
+async function shell(command, cwd, env = {}) {
+  const { stdout } = await promisify(exec)(command.replaceAll("path/to/hoist", root), { cwd, env: { ...process.env, ...env }, timeout: 300_000 });
+  return stdout.trim();
+}
+
+/** npmInstall runs the install command without its first line, whose make target is a prerequisite of the test. */
+function npmInstall({ install }, dir) {
+  const [make, npm] = install.split("\n");
+  assert.match(readFileSync(join(root, "Makefile"), "utf8"), new RegExp(`^checkweb:.* ${make.split(" ").at(-1)}\\b`, "m"));
+  writeFileSync(join(dir, "package.json"), "{}");
+  return shell(npm, dir, { npm_config_prefer_offline: "true", npm_config_audit: "false", npm_config_fund: "false" });
+}
+
+/** runInPage bundles the code, loads it from another origin than hoist's, and returns the first line that it logs. */
+async function runInPage(browser, entry) {
+  const { outputFiles } = await esbuild.build({ entryPoints: [entry], bundle: true, format: "esm", write: false });
+  const site = createServer((request, response) => {
+    const script = request.url === "/flags.js";
+    response.writeHead(200, { "Content-Type": script ? "text/javascript" : "text/html" }).end(script ? outputFiles[0].text : '<script type="module" src="/flags.js"></script>');
+  });
+  await new Promise((listening) => site.listen(0, "127.0.0.1", listening));
+  const page = await browser.newPage();
+  try {
+    const logged = new Promise((resolve, reject) => page.on("console", (line) => line.type() === "log" && resolve(line.text())).on("pageerror", reject));
+    return (await Promise.all([logged, page.goto(`http://localhost:${site.address().port}/`)]))[0];
+  } finally {
+    await page.close();
+    site.close();
+  }
+}
+
+// Go and Python get the SDK from the checkout instead of their install commands, which would download or rebuild it.
+const runners = {
+  Go: (snippet, dir) => {
+    writeFileSync(join(dir, "go.mod"), "module example.com/app\n");
+    assert.ok(snippet.code.includes(`"${/^go get (\S+)@latest$/.exec(snippet.install)[1]}"`));
+    return shell(`go work init . path/to/hoist && ${snippet.run}`, dir);
+  },
+  Node: async (snippet, dir) => (await npmInstall(snippet, dir), shell(snippet.run, dir)),
+  Python: (snippet, dir) => {
+    const project = join(root, /^pip install path\/to\/hoist(\S+)$/.exec(snippet.install)[1]);
+    assert.ok(existsSync(pythonTools), "the Python environment is missing; run make bin/sdk-python3");
+    return shell(snippet.run, dir, { PATH: pythonTools + delimiter + process.env.PATH, PYTHONPATH: join(project, "src"), PYTHONDONTWRITEBYTECODE: "1" });
+  },
+  Java: (snippet, dir) => shell(snippet.run, dir, { JAVA_TOOL_OPTIONS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC" }),
+  Browser: async (snippet, dir, browser) => (await npmInstall(snippet, dir), runInPage(browser, join(dir, snippet.file))),
+  curl: (snippet, dir) => shell(snippet.code, dir),
+};
+
+/** runSnippet runs a copied snippet in an empty directory, and returns its output. */
+export async function runSnippet(sdk, snippet, browser) {
+  const dir = mkdtempSync(join(tmpdir(), "hoist-snippet-"));
+  try {
+    if (snippet.file) {
+      writeFileSync(join(dir, snippet.file), snippet.code);
+    }
+    return await runners[sdk](snippet, dir, browser);
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+}

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-BXFFCIU3.js";import"./chunk-EOBOW5GR.js";import"./chunk-C2KIIWGH.js";import"./chunk-RNZHSMVC.js";import"./chunk-H2EVLXYU.js";import"./chunk-ACHHGVI2.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-353RK74Z.js";import"./chunk-A2VXD7EZ.js";import"./chunk-PU7IBRJT.js";import"./chunk-W7NFXJ2C.js";import"./chunk-TENTHGCO.js";import"./chunk-H2EVLXYU.js";import"./chunk-ACHHGVI2.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{a as removeFlags};

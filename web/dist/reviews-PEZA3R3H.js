@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-4E5RTPJB.js";import"./chunk-HRNQM4UK.js";import"./chunk-ZCZVVDHF.js";import"./chunk-FL7SNRUI.js";import"./chunk-ACHHGVI2.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-37AVO3BU.js";import"./chunk-W6F7UKPF.js";import"./chunk-XLTBYFFK.js";import"./chunk-C2KIIWGH.js";import"./chunk-RNZHSMVC.js";import"./chunk-H2EVLXYU.js";import"./chunk-ACHHGVI2.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -100,6 +100,7 @@ test("review: a scheduled change request shows why it can no longer be applied",
   await hoist.call("ChangeService/Move", { id, move: "approve" }, approver);
   await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-01-01T00:00:00Z" });
   const page = await open(t, "flag=blocked");
+  await page.getByRole("switch", { name: "Targeting" }).click();
   await button(page, "Turn off").click();
   await page.getByRole("status").getByText(/Warning: /).waitFor();
   await show(page, "at=reviews");

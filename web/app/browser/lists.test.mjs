@@ -135,7 +135,7 @@ test("experiment form: replaces a split, plans the size, saves every option, and
   await refresh(page);
   const snippet = await page.getByRole("region", { name: "Track events" }).locator("pre").innerText();
   const response = execFileSync("sh", ["-c", snippet], { env: { ...process.env, HOIST_TOKEN: hoist.backend }, encoding: "utf8", stdio: "pipe" });
-  assert.match(response, /"result":"counted","events":1/);
+  assert.match(response, /"result":\s*"counted",\s*"events":\s*1\b/);
   await assertAccessible(page);
 });
 

@@ -115,7 +115,7 @@ var advice = map[string]struct {
 	"NOT_LEADER":         {ExitUnavailable, "hoist cluster status; evaluations keep working meanwhile"},
 	"READ_ONLY_DISK":     {ExitUnavailable, "free space on the leader's disk (hoist cluster status shows all disks); no restart is needed"},
 	"NOT_READY":          {ExitUnavailable, ""},
-	"UNKNOWN_OUTCOME":    {ExitFailed, "hoist flag history KEY shows whether the write was applied; repeating the command is safe with --if-revision"},
+	"UNKNOWN_OUTCOME":    {ExitFailed, "hoist flag history or hoist segment history shows whether the write was applied; with --if-revision, repeating it is safe"},
 	"BEHIND":             {ExitTimeout, "the same command again in a moment, or another server with --addr"},
 	"CONFLICT":           {ExitConflict, ""},
 	"ILLEGAL":            {ExitConflict, ""},

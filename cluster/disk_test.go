@@ -105,7 +105,9 @@ func TestNode_FailsWhenDataDirectoryIsDeleted(t *testing.T) {
 		require.NoError(t, os.Rename(from, filepath.Join(t.TempDir(), "away")))
 	}
 	for name, lose := range map[string]func(t *testing.T, dir string){
-		"the directory is deleted":  func(t *testing.T, dir string) { require.NoError(t, os.RemoveAll(dir)) },
+		"the directory is deleted": func(t *testing.T, dir string) { // the node may create a file during the deletion
+			require.Eventually(t, func() bool { return os.RemoveAll(dir) == nil }, time.Minute, time.Millisecond)
+		},
 		"the directory is replaced": func(t *testing.T, dir string) { move(t, dir); require.NoError(t, os.Mkdir(dir, 0o700)) },
 		"its files are deleted":     func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, "raft.db"))) },
 		"its log is replaced": func(t *testing.T, dir string) {

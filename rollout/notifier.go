@@ -30,6 +30,7 @@ const (
 // objects it changed.
 type News struct {
 	Severity string       `json:"severity"`
+	Title    string       `json:"title,omitempty"` // of the change request that the notification is about
 	Count    int          `json:"count"`
 	More     bool         `json:"more,omitempty"` // there were more changes than Count
 	Changes  []NewsChange `json:"changes"`        // the first 20
@@ -169,7 +170,7 @@ func (n *changeNotifier) noticesForWrite(state *fsm.State, rows []model.Audit, m
 	}
 	var out []fsm.Telling
 	for _, to := range slices.Sorted(maps.Keys(byReceiver)) {
-		notice := newChangeNotice(&rows[0], byReceiver[to], most, lost)
+		notice := newChangeNotice(state, &rows[0], byReceiver[to], most, lost)
 		// Receivers with identical notifications share one copy.
 		if at := slices.IndexFunc(out, func(t fsm.Telling) bool {
 			return t.Notice.Kind == notice.Kind && bytes.Equal(t.Notice.Data, notice.Data)
@@ -184,7 +185,7 @@ func (n *changeNotifier) noticesForWrite(state *fsm.State, rows []model.Audit, m
 
 // newChangeNotice returns one notification for the events of a write. If the events include a change request, a promotion or a failed
 // guardrail, the notification takes its type and subject from that event.
-func newChangeNotice(row *model.Audit, events []*Event, most int, lost bool) fsm.Notice {
+func newChangeNotice(state *fsm.State, row *model.Audit, events []*Event, most int, lost bool) fsm.Notice {
 	lead := &Event{Type: "changes", Subject: string(model.ObjectEnvironment) + "/" + row.Environment}
 	isCause := func(e *Event) bool {
 		return strings.HasPrefix(e.Subject, string(model.ObjectChange)+"/") || e.Type == eventGuardrailFailed
@@ -200,6 +201,9 @@ func newChangeNotice(row *model.Audit, events []*Event, most int, lost bool) fsm
 		}
 	}
 	data.Severity = severity.String()
+	if id, ok := strings.CutPrefix(lead.Subject, string(model.ObjectChange)+"/"); ok {
+		data.Title = changeTitle(state, row, id)
+	}
 	encoded, err := json.Marshal(data)
 	if err != nil {
 		panic("rollout: cannot encode a notification: " + err.Error())
@@ -229,4 +233,14 @@ func (n *changeNotifier) noticesForRollout(state *fsm.State, row *model.Audit) (
 		}
 	}
 	return out
+}
+
+// changeTitle returns the title of a change request in the environment of an audit event, or "" if it is no longer stored.
+func changeTitle(state *fsm.State, row *model.Audit, id string) string {
+	if env, ok := state.Environment(row.Tenant, row.Environment); ok {
+		if change, ok := env.Change(id); ok {
+			return clip(change.Title)
+		}
+	}
+	return ""
 }

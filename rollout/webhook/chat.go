@@ -43,6 +43,9 @@ func newChatMessage(n *fsm.Notice) (chatMessage, error) {
 		}
 	}
 	reason := cmp.Or(fsm.Reword(data.Why), data.Reason)
+	if data.Title != "" {
+		t.lines = append(t.lines, data.Title)
+	}
 	if data.Flag != "" {
 		t.lines = append(t.lines, fmt.Sprintf("Flag %s, now at %s %%", data.Flag, data.Weight))
 	}

@@ -88,6 +88,16 @@ test("environment: the URL names it, an unknown one shows no flags, and six get 
   await assertAccessible(page);
 });
 
+test("dialogs: the first Escape keeps a filled form", async (t) => {
+  const { page } = await open(t);
+  await page.getByRole("button", { name: "New flag" }).click();
+  await typeInto(page.getByLabel("Name", { exact: true }), "Gift");
+  await page.keyboard.press("Escape");
+  await page.getByText("Press Escape again").waitFor();
+  await page.keyboard.press("Escape");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+});
+
 test("dialogs: Back closes an open dialog", async (t) => {
   const { page } = await open(t);
   await page.getByRole("link", { name: "checkout", exact: true }).click();

@@ -51,7 +51,10 @@ test("text fields: every field of every screen keeps its text and focus across r
   const choose = (label, option) => () => page.getByLabel(label).selectOption(option);
   // Each form has the files that render its fields, its address, the buttons and steps that reveal it, and its number of text fields.
   const forms = [
-    ["flags frame", "", [], 2, "body"],
+    ["flags search", "", [], 2, "body"],
+    ["clients", "at=clients", [], 2],
+    ["connect connect-key", "connect=check", [], 3],
+    ["flag-bulk", "", [() => page.getByRole("checkbox", { name: /\bcheckout$/ }).check(), "Edit tags"], 1],
     ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON")], 9],
     ["rule-editor clause-editor split-editor chips unsaved try", "flag=fields", ["Edit rule 1", "And …", "Edit the percentages for all other users"], 12],
     ["value-dialogs", "flag=layout&tab=variants", ["Add a variant"], 2],

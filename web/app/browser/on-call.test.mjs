@@ -74,7 +74,7 @@ test("kill: works with the keyboard alone", async (t) => {
   await page.keyboard.press("/");
   await typeInto(page.locator(":focus"), "by-keys");
   await page.locator("tr.flag").nth(1).waitFor({ state: "detached" });
-  for (let i = 0; i < 10 && (await page.evaluate("document.activeElement.ariaLabel")) !== "Kill by-keys"; i++) {
+  for (let i = 0; i < 30 && (await page.evaluate("document.activeElement.ariaLabel")) !== "Kill by-keys"; i++) {
     await page.keyboard.press("Tab");
   }
   await page.keyboard.press("Enter");

@@ -202,7 +202,7 @@ test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
   await page.getByRole("heading", { name: "The step to 50 % needs 1 approval." }).waitFor();
   await assertAccessible(page);
   await confirm(page, "Approve urgent", "Approve");
-  await page.getByRole("row", { name: "urgent 50 % on" }).getByRole("link").click();
+  await page.getByRole("row", { name: "urgent 50 %: on" }).getByRole("link").click();
   for (const [action, phase] of [["Pause", "paused"], ["Abort", "aborted"]]) {
     await confirm(page, action);
     assert.equal((await hoist.call("RolloutService/Get", { ...dev, id: rollout.id })).rollout.phase, phase);

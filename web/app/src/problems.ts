@@ -21,3 +21,9 @@ export function describeProblem(p: ProblemJson): string {
     .replaceAll("/", ", ");
   return location ? `${location.charAt(0).toUpperCase()}${location.slice(1)}: ${p.message}` : (p.message ?? "");
 }
+
+/** withoutOperation removes the API's verb and tenant from an error message: `flag.put flag "a" in default/dev: …` becomes `Flag "a": …`. */
+export function withoutOperation(message: string): string {
+  const [prefix, kind = "", quoted, last] = /^[a-z-]+\.[a-z-]+ ([a-z]+) (?:("[^"]*") in \S+|[^\s/]+\/(\S+)): /.exec(message) ?? [];
+  return prefix ? `${kind.charAt(0).toUpperCase()}${kind.slice(1)} ${quoted ?? last}: ${message.slice(prefix.length)}` : message;
+}

@@ -28,7 +28,7 @@ export function ActionButton({ verb, env, of, href, class: kind = "btn", label, 
   const why = whyNotAllowed(verb, env, of);
   if (why) {
     return (
-      <button class={kind} type="button" aria-label={label} aria-disabled="true" title={why} onClick={() => (toast.value = { text: why })}>
+      <button class={kind} type="button" aria-label={label} aria-disabled="true" title={why} onClick={() => (toast.value = { harm: true, text: why })}>
         {children}
         {!/quiet/.test(kind) && <span class="needs">{role ? `needs ${role}` : "out of scope"}</span>}
       </button>

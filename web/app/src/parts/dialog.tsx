@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, writeWarnings } from "../api";
-import { describeProblem } from "../problems";
+import { describeProblem, withoutOperation } from "../problems";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
 
@@ -22,6 +22,8 @@ export interface DialogOptions {
   wide?: boolean;
   /** A name that the user must type to confirm an action that cannot be undone. */
   confirm?: string;
+  /** The label of the button that closes the dialog, where "Cancel" would be ambiguous. */
+  dismiss?: string;
   /** The dialog only shows information, so it has no Cancel button. */
   informs?: boolean;
   act: (answer: string) => Promise<unknown>;
@@ -53,6 +55,7 @@ export function onDemand(action: () => Promise<unknown>): void {
 addEventListener("popstate", () => {
   dialogQueue.length = 0;
   currentDialog.value = undefined;
+  hideToast();
 });
 
 // A toast reports the last action, so the next click hides it. There is no timer, so that slow readers do not miss it.
@@ -68,7 +71,7 @@ export function errorText(e: unknown): string {
     return e instanceof Error ? e.message : String(e);
   }
   const problems = e.problems.map(describeProblem).join("; "); // more specific than the message
-  return [problems || e.message, e.hint].filter(Boolean).join(" ");
+  return [problems || withoutOperation(e.message), e.hint].filter(Boolean).join(" ");
 }
 
 function Dialog({ question }: { question: DialogOptions }) {
@@ -77,6 +80,15 @@ function Dialog({ question }: { question: DialogOptions }) {
   const [typedName, setTypedName] = useState("");
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
+  const unsaved = useRef(false);
+  /** Escape also closes menus and suggestions, so one press too many must not discard a form. */
+  const warnOfUnsaved = (e: Event) => {
+    if (e.target === dialog.current && unsaved.current && question.more && !question.informs) {
+      e.preventDefault();
+      unsaved.current = false;
+      setError("Press Escape again to discard your input.");
+    }
+  };
   // Open before the next key event, because a fast user presses Enter right after the click.
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const submit = async (e: Event) => {
@@ -98,8 +110,8 @@ function Dialog({ question }: { question: DialogOptions }) {
     }
   };
   return (
-    <dialog class={question.wide ? "dialog wide" : "dialog"} ref={dialog} aria-labelledby="question" onClose={() => (currentDialog.value = dialogQueue.shift())}>
-      <form onSubmit={submit}>
+    <dialog class={question.wide ? "dialog wide" : "dialog"} ref={dialog} aria-labelledby="question" onCancel={warnOfUnsaved} onClose={() => (currentDialog.value = dialogQueue.shift())}>
+      <form onSubmit={submit} onInput={() => (unsaved.current = true)}>
         <div class="stack">
           <h3 id="question">{question.title}</h3>
           <p>{question.text}</p>
@@ -121,7 +133,7 @@ function Dialog({ question }: { question: DialogOptions }) {
         <div class="btns">
           {!question.informs && (
             <button class="btn quiet" type="button" onClick={() => dialog.current?.close()}>
-              Cancel
+              {question.dismiss ?? "Cancel"}
             </button>
           )}
           <button class={question.danger ? "btn danger now" : "btn primary"} aria-busy={busy} autofocus={!question.field && !question.more && question.confirm === undefined}>

@@ -115,7 +115,7 @@ export function Actions({ x, then }: { x: ExperimentJson; then: (x: ExperimentJs
             env={env}
             class={name === "start" || (name === "ship" && proven) ? "btn primary" : "btn"}
             disabled={off}
-            onClick={() => (off ? (toast.value = { text: "The sample ratio check failed, so the results cannot show which variant is better." }) : confirmMove(x, name, then))}
+            onClick={() => (off ? (toast.value = { harm: true, text: "The sample ratio check failed, so the results cannot show which variant is better." }) : confirmMove(x, name, then))}
           >
             {words}
             {about[name] && <span class="variant">{about[name]}</span>}

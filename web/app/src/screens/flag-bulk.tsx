@@ -75,7 +75,7 @@ export function editTags(current: string, keys: string[], done: () => void): voi
 export function promoteFlags(source: string, keys: string[], done: () => void): void {
   const targets = targetsOf(environments.value, source);
   if (targets.length === 0) {
-    toast.value = { text: `No environment accepts promotions from ${source}. An environment's policy sets its sources.` };
+    toast.value = { harm: true, text: `No environment accepts promotions from ${source}. An environment's policy sets its sources.` };
     return;
   }
   const target = signal(targets[0] ?? "");

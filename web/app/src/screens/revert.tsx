@@ -35,7 +35,7 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
   const notes = (plan.notes ?? []).map((n) => n.message ?? "");
   const time = formatInstant(at);
   if (items.length === 0) {
-    toast.value = { text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
+    toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
     return;
   }
   const propose = isProtected(env);

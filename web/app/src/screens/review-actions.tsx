@@ -148,6 +148,15 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
       {label}
     </ActionButton>
   );
+  const confirmCancel = () =>
+    openDialog({
+      title: "Cancel this request?",
+      text: `“${change.title}” by ${actorName(change.author)} will not be applied, and cannot be reopened.`,
+      action: "Cancel request",
+      danger: true,
+      dismiss: "Keep it",
+      act: () => run("Cancel request", "cancel", () => send(change, "cancel", comment).then(() => `${results.cancel}: ${change.title}`)),
+    });
   const canApprove = allows(change, "approve") && !obstacle && !hasApproved(change, self.value) && !isBlocked(change) && !acknowledge;
   const canApply = allows(change, "apply") && !acknowledge;
   const isLastApproval = canApprove && missingApprovals(change) === 1 && change.kind !== "review" && change.status !== "SCHEDULED";
@@ -198,7 +207,11 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         )}
         {allows(change, "request-changes") && !obstacle && button("request-changes", "Request changes")}
         {allows(change, "reject") && !obstacle && button("reject", "Reject")}
-        {allows(change, "cancel") && button("cancel", "Cancel request")}
+        {allows(change, "cancel") && (
+          <ActionButton verb="change.cancel" env={env} onClick={confirmCancel}>
+            Cancel request
+          </ActionButton>
+        )}
         {promotion && allows(change, "rollback") && (
           <ActionButton verb="change.rollback" env={env} onClick={() => onDemand(() => confirmPromotionRevert(promotion.id ?? "", done))}>
             Revert

@@ -13,7 +13,7 @@ import { ActionButton } from "../parts/act";
 import { actorName, When } from "../parts/basics";
 import { errorText, onDemand, toast } from "../parts/dialog";
 import { Diff } from "../parts/diff";
-import { ErrorMessage, ListField } from "../parts/fields";
+import { ErrorMessage, ListField, TextField } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { problemsAt } from "../problems";
 import { environment, currentEnv } from "../store";
@@ -73,6 +73,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const { state, setState, reload, error, missing } = useSegment(env, key, stored !== undefined);
   const [failure, setFailure] = useState<{ error: string; problems: ProblemJson[] }>();
   const [busy, setBusy] = useState(false);
+  const [reason, setReason] = useState("");
   /** The server requires a change request for this edit. The next edit clears it. */
   const [rejected, setRejected] = useState(false);
   const propose = isProtected(env) || rejected;
@@ -123,7 +124,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setBusy(true);
     setFailure(undefined);
     try {
-      const { receipt } = await api.write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, ...(propose ? { changeTitle: `Segment ${key}`.slice(0, 120) } : {}) } });
+      const comment = reason.trim();
+      const title = propose ? { changeTitle: [...(comment || `Segment ${key}`)].slice(0, 120).join("") } : {};
+      const { receipt } = await api.write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, comment, ...title } });
+      setReason((current) => (current === reason ? "" : current));
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
       keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
@@ -151,7 +155,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
       change={(items) => setDraft({ ...draft, [list]: items })}
     />
   );
-  const whenSaved = (action: () => void) => (stored ? void (toast.value = { text: "Save or discard your edits of this segment first." }) : action());
+  const whenSaved = (action: () => void) => (stored ? void (toast.value = { harm: true, text: "Save or discard your edits of this segment first." }) : action());
   const editKeys = (fromFile: boolean) => () => whenSaved(() => onDemand(async () => (await import("./segment-keys")).editKeys(env, state, fromFile, reload)));
   return (
     <form onSubmit={submit}>
@@ -231,6 +235,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                   apply={(segment) => setDraft(segment, state)}
                 />
               )}
+              <TextField id="why" label="Reason for the change" value={reason} change={setReason} />
               <ErrorMessage text={failure?.error} reveal />
               <div class="act">
                 <p>

@@ -79,7 +79,7 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : <>Serves <b>{off || "the default in your code"}</b> to everyone.</>;
   return (
     <section class="toggle" aria-labelledby="targeting">
-      <button class="switch" type="button" role="switch" aria-label="Targeting" aria-checked={enabled} aria-disabled={Boolean(denied)} title={denied} onClick={() => (denied ? (toast.value = { text: denied }) : confirmToggle(editor))} />
+      <button class="switch" type="button" role="switch" aria-label="Targeting" aria-checked={enabled} aria-disabled={Boolean(denied)} title={denied} onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : confirmToggle(editor))} />
       <div>
         <h2 id="targeting">Targeting is {enabled ? "on" : "off"}</h2>
         <p>{status}</p>

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-PBBARG32.js";import"./chunk-CWAND3YK.js";import"./chunk-C2KIIWGH.js";import"./chunk-UFYDUAYY.js";import"./chunk-LAG2HNPF.js";import"./chunk-LFXMCS2B.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-3P7D5GNM.js";import"./chunk-A2VXD7EZ.js";import"./chunk-LSTHIJMR.js";import"./chunk-W7NFXJ2C.js";import"./chunk-ONMEVCBR.js";import"./chunk-LAG2HNPF.js";import"./chunk-LFXMCS2B.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-Q3U3VKMZ.js";import"./chunk-HRNQM4UK.js";import"./chunk-ZCZVVDHF.js";import"./chunk-VD4M3U2G.js";import"./chunk-LFXMCS2B.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-SGQ2MJ5J.js";import"./chunk-W6F7UKPF.js";import"./chunk-XLTBYFFK.js";import"./chunk-C2KIIWGH.js";import"./chunk-UFYDUAYY.js";import"./chunk-LAG2HNPF.js";import"./chunk-LFXMCS2B.js";import"./chunk-S7XAQDWU.js";import"./chunk-NBOQ5O3N.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

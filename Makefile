@@ -151,7 +151,7 @@ web: ## Build the web UI from web/app, and run its unit tests (needs Node)
 
 checkweb: web build ## Test the web UI in a real browser (needs Chromium and Python), and fail if web/dist is out of date
 	git diff --exit-code -- web/dist
-	cd web/app && node --test browser/
+	cd web/app && node --test --test-concurrency=3 browser/*.test.mjs
 
 KEYCLOAK_HOME = bin/keycloak-26.7.3
 $(KEYCLOAK_HOME):

@@ -259,6 +259,7 @@ test("first hour: a team of two gets from an empty server to an archived flag wi
     await field(dialog, "All environments").check();
     await confirm(admin, "Archive");
     await admin.getByText(`Archived ${flag} in dev, staging. Change request opened in production.`).waitFor();
+    await eventually("the request's title in Slack", () => mocks.slackMessages.some((message) => message.includes(`Archive ${flag}`)));
     await approve(colleague, /^Archive/);
     assert.deepEqual([(await evaluate("dev", "user-1")).errorCode, (await evaluate("production", "user-1")).errorCode], ["FLAG_NOT_FOUND", "FLAG_NOT_FOUND"]);
   });

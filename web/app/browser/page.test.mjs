@@ -292,7 +292,7 @@ test("polling: shows another user's change, with markup as text", async (t) => {
   await call("FlagService/Kill", { environment: "dev", key: "odd", reason: markup });
   await page.getByText("killed by admin").waitFor();
   await page.getByRole("link", { name: "odd" }).click();
-  await page.getByText(`Killed: ${markup}`).waitFor();
+  await page.getByText(`: “${markup}”`).first().waitFor();
   assert.equal(await page.locator("img").count(), 0);
   assert.match(await page.title(), /hoist/);
 });
@@ -437,7 +437,10 @@ for (const [name, options] of Object.entries({
       "?env=dev&at=segments": "Segments",
       "?env=dev&at=segments&segment=testers": "testers",
       "?env=dev&at=experiments": "Experiments",
-      "?env=dev&compare=checkout": "New experiment",
+      "?env=dev&compare=checkout": "Create experiment",
+      "?env=dev&at=templates": "Templates",
+      "?env=dev&at=clients": "Clients",
+      "?env=dev&at=incident": "What changed in dev?",
       "?env=dev&at=try": "Try",
       "?env=dev&flag=odd": "odd",
       "?env=dev&at=audit": "Audit",

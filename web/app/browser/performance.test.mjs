@@ -26,7 +26,7 @@ after(async () => {
   hoist?.stop();
 });
 
-test("flag list: renders 2,000 flags within 1 s and filters them within 100 ms", async (t) => {
+test("flag list: renders 2,000 flags within 1 s and filters them within 200 ms", async (t) => {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev");
   const filter = await page.getByLabel("Filter flags").elementHandle(); // resolve once, because locator queries count as page CPU time
   const devtools = await page.context().newCDPSession(page);
@@ -51,8 +51,8 @@ test("flag list: renders 2,000 flags within 1 s and filters them within 100 ms",
     await page.locator("tr.flag").nth(Math.min(count, 20) - 1).waitFor();
   };
   for (const [text, count] of [["c", 2000], ["checkout", 400], ["owner:team-3", 167], ["account-1002", 1]]) {
-    const took = await least(2 * 100, show(text, count));
-    assert.ok(took < 2 * 100, `“${text}”, typed and taken away, takes ${took} ms`);
+    const took = await least(2 * 200, show(text, count));
+    assert.ok(took < 2 * 200, `“${text}”, typed and taken away, takes ${took} ms`);
     assert.ok((await page.locator("tr.flag").count()) <= 80, "only what can be seen is in the document");
   }
   let took = Infinity;

@@ -11,6 +11,7 @@ let hoist, browser;
 
 before(async () => {
   const flags = ["beta-banner", "checkout", "search"].map((key) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } }));
+  flags[0].prerequisites = [{ flag: "search", variants: ["on"] }];
   [hoist, browser] = await Promise.all([serve({ flags, segments: [{ key: "beta-testers", include: ["user-1"] }] }), launch()]);
 });
 
@@ -96,6 +97,19 @@ test("dialogs: the first Escape keeps a filled form", async (t) => {
   await page.getByText("Press Escape again").waitFor();
   await page.keyboard.press("Escape");
   await page.getByRole("dialog").waitFor({ state: "detached" });
+});
+
+test("dialogs: closing one during its request warns, and reports the failure later", async (t) => {
+  const { page } = await open(t);
+  const held = new Promise((resolve) => void page.route(/FlagService\/Kill$/, resolve));
+  await page.getByRole("button", { name: "Kill search" }).click();
+  await page.getByText("Dependent flags may change too: beta-banner.").waitFor();
+  await page.getByRole("button", { name: "Kill now" }).click();
+  const route = await held;
+  await page.getByRole("dialog").getByRole("button", { name: "Close" }).click();
+  await page.getByText("“Kill now” was already sent").waitFor();
+  await route.fulfill({ status: 403, json: { code: "permission_denied", message: "not allowed" } });
+  await page.getByText("“Kill now” failed. not allowed").waitFor();
 });
 
 test("dialogs: Back closes an open dialog", async (t) => {

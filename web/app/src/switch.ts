@@ -2,8 +2,9 @@
 import { signal } from "@preact/signals";
 import { api } from "./api";
 import type { ReceiptJson } from "./api/hoist/v1/common_pb";
+import { dependentsOf } from "./flag-edits";
 import { openDialog, toast } from "./parts/dialog";
-import { cacheFlag } from "./store";
+import { cacheFlag, flags } from "./store";
 
 /** Write identifies a write whose delivery is followed. keys are the flags that it changed. */
 export interface Write {
@@ -21,10 +22,16 @@ export function trackKill(env: string, keys: string[], receipt: ReceiptJson | un
   lastKill.value = { env, keys, epoch: receipt?.epoch ?? "", revision: receipt?.revision ?? "" };
 }
 
+/** describeDependents names the flags whose result a kill may change too. */
+function describeDependents(env: string, key: string): string {
+  const keys = dependentsOf(key, [...(flags.value.get(env)?.values() ?? [])].flatMap((f) => f.flag ?? []));
+  return keys.length === 0 ? "" : ` Dependent flags may change too: ${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${keys.length - 5} more` : ""}.`;
+}
+
 export function kill(env: string, key: string, off: string | undefined): void {
   openDialog({
     title: `Kill ${key}?`,
-    text: `All users in ${env} get ${off || "the default in your code"} immediately. This needs no approval.`,
+    text: `All users in ${env} get ${off || "the default in your code"} immediately. This needs no approval.${describeDependents(env, key)}`,
     field: { label: "Reason" },
     action: "Kill now",
     icon: "stop",

@@ -53,9 +53,9 @@ export function onDemand(action: () => Promise<unknown>): void {
 
 // A dialog belongs to the screen that opened it, so the browser's Back and Forward buttons close it.
 addEventListener("popstate", () => {
+  hideToast();
   dialogQueue.length = 0;
   currentDialog.value = undefined;
-  hideToast();
 });
 
 // A toast reports the last action, so the next click hides it. There is no timer, so that slow readers do not miss it.
@@ -91,6 +91,16 @@ function Dialog({ question }: { question: DialogOptions }) {
   };
   // Open before the next key event, because a fast user presses Enter right after the click.
   useLayoutEffect(() => dialog.current?.showModal(), []);
+  // A request that was sent cannot be recalled, so a user who closes the dialog meanwhile is told, and gets any error as a toast.
+  const pending = useRef(false);
+  useLayoutEffect(
+    () => () => {
+      if (pending.current) {
+        toast.value = { harm: true, text: `“${question.action}” was already sent, and may still take effect.` };
+      }
+    },
+    [],
+  );
   const submit = async (e: Event) => {
     e.preventDefault();
     if (busy) {
@@ -101,10 +111,14 @@ function Dialog({ question }: { question: DialogOptions }) {
       return;
     }
     setBusy(true);
+    pending.current = true;
     try {
-      await question.act(answer.trim());
+      await question.act(answer.trim()).finally(() => (pending.current = false));
       dialog.current?.close();
     } catch (err) {
+      if (!dialog.current?.open) {
+        toast.value = { harm: true, text: `“${question.action}” failed. ${errorText(err)}` };
+      }
       setError(errorText(err));
       setBusy(false);
     }
@@ -133,7 +147,7 @@ function Dialog({ question }: { question: DialogOptions }) {
         <div class="btns">
           {!question.informs && (
             <button class="btn quiet" type="button" onClick={() => dialog.current?.close()}>
-              {question.dismiss ?? "Cancel"}
+              {busy ? "Close" : (question.dismiss ?? "Cancel")}
             </button>
           )}
           <button class={question.danger ? "btn danger now" : "btn primary"} aria-busy={busy} autofocus={!question.field && !question.more && question.confirm === undefined}>

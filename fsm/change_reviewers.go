@@ -60,7 +60,7 @@ func (c RequestReview) apply(d *draft) error {
 			reviewers = append(reviewers, name)
 		}
 	}
-	why := "reviewers: " + cmp.Or(strings.Join(reviewers, ", "), "none")
+	why := recordf("reviewers: %s", cmp.Or(strings.Join(reviewers, ", "), "none"))
 	if c.Comment != "" {
 		why += "; " + c.Comment
 	}

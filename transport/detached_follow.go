@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
+	"github.com/hoistflags/hoist/transport/internal/pool"
 	"github.com/hoistflags/hoist/transport/limit"
 	"github.com/hoistflags/hoist/transport/stream"
 )
@@ -128,7 +129,14 @@ type chunkedConn struct {
 	err    error // the first write error, after which the body is corrupt
 }
 
-var chunkBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 4<<10) }}
+type chunkBuffer struct{ *bufio.Writer }
+
+// Poison does nothing, because no string points into the buffer.
+func (chunkBuffer) Poison() {}
+
+func newChunkBuffer() chunkBuffer { return chunkBuffer{bufio.NewWriterSize(nil, 4<<10)} }
+
+var chunkBuffers pool.Pool[chunkBuffer]
 
 // Header returns a header that is never sent.
 func (c *chunkedConn) Header() http.Header { return http.Header{} }
@@ -149,7 +157,7 @@ func (c *chunkedConn) Write(b []byte) (int, error) {
 
 func (c *chunkedConn) writeChunk(b []byte) {
 	if c.buffer == nil {
-		c.buffer, _ = chunkBuffers.Get().(*bufio.Writer)
+		c.buffer = chunkBuffers.Get(newChunkBuffer).Writer
 		c.buffer.Reset(c.Conn)
 	}
 	// A bufio.Writer keeps its first error.
@@ -163,7 +171,7 @@ func (c *chunkedConn) FlushError() error {
 	if c.buffer != nil {
 		c.err = c.buffer.Flush()
 		c.buffer.Reset(nil)
-		chunkBuffers.Put(c.buffer)
+		chunkBuffers.Put(chunkBuffer{c.buffer})
 		c.buffer = nil
 	}
 	return c.err

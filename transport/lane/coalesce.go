@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"github.com/hoistflags/hoist/transport/internal/pool"
 )
 
 // http2Preface begins every HTTP/2 connection.
@@ -15,7 +17,12 @@ const (
 	stallTime  = 10 * time.Second // for each write to the connection
 )
 
-var pendingBuffers = sync.Pool{New: func() any { return new([]byte) }}
+type pendingBytes []byte
+
+// Poison implements pool.Buffers.
+func (b *pendingBytes) Poison() { pool.Overwrite((*b)[:cap(*b)]) }
+
+var pendingBuffers pool.Pool[*pendingBytes]
 
 // coalescingConn combines writes that follow each other closely. The HTTP/2 server of net/http writes the headers, the message and the
 // trailers of a gRPC response separately, and these system calls cost more than the rest of an evaluation.
@@ -27,10 +34,10 @@ type coalescingConn struct {
 	writeBy time.Time // the current deadline; owned by flush
 
 	mu       sync.Mutex
-	drained  sync.Cond // signals that pending has been taken, or that err is set
-	pending  *[]byte   // nil if nothing is queued
-	flushing bool      // flush is running
-	err      error     // of a failed write, or net.ErrClosed
+	drained  sync.Cond     // signals that pending has been taken, or that err is set
+	pending  *pendingBytes // nil if nothing is queued
+	flushing bool          // flush is running
+	err      error         // of a failed write, or net.ErrClosed
 }
 
 func coalesce(inner net.Conn) net.Conn {
@@ -50,7 +57,7 @@ func (c *coalescingConn) Write(p []byte) (int, error) {
 		return 0, c.err
 	}
 	if c.pending == nil {
-		c.pending, _ = pendingBuffers.Get().(*[]byte)
+		c.pending = pendingBuffers.Get(func() *pendingBytes { return new(pendingBytes) })
 	}
 	*c.pending = append(*c.pending, p...)
 	if !c.flushing {

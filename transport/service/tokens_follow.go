@@ -89,6 +89,8 @@ func (s TokenFeed) follow(ctx context.Context, r *hoistv1.FollowTokensRequest, o
 			}
 			alive = true
 		case <-ctx.Done():
+		}
+		if ctx.Err() != nil { // select may have chosen another ready case
 			return s.Streams.End(ctx)
 		}
 	}

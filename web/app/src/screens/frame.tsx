@@ -158,7 +158,7 @@ function Banner() {
   ) : null;
 }
 
-/** MissingEnvironment replaces the screen, so that nobody acts on another environment than the one that a link names. */
+/** MissingEnvironment replaces the screen, so that no user acts on another environment than the one that a link names. */
 function MissingEnvironment({ name }: { name: string }) {
   return (
     <div class="empty">

@@ -200,6 +200,8 @@ func (s experimentService) Watch(ctx context.Context, r *hoistv1.WatchExperiment
 		case <-beat.C:
 			idle = true
 		case <-ctx.Done():
+		}
+		if ctx.Err() != nil { // select may have chosen another ready case
 			if s.streams.Planned(ctx) {
 				return nil
 			}

@@ -191,6 +191,8 @@ func (s rolloutService) Watch(ctx context.Context, r *hoistv1.WatchRolloutReques
 		case <-beat.C:
 			idle = true
 		case <-ctx.Done():
+		}
+		if ctx.Err() != nil { // select may have chosen another ready case
 			if s.streams.Planned(ctx) {
 				return nil
 			}

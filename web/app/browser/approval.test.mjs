@@ -72,8 +72,16 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     await page.waitForURL(/review=/);
     const running = async () => (await hoist.call("RolloutService/List", { ...dev, live: true })).rollouts.some((r) => r.flag === "rolled");
     assert.equal(await running(), false);
-    await approve(/errors/, /25/);
+    await page.getByRole("article").waitFor();
+    assert.equal(await page.getByRole("link", { name: /^Reviews/ }).locator(".count").count(), 0, "the author cannot approve");
+    const title = await page.getByRole("heading", { level: 1 }).textContent();
+    await approve(/^Metric errors must stay below/, /25\s%, hold for 30\smin/);
     assert.equal(await running(), true);
+    await show(page, "at=audit");
+    await page.getByRole("row", { name: /Change request applied/ }).getByRole("link", { name: title }).waitFor();
+    await page.getByText(/^Rollout holding at 5\s%/).waitFor();
+    await page.getByRole("row", { name: /Rollout started at 1\s%/ }).getByRole("link", { name: /^rolled/ }).click();
+    await page.getByText(/requested by .*, started at/).waitFor();
   });
 
   await t.test("pausing is immediate, and resuming an unapproved rollout is proposed", async () => {
@@ -91,6 +99,8 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     await button(page, "Propose").click();
     await approve(/orders/);
     assert.equal((await hoist.call("ExperimentService/Get", { ...dev, key: "compared" })).experiment.state, "RUNNING");
+    await show(page, "experiment=compared");
+    await page.getByText(/Created by .*, started at/).waitFor();
   });
 });
 

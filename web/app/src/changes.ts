@@ -91,11 +91,11 @@ const verbs: Record<string, string> = {
   "person.sign-in": "Signed in",
   "session.close": "Signed out",
   "rollout.start": "Rollout started",
-  "rollout.advance": "Rollout advanced",
+  "rollout.advance": "Rollout progress recorded",
   "rollout.gates": "Rollout gates changed",
   "rollout.pause": "Rollout paused",
   "rollout.resume": "Rollout resumed",
-  "rollout.promote": "Rollout advanced",
+  "rollout.promote": "Rollout step ended",
   "rollout.land": "Rollout completed",
   "rollout.complete": "Rollout completed",
   "rollout.approve": "Rollout step approved",
@@ -127,7 +127,13 @@ const verbs: Record<string, string> = {
 export const describeVerb = (verb: string | undefined) => verbs[verb ?? ""] ?? (verb ?? "").replace(/[.-]/g, " ");
 
 /** describeEvent returns the label of an audit event. A put of an object that had no earlier record is a creation. */
-export const describeEvent = (row: AuditRowJson): string => (row.verb?.endsWith(".put") && !row.before && row.after ? describeVerb(row.verb).replace(/Changed|(?<= )(changed|saved)/, (word) => (word === "Changed" ? "Created" : "created")) : describeVerb(row.verb));
+export function describeEvent(row: AuditRowJson): string {
+  // A completion records two events: one for the rollout, and one for the write to the flag.
+  if (row.verb === "rollout.land" && row.target?.startsWith("flag/")) {
+    return "Flag updated by its rollout";
+  }
+  return row.verb?.endsWith(".put") && !row.before && row.after ? describeVerb(row.verb).replace(/Changed|(?<= )(changed|saved)/, (word) => (word === "Changed" ? "Created" : "created")) : describeVerb(row.verb);
+}
 
 /** The verbs and their labels, grouped by the kind of object. */
 export const verbGroups = [...new Set(Object.keys(verbs).map((verb) => verb.split(".")[0] ?? ""))].map((object) => ({

@@ -90,3 +90,10 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
   const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
   return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
 }
+
+/** describeBlocker replaces the revision numbers of a stale promotion with a sentence. Other messages are returned unchanged. */
+export function describeBlocker(message = ""): string {
+  const [stale, source, sourceNow, sourceThen, target, targetNow, targetThen] = /(\S+) is at revision (\d+), validated at (\d+); (\S+) is at revision (\d+), validated at (\d+); validate again/.exec(message) ?? [];
+  const changed = [sourceNow !== sourceThen && source, targetNow !== targetThen && target].filter(Boolean).join(" and ") || "an environment";
+  return stale ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.` : message;
+}

@@ -4,8 +4,10 @@ import type { ChangeJson } from "../src/api/hoist/v1/change_pb";
 import { auditCsv } from "../src/audit-export";
 import { describeEvent } from "../src/changes";
 import { fromLocalInput, parseInstant, toLocalInput } from "../src/local-time";
+import { describePlanLine } from "../src/plan-lines";
 import { choosePair, groupItems, targetsOf } from "../src/promotion-plan";
-import { awaitsApprovalBy, missingApprovals, reviewStatus } from "../src/review-status";
+import { awaitsApprovalBy, describeBlocker, missingApprovals, reviewStatus } from "../src/review-status";
+import { describeStepEvent } from "../src/rollout-audit";
 import { describeStoredSchedule } from "../src/schedule-text";
 
 const pending: ChangeJson = { environment: "production", status: "PENDING", author: { id: "ann" }, requiredApprovals: 2, allowed: ["approve", "cancel"] };
@@ -63,4 +65,24 @@ test("groupItems: offers an unchanged flag whose nested segment differs", () => 
   const items = [{ kind: "segment", key: "inner", change: "modified" }, { kind: "segment", key: "unused", change: "added" }, { kind: "flag", key: "old", change: "removed" }];
   const { candidates, rest } = groupItems(items, [{ key: "f", rules: uses("outer") }, { key: "g" }], [{ key: "outer", rules: uses("inner") }]);
   assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
+});
+
+test("describePlanLine: describes steps and metrics, and keeps compound conditions", () => {
+  const describe = (line: string) => describePlanLine(line).replaceAll("\u00a0", " ");
+  assert.equal(describe("steps: setWeight 20%, hold 1m30s, complete"), "Steps: 20 %, hold for 1 min 30 s, complete");
+  assert.equal(describe('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'), "Metric errors must stay below 2. 1 failure is tolerated. The stable variant is measured too.");
+  assert.match(describe('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'), /^Report only.*fails if result > 2 && false/);
+});
+
+test("describeBlocker: names the environment that changed", () => {
+  assert.match(describeBlocker("staging is at revision 38, validated at 38; production is at revision 164, validated at 35; validate again"), /^This promotion is out of date because production changed after/);
+  assert.equal(describeBlocker("it is frozen"), "it is frozen");
+});
+
+test("describeStepEvent: reports an advance only if the audience grew", () => {
+  const steps = [{ kind: "setWeight", weight: 20 }, { kind: "hold", weight: 20 }, { kind: "setWeight", weight: 50 }];
+  const events = [{ revision: "2", move: "advance", kind: "holding", step: 1 }, { revision: "3", move: "advance", kind: "step", from: 1, step: 2 }];
+  const label = (revision: string) => describeStepEvent({ verb: "rollout.advance", target: "rollout/r", revision }, { steps, events }).label.replaceAll("\u00a0", " ");
+  assert.deepEqual(["1", "2", "3"].map(label), ["Rollout progress recorded", "Rollout holding at 20 %", "Rollout advanced from 20 % to 50 %"]);
+  assert.equal(describeEvent({ verb: "rollout.land", target: "flag/f" }), "Flag updated by its rollout");
 });

@@ -11,13 +11,26 @@ import { LoadState } from "../parts/load-state";
 import { reviews } from "../store";
 import { loadVersions, type ObjectRef, parseTarget } from "../versions";
 import { definitionKind, ItemList } from "./differences";
+import { sharedRead } from "./event-label";
+
+/** RequestTitle falls back to the kind of request if the request is no longer retained. */
+function RequestTitle({ id, fallback }: { id: string; fallback: string }) {
+  const open = reviews.value.find((c) => c.id === id);
+  const stored = useLoaded(async () => (open ? undefined : (await sharedRead(`change/${id}`, () => api.read("ChangeService/Get", { id }))).change), id, open ? "open" : "closed");
+  const change = open ?? stored.data;
+  return <>{change?.title || change?.items?.[0]?.key || fallback}</>;
+}
 
 /** Target shows the object of an audit event, as a link if it has a screen. tokens maps token IDs to names. */
 export function Target({ row, tokens }: { row: AuditRowJson; tokens?: ReadonlyMap<string, string> }) {
   const { kind, key } = parseTarget(row.target);
   const env = row.environment || undefined;
   if (kind === "change") {
-    return <a href={screen({ env, review: key })}>{reviews.value.find((c) => c.id === key)?.title ?? (row.verb?.startsWith("promotion.") ? "promotion" : "change request")}</a>;
+    return (
+      <a href={screen({ env, review: key })}>
+        <RequestTitle id={key} fallback={row.verb?.startsWith("promotion.") ? "promotion" : "change request"} />
+      </a>
+    );
   }
   if (["flag", "segment", "rollout", "experiment"].includes(kind)) {
     return <a href={screen({ env, [kind]: key })}>{key}</a>;

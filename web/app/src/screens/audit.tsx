@@ -4,7 +4,7 @@ import { api } from "../api";
 import type { AuditFilterJson, AuditRowJson } from "../api/hoist/v1/audit_pb";
 import { navigate, href, query } from "../address";
 import { auditCsv } from "../audit-export";
-import { describeEvent, verbGroups } from "../changes";
+import { verbGroups } from "../changes";
 import { counted, reasonOf } from "../format";
 import { useLoaded } from "../loaded";
 import { formatInstant, localZone, parseInstant } from "../local-time";
@@ -17,6 +17,7 @@ import { missingRole } from "../permissions";
 import { currentEnv, latestRevision } from "../store";
 import { loadEvents } from "../versions";
 import { EventDetails, Target } from "./audit-event";
+import { EventLabel } from "./event-label";
 
 const pageSize = 100;
 
@@ -69,7 +70,7 @@ function EventRow({ row, everywhere, tokens }: { row: AuditRowJson; everywhere: 
         </td>
         <td class={row.verb === "flag.kill" ? "killed" : undefined}>
           <button class="expander" type="button" aria-expanded={open} onClick={() => setOpen(!open)}>
-            {describeEvent(row)}
+            <EventLabel row={row} />
           </button>
           <span class="by muted">{actorName(row.actor)}</span>
         </td>

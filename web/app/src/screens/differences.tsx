@@ -4,6 +4,7 @@ import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
 import { type DefinitionKind, decodeRecord, summarizeDiff, withoutRanges } from "../diff";
 import { Diff } from "../parts/diff";
+import { describePlanLine } from "../plan-lines";
 import { describeStoredSchedule } from "../schedule-text";
 
 /** definitionKind returns how an item is compared, or undefined if it is not a definition. */
@@ -14,7 +15,7 @@ const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1
 /** Description shows an item that has no two versions to compare, such as a kill, a schedule or the plan of a rollout. */
 function Description({ item }: { item: ChangedItemJson }) {
   const record = definitionKind(item.kind) ? undefined : decodeRecord<unknown>(item.after);
-  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record) : (item.lines ?? []);
+  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record) : (item.lines ?? []).map((line) => (item.kind === "rollout" || item.kind === "template" ? describePlanLine(line) : line));
   return (
     <>
       <ul>

@@ -109,7 +109,7 @@ export function Experiment() {
         <div>
           <h1>{displayName(x)}</h1>
           <p>
-            <State x={x} /> {x.state === "DRAFT" ? "Will split" : "Splits"} {audience(x).replace(/^./, (first) => first.toLowerCase())} of <a href={screen({ flag: x.flag })}>{x.flag}</a>: {describeWeights(x)}. {x.startedAt ? "Started" : "Created"} by {actorName(x.createdBy)} at <When at={x.startedAt ?? x.createdAt} />
+            <State x={x} /> {x.state === "DRAFT" ? "Will split" : "Splits"} {audience(x).replace(/^./, (first) => first.toLowerCase())} of <a href={screen({ flag: x.flag })}>{x.flag}</a>: {describeWeights(x)}. Created by {actorName(x.createdBy)}{x.startedAt && ", started"} at <When at={x.startedAt ?? x.createdAt} />
           </p>
         </div>
         <Actions x={x} then={(now) => now && put({ ...x, ...now })} />

@@ -8,7 +8,7 @@ import { Icon, type IconName, actorName, formatSpan } from "../parts/basics";
 import { currentDetail, currentScreenName, screenGroups } from "../screen-table";
 import { signOut } from "../session";
 import { showHelp } from "../shortcuts";
-import { cluster, staleSeconds, environments, currentEnv, poll, reviews, rollouts, self, pollError } from "../store";
+import { cluster, staleSeconds, environments, currentEnv, poll, rollouts, self, pollError } from "../store";
 import { KillBanner } from "./delivery";
 import { Search } from "./search";
 
@@ -99,12 +99,12 @@ function Health() {
 /** The numbers beside navigation entries. */
 const counts: Record<string, () => number | undefined> = {
   rollouts: () => rollouts.value.get(currentEnv())?.length,
-  reviews: () => reviews.value.length,
+  reviews: () => waitingForMe.value.length,
 };
 
 function NavigationLink({ name, icon, label, kind }: { name: string; icon: IconName; label: string; kind?: "less" | "more" }) {
-  const mine = name === "reviews" ? waitingForMe.value.length : 0;
-  const count = mine || counts[name]?.();
+  const mine = name === "reviews";
+  const count = counts[name]?.();
   return (
     <li class={kind}>
       <a href={screen(name === "flags" ? {} : { at: name })} aria-current={currentScreenName() === name ? "page" : undefined}>

@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
-import { describeEvent } from "../changes";
 import { counted, reasonOf } from "../format";
 import { useLoaded } from "../loaded";
 import { actorName, When } from "../parts/basics";
@@ -15,6 +14,7 @@ import { loadEvents, type ObjectRef, parseTarget } from "../versions";
 import { EventDetails, Target } from "./audit-event";
 import { definitionKind } from "./differences";
 import { ChangedObject, type DefinitionChange, definitionChange } from "./incident-object";
+import { EventLabel } from "./event-label";
 
 const maxEvents = 3000;
 
@@ -53,7 +53,7 @@ function EventList({ events, showTarget }: { events: AuditRowJson[]; showTarget?
         <li key={e.seq ?? i}>
           <When at={e.at} />
           <Disclosure
-            summary={<span class={e.verb === "flag.kill" ? "killed" : undefined}>{describeEvent(e)}</span>}
+            summary={<span class={e.verb === "flag.kill" ? "killed" : undefined}><EventLabel row={e} /></span>}
             note={
               <>
                 {showTarget && [<Target key="target" row={e} />, ", "]}

@@ -4,7 +4,6 @@ import { api } from "../api";
 import type { EvaluationJson } from "../api/hoist/v1/evaluation_pb";
 import type { DiffRevertResponseJson, ResultChangeJson } from "../api/hoist/v1/history_pb";
 import { href, navigate, query } from "../address";
-import { describeEvent } from "../changes";
 import { attributesOf, clausesOf, type Context } from "../context";
 import { isObject, literal } from "../diff-lines";
 import { counted, reasonOf } from "../format";
@@ -21,6 +20,7 @@ import { type ObjectRef, parseTarget } from "../versions";
 import { Target } from "./audit-event";
 import { definitionKind } from "./differences";
 import { ChangedObject, definitionChange, RevertButton } from "./incident-object";
+import { EventLabel } from "./event-label";
 
 interface Range {
   env: string;
@@ -79,7 +79,7 @@ function ResultChange({ change, flag, env, plan }: { change: ResultChangeJson; f
           return (
             <div key={cause.seq} class="head">
               <span class="muted">
-                {describeEvent(cause)}: <Target row={cause} />, {actorName(cause.actor)}
+                <EventLabel row={cause} />: <Target row={cause} />, {actorName(cause.actor)}
                 {reasonOf(cause) && `: ${reasonOf(cause)}`}
               </span>
               {object && <RevertButton object={object} change={definitionChange(plan, object)} named />}

@@ -6,7 +6,6 @@ import type { AuditRowJson } from "../api/hoist/v1/audit_pb";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { screen } from "../address";
-import { describeEvent } from "../changes";
 import { clausesOf } from "../context";
 import { useLoaded } from "../loaded";
 import { percent } from "../served";
@@ -22,6 +21,7 @@ import { loadEvents } from "../versions";
 import { FreezeButton, Frozen, useFreezes } from "./freeze";
 import { describeSchedule, receiptToast, changeRequestOptions } from "./schedules";
 import { confirmMove } from "./rollout-actions";
+import { EventLabel } from "./event-label";
 
 interface Entry {
   id: string;
@@ -92,7 +92,7 @@ function recentChanges(env: string, rows: AuditRowJson[], running: RolloutJson[]
           <b class="killed">{now}</b>
         ) : (
           <>
-            {kind === "segment" ? `Segment ${id} changed` : describeEvent(row)}. Now: <b>{now}</b>
+            {kind === "segment" ? `Segment ${id} changed` : <EventLabel row={row} />}. Now: <b>{now}</b>
           </>
         ),
         about: `${formatSpan((Date.now() - time(row)) / 1000)} ago${who}${reasonOf(row) && kind !== "rollout" ? `: ${reasonOf(row)}` : ""}`,

@@ -12,7 +12,7 @@ import { actorName, Fact, When } from "../parts/basics";
 import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole } from "../permissions";
-import { allows, approvalObstacle, hasApproved, isBlocked, missingApprovals, needsApproval, reviewStatus, validApprovals } from "../review-status";
+import { allows, approvalObstacle, describeBlocker, hasApproved, isBlocked, missingApprovals, needsApproval, reviewStatus, validApprovals } from "../review-status";
 import { self } from "../store";
 import { confirmPromotionRevert } from "./revert";
 
@@ -172,7 +172,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         )}
       </div>
       <Approvals change={change} promotion={promotion} obstacle={obstacle} />
-      {isBlocked(change) && change.blockers?.map((b) => <ErrorMessage key={b.message} text={b.message} />)}
+      {isBlocked(change) && change.blockers?.map((b) => <ErrorMessage key={b.message} text={describeBlocker(b.message)} />)}
       {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
       {(allows(change, "cancel") || allows(change, "approve")) && (
         <div class="field">

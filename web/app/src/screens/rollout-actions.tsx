@@ -60,7 +60,7 @@ export const awaitsApproval = (r: RolloutJson) => Boolean(r.waits?.some((w) => w
 /** cannotApprove returns why the signed-in user cannot approve the current step, or "". */
 export function cannotApprove(r: RolloutJson): string {
   const me = self.value?.actor?.id;
-  return !me ? "" : r.by?.id === me ? "You started this rollout, so another approver must approve it." : r.approvals?.some((a) => a.id === me) ? "You have approved this step." : "";
+  return !me ? "" : r.by?.id === me ? "You requested this rollout, so another approver must approve it." : r.approvals?.some((a) => a.id === me) ? "You have approved this step." : "";
 }
 
 /** mainMoves returns the actions that apply to the rollout now, the most likely one first. */

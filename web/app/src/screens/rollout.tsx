@@ -97,7 +97,7 @@ function Details({ rollout: r, error, put }: { rollout: RolloutJson; error: stri
             <a href={screen({ flag: r.flag })}>{r.flag}</a>: {r.value === undefined ? `from ${r.stable} to` : "to the value"} {candidateLabel(r)}
           </h1>
           <p>
-            Rollout {r.id} in {env}, started by {actorName(r.by)} at <When at={r.createdAt} />
+            Rollout {r.id} in {env}, requested by {actorName(r.by)}, started at <When at={r.createdAt} />
             {r.template && <> from the template <a href={screen({ template: r.template })}>{r.template}</a></>}.{r.seat?.startsWith("rule:") && ` It applies to the users who match rule ${r.seat.slice("rule:".length)}.`}
           </p>
         </div>

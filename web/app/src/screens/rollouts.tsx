@@ -41,7 +41,7 @@ function Case({ rollout: r }: { rollout: RolloutJson }) {
         </div>
         <h2>{rolloutSummary(r)}</h2>
         <p>
-          {actorName(r.by)} started the rollout of {candidateName(r)} at <When at={r.createdAt} />. {describeOutcome(r)} {awaitsApproval(r) && cannotApprove(r)}
+          {actorName(r.by)} requested the rollout of {candidateName(r)}, which started at <When at={r.createdAt} />. {describeOutcome(r)} {awaitsApproval(r) && cannotApprove(r)}
         </p>
         <Ladder steps={r.steps ?? []} rollout={r} low />
       </div>

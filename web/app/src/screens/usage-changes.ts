@@ -4,6 +4,8 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { describeVerb } from "../changes";
 import { actorName } from "../parts/basics";
 import { missingRole } from "../permissions";
+import { describeStepEvent } from "../rollout-audit";
+import { loadRolloutOf } from "./event-label";
 
 export interface Change {
   at: string;
@@ -52,8 +54,17 @@ export async function loadChanges(environment: string, state: FlagStateJson, sin
     ...experiments.filter((e) => e.flag === flag).map((e) => `experiment/${e.key}`),
   ];
   const pages = await Promise.all(targets.map(async (target) => (await api.read("AuditService/List", { newest: true, limit: maxEvents, filter: { environment, target, since } })).rows ?? []));
+  const rows = pages.flat().filter((row) => !ignoredVerbs.has(row.verb ?? ""));
+  const rolloutRevisions = new Set(rows.filter((row) => row.target?.startsWith("rollout/")).map((row) => row.revision));
+  const changes = await Promise.all(
+    rows.map(async (row) => {
+      const { label, sameAudience } = describeStepEvent(row, await loadRolloutOf(row));
+      const duplicate = row.verb === "rollout.land" && row.target === `flag/${flag}` && rolloutRevisions.has(row.revision);
+      return sameAudience || duplicate ? [] : [{ ...toChange(row.at, row.verb, actorName(row.actor)), what: label }];
+    }),
+  );
   return {
-    list: byTime(pages.flat().flatMap((row) => (ignoredVerbs.has(row.verb ?? "") ? [] : [toChange(row.at, row.verb, actorName(row.actor))]))),
+    list: byTime(changes.flat()),
     missing: pages.some((rows) => rows.length >= maxEvents) ? "Only the latest changes are marked. Choose a shorter period." : "",
   };
 }

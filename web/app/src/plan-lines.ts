@@ -1,0 +1,58 @@
+// Rewrites the server's summary of a rollout plan for reviewers. A line or step in an unknown format is kept unchanged.
+import { counted } from "./format";
+import { formatLimit, metricLimit } from "./measurements";
+import type { PlanMetric } from "./plan-metric";
+import { formatSeconds, parseSeconds } from "./rollout-steps";
+import { percent } from "./served";
+
+const readableDuration = (text: string) => (Number.isInteger(parseSeconds(text)) ? formatSeconds(parseSeconds(text)) : text);
+
+const describeStep = (step: string) =>
+  step
+    .replace(/^setWeight ([\d.]+)%$/, (_, weight: string) => percent(Number(weight)))
+    .replace(/^setRing /, "ring ")
+    .replace(/^hold (\d\S*)$/, (_, span: string) => `hold for ${readableDuration(span)}`);
+
+function describeCondition(m: PlanMetric): string {
+  const conditions = [m.failureCondition && `fails if ${m.failureCondition}`, m.successCondition && `passes if ${m.successCondition}`].filter(Boolean);
+  const limit = metricLimit(m);
+  // The limit alone would hide the rest of a compound condition.
+  if (limit && conditions.length === 1 && /^result(\[0\])?\s*[<>]=?\s*[-\d.e]+$/.test(m.failureCondition || m.successCondition || "")) {
+    return `must stay ${limit.harm === "above" ? "below" : "above"} ${formatLimit(limit, m.unit)}`;
+  }
+  return conditions.join(" and ") || (m.outcomes ? "must not be worse than the stable variant" : m.burnRate ? "must stay within its error budget" : "has no condition");
+}
+
+function describeMetric(m: PlanMetric): string {
+  const failures = m.failureLimit ?? 0;
+  const source = m.prometheus ?? m.web;
+  const origin = source?.source ?? m.prometheus?.address ?? m.web?.url;
+  const query = m.prometheus?.query ?? [m.web?.path, m.web?.jsonPath].filter(Boolean).join(" ");
+  const described = ["name", "unit", "interval", "failureLimit", "failureCondition", "successCondition", "guardStable", "noData", "scope", "prometheus", "web", "outcomes"];
+  const others = Object.entries(m).flatMap(([name, value]) => (described.includes(name) ? [] : [typeof value === "object" ? name : `${name} ${value as string}`]));
+  const sentences = [
+    `Metric ${m.name} ${describeCondition(m)}`,
+    m.interval && `Measured every ${readableDuration(m.interval)}`,
+    m.scope === "global" && "Covers all users",
+    failures < 0 ? "Any number of failures is tolerated" : failures === 0 ? "No failure is tolerated" : `${counted(failures, "failure")} ${failures === 1 ? "is" : "are"} tolerated`,
+    m.guardStable && "The stable variant is measured too",
+    m.noData && (m.noData === "pass" ? "Missing data counts as healthy" : `Without data: ${m.noData}`),
+    m.outcomes && `Event metric: ${m.outcomes.metric}`,
+    origin && `Source: ${origin}`,
+    others.length > 0 && `Other settings: ${others.join(", ")}`,
+    query && `Query: ${query}`,
+  ];
+  return sentences.filter(Boolean).join(". ") + (query ? "" : ".");
+}
+
+/** describePlanLine returns the readable form of one line of a rollout or template in a change request. */
+export function describePlanLine(line: string): string {
+  if (line.startsWith("steps: ")) {
+    return `Steps: ${line.slice("steps: ".length).split(", ").map(describeStep).join(", ")}`;
+  }
+  const [, metric, dryRun] = /^metric (\{.*\})( \(dry run: .*\))?$/.exec(line) ?? [];
+  if (metric) {
+    return `${dryRun ? "Report only, the result is ignored: " : ""}${describeMetric(JSON.parse(metric) as PlanMetric)}`;
+  }
+  return line.replace(/^(onFailure|earlyPromote|rollbackWindow): /, "");
+}

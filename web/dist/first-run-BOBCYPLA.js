@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-SHLWTFOQ.js";import"./chunk-GBJJKJVT.js";import"./chunk-TQXYTZON.js";import"./chunk-5UGQDNAT.js";import"./chunk-LAG2HNPF.js";import"./chunk-LFXMCS2B.js";import"./chunk-X7MU3F67.js";import"./chunk-NBOQ5O3N.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-JV4RWXLR.js";import"./chunk-A2VXD7EZ.js";import"./chunk-WRDVA3YJ.js";import"./chunk-W7NFXJ2C.js";import"./chunk-ZWX75ZMU.js";import"./chunk-LAG2HNPF.js";import"./chunk-LFXMCS2B.js";import"./chunk-X7MU3F67.js";import"./chunk-NBOQ5O3N.js";export{a as removeFlags};

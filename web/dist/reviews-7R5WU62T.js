@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-DC7QC3RW.js";import"./chunk-QCEHCPKU.js";import"./chunk-ZCZVVDHF.js";import"./chunk-2LEBPRBO.js";import"./chunk-LFXMCS2B.js";import"./chunk-X7MU3F67.js";import"./chunk-NBOQ5O3N.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

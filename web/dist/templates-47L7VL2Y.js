@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-2K56543M.js";import"./chunk-W6F7UKPF.js";import"./chunk-XLTBYFFK.js";import"./chunk-TQXYTZON.js";import"./chunk-5UGQDNAT.js";import"./chunk-LAG2HNPF.js";import"./chunk-LFXMCS2B.js";import"./chunk-X7MU3F67.js";import"./chunk-NBOQ5O3N.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

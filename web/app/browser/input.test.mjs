@@ -49,58 +49,58 @@ test("text fields: every field of every screen keeps its text and focus across r
   const { receipt } = await hoist.call("FlagService/Put", { environment: "production", flag: { ...boolean, key: "proposed" }, write: { changeTitle: "Proposed" } });
   const page = await open(t, "");
   const choose = (label, option) => () => page.getByLabel(label).selectOption(option);
-  // Each form has the files that render its fields, its address, the buttons and steps that reveal it, and its number of text fields.
+  // Each form has the files that render its fields, its address, the buttons and steps that reveal it, its number of text fields, and
+  // the element that contains them if that is not main.
   const forms = [
     ["flags search", "", [], 2, "body"],
     ["clients", "at=clients", [], 2],
     ["connect connect-key", "connect=check", [], 3],
-    ["flag-bulk", "", [() => page.getByRole("checkbox", { name: /\bcheckout$/ }).check(), "Edit tags"], 1],
-    ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON")], 9],
+    ["flag-bulk", "", [() => page.getByRole("checkbox", { name: "Select checkout" }).first().check(), "Edit tags"], 1, "dialog"],
+    ["dialog fields new-flag", "", ["New flag", choose("Type", "JSON")], 9, "dialog"],
     ["rule-editor clause-editor split-editor chips unsaved try", "flag=fields", ["Edit rule 1", "And …", "Edit the percentages for all other users"], 12],
-    ["value-dialogs", "flag=layout&tab=variants", ["Add a variant"], 2],
-    ["prerequisites", "flag=layout", ["Add a prerequisite"], 1],
-    ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1],
+    ["value-dialogs", "flag=layout&tab=variants", ["Add a variant"], 2, "dialog"],
+    ["prerequisites", "flag=layout", ["Add a prerequisite"], 1, "dialog"],
+    ["flag-removal", "flag=layout&tab=settings", ["Archive"], 1, "dialog"],
     ["flag-settings flag-details", "flag=layout&tab=settings", [], 4],
-    ["schedules", "flag=check", ["Schedule a change"], 2],
+    ["schedules", "flag=check", ["Schedule a change"], 2, "dialog"],
     ["segment segment-members", "at=segments&segment=fields", [], 5],
     ["segments", "at=segments", [], 1],
     ["compare experiment-variants experiment-planner", "compare=", ["Sample size calculator"], 14],
-    ["segment-dialogs", "at=segments", ["New segment"], 5],
+    ["segment-dialogs", "at=segments", ["New segment"], 5, "dialog"],
     ["start-steps start-metrics start-metric-fields start-submit", "start=check", [() => page.getByLabel("Quick").check(), "Change the steps", "Add Prometheus metric"], 15],
     ["start", "start=footer", [], 4],
     ["start-flag", "start=", [], 1],
     ["template-editor", "template=", [], 3],
-    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile")], 6],
-    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus")], 5],
+    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "quantile")], 6, "dialog"],
+    ["metric-editor", "at=experiments", ["New metric", choose("Measure per user", "prometheus")], 5, "dialog"],
     ["review-actions", `review=${receipt.changeId}`, [], 1],
     ["promotions promote", "at=pipeline", [], 2],
     ["audit time-field", "at=audit", [], 4],
     ["incident-user", "at=incident&user=", [], 2, "main form"],
     ["try", "at=try", [() => typeInto(page.getByLabel("Targeting key"), "u")], 3],
-    ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6],
-    ["environment-dialogs", "at=settings", ["New environment"], 2],
-    ["freeze", "at=settings", ["Freeze dev", () => page.getByText("Duration and extent").click(), choose("Covers", "flag")], 3],
-    ["budget", "at=settings&environment=dev", ["Set budget"], 6],
-    ["members tokens", "at=settings&section=members", ["Add member"], 5],
-    ["keys", "at=settings&section=keys", ["New SDK key"], 4],
-    ["integration-form", "at=settings&section=integrations", ["Add integration"], 6],
+    ["policy-form", "at=settings", ["Edit the policy of dev", "Add group"], 6, "dialog"],
+    ["environment-dialogs", "at=settings", ["New environment"], 2, "dialog"],
+    ["freeze", "at=settings", ["Freeze dev", () => page.getByText("Duration and extent").click(), choose("Covers", "flag")], 3, "dialog"],
+    ["budget", "at=settings&environment=dev", ["Set budget"], 6, "dialog"],
+    ["members tokens", "at=settings&section=members", ["Add member"], 5, "dialog"],
+    ["keys", "at=settings&section=keys", ["New SDK key"], 4, "dialog"],
+    ["integration-form", "at=settings&section=integrations", ["Add integration"], 6, "dialog"],
   ];
   const textFields = ":is(textarea, input:not([type=checkbox], [type=radio])):visible";
   // The default text has a space that trimming would drop, and a dot that number formatting would drop, at the halfway refresh.
   const samples = { number: "10", "datetime-local": "2040-12-31T18:05" };
-  for (const [files, address, steps, count, scope] of forms) {
+  for (const [files, address, steps, count, scope = "main"] of forms) {
     await page.evaluate(`history.pushState(null, "", "?env=dev&${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
     for (const step of steps) {
       await (typeof step === "string" ? button(page, step).click() : step());
     }
-    const inDialog = await page.getByRole("dialog").isVisible();
-    const fields = page.locator(scope ?? (inDialog ? "dialog" : "main")).locator(textFields);
+    const fields = page.locator(scope).locator(textFields);
     await fields.nth(count - 1).waitFor();
     assert.equal(await fields.count(), count, files);
     for (const field of await fields.all()) {
       await typeInto(field, samples[await field.getAttribute("type")] ?? "1. x0");
     }
-    if (inDialog) {
+    if (scope === "dialog") {
       await button(page, "Cancel").click();
     }
   }

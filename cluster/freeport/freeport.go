@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"sync/atomic"
+	"sync"
 )
 
 // A stopped server must get its ports back, so the range lies below the ephemeral ports (32768 and up on Linux), which an outgoing
@@ -16,25 +16,39 @@ const (
 	count = 20_000
 )
 
-var next atomic.Uint32
+// blockSize is the number of ports that a process reserves at a time, by listening on the first of them until it exits. Otherwise two
+// processes could both find a port free before either binds it. The browser tests reserve the same blocks.
+const blockSize = 50
 
-func init() { next.Store(rand.Uint32N(count)) } // concurrent processes start at different ports
+var (
+	mu       sync.Mutex
+	next     = rand.IntN(count/blockSize) * blockSize // offset of the next port; concurrent processes start at different blocks
+	reserved = map[int]net.Listener{}                 // by the offset of the block
+)
 
-// Addresses returns unused loopback addresses. Successive calls in a process return different addresses, even if earlier ones are not bound
-// yet.
+// Addresses returns unused loopback addresses. Successive calls return different addresses, even if earlier ones are not bound yet, and
+// so do calls in other processes.
 func Addresses(n int) ([]string, error) {
+	mu.Lock()
+	defer mu.Unlock()
 	var addresses []string
 	var failed error
 	for range count {
 		if len(addresses) == n {
 			return addresses, nil
 		}
-		address := fmt.Sprintf("127.0.0.1:%d", first+next.Add(1)%count)
-		if err := checkFree(address); err != nil {
-			failed = err
-			continue
+		offset := next
+		next = (next + 1) % count
+		address := fmt.Sprintf("127.0.0.1:%d", first+offset)
+		if offset%blockSize != 0 {
+			if failed = checkFree(address); failed == nil {
+				addresses = append(addresses, address)
+			}
+		} else if reserved[offset] == nil {
+			if reserved[offset], failed = net.Listen("tcp", address); failed != nil {
+				next = (offset + blockSize) % count
+			}
 		}
-		addresses = append(addresses, address)
 	}
 	return nil, fmt.Errorf("cannot find %d free ports between %d and %d: %w", n, first, first+count-1, failed)
 }

@@ -1,7 +1,9 @@
 package freeport_test
 
 import (
+	"fmt"
 	"net"
+	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -30,4 +32,12 @@ func TestAddresses_CanBeBound(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, l.Close())
 	}
+}
+
+func TestAddresses_ReserveTheirBlock(t *testing.T) {
+	addresses, err := freeport.Addresses(1)
+	require.NoError(t, err)
+	port := netip.MustParseAddrPort(addresses[0]).Port()
+	_, err = net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port-port%50))
+	require.ErrorContains(t, err, "bind", "another process must not be able to reserve the block")
 }

@@ -24,18 +24,29 @@ function findBrowser() {
   throw new Error("there is no Chromium; install it, or name one in CHROMIUM");
 }
 
-// Stay below the ephemeral port range, where a browser connection could take a port before the server binds it.
-let nextPort = randomInt(12_000, 31_000);
+// Ports are reserved in blocks below the ephemeral range, as in cluster/freeport, because test files run in concurrent processes.
+const blockSize = 50;
+let block = [];
+
+/** listen returns a server on the port, or undefined if the port is in use. */
+const listen = (port) =>
+  new Promise((resolve) => {
+    const s = createServer().on("error", () => resolve(undefined)).listen(port, "127.0.0.1", () => resolve(s));
+  });
 
 /** freePorts returns unused ports. It never returns a port twice. */
 export async function freePorts(count) {
   const ports = [];
   while (ports.length < count) {
-    const port = nextPort++;
-    const free = await new Promise((resolve) => {
-      const s = createServer().on("error", () => resolve(false)).listen(port, "127.0.0.1", () => s.close(() => resolve(true)));
-    });
-    if (free) {
+    if (block.length === 0) {
+      const first = blockSize * randomInt(12_000 / blockSize, 32_000 / blockSize);
+      block = (await listen(first))?.unref() ? Array.from({ length: blockSize - 1 }, (_, i) => first + 1 + i) : [];
+      continue;
+    }
+    const port = block.shift();
+    const s = await listen(port);
+    if (s) {
+      await new Promise((closed) => s.close(closed));
       ports.push(port);
     }
   }

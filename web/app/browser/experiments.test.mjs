@@ -35,6 +35,14 @@ test("experiment lifecycle: create, pause, resume and ship", async (t) => {
   await page.getByRole("radio", { name: "Use Orders as the primary metric" }).check();
   await page.getByRole("checkbox", { name: "Use returns as a guardrail" }).check();
   await typeInto(page.getByLabel("Question"), "Does blue sell more?");
+  await page.getByRole("navigation", { name: "Screens" }).getByRole("link", { name: "Experiments" }).click();
+  await page.getByRole("link", { name: "Create experiment" }).click();
+  await typeInto(page.getByLabel("Flag", { exact: true }), "headline");
+  assert.equal(await page.getByLabel("Question").inputValue(), "", "the input belongs to another flag");
+  await page.goBack();
+  await page.getByRole("link", { name: "Which words?" }).waitFor();
+  await page.goBack();
+  assert.equal(await page.getByLabel("Question").inputValue(), "Does blue sell more?");
   await page.getByRole("button", { name: "Start now" }).click();
   await page.getByRole("heading", { name: "Does blue sell more?" }).waitFor();
   await page.getByText("No users counted yet").waitFor();

@@ -128,6 +128,41 @@ test("start form: an event metric, rings, and a later start", async (t) => {
   assert.equal(await hoist.served("ringed", { targetingKey: "ann" }), "off");
 });
 
+test("start form: keeps input for one flag, environment and user, and names the JSON path", async (t) => {
+  await hoist.call("EnvironmentService/Create", { key: "qa" });
+  await hoist.call("FlagService/Put", { environment: "qa", flag: { ...boolean, key: "urgent" } });
+  const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "eve", name: "eve" });
+  const page = await open(t, "start=urgent");
+  const reasonAt = async (address) => {
+    await show(page, "env=dev&at=templates");
+    await page.getByRole("link", { name: "New template" }).waitFor();
+    await show(page, address);
+    return field(page, "Reason").inputValue();
+  };
+  const switchUser = async (token) => {
+    await button(page, "Sign out").click();
+    await pasteInto(page.getByLabel("Token"), token);
+    await page.keyboard.press("Enter");
+    await page.locator("nav.nav").waitFor();
+  };
+  await button(page, "Add HTTP metric").click();
+  await typeInto(field(page, "Name"), "rate");
+  await pasteInto(field(page, "Path"), "/?query={{args.cohort}}");
+  await typeInto(field(page, "JSON path"), "$.missing");
+  await button(page, "Run query").click();
+  await page.getByText("No data. Check that the JSON path matches a value in the response.").waitFor();
+  await typeInto(field(page, "Reason"), "mine");
+  assert.deepEqual([await reasonAt("env=dev&start=watched"), await reasonAt("env=qa&start=urgent"), await reasonAt("env=dev&start=urgent")], ["", "", "mine"]);
+  assert.equal(await field(page, "JSON path").inputValue(), "$.missing");
+  await assertAccessible(page);
+  await switchUser(secret);
+  assert.equal(await field(page, "Reason").inputValue(), "");
+  await switchUser(hoist.admin);
+  assert.equal(await field(page, "Reason").inputValue(), "mine");
+  await button(page, "Discard input").click();
+  assert.equal(await reasonAt("env=dev&start=urgent"), "");
+});
+
 test("templates: create, use, edit beside a colleague, propose and delete", async (t) => {
   const page = await open(t, "at=templates");
   await page.getByRole("link", { name: "New template" }).click();
@@ -145,6 +180,10 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   await typeInto(field(page, "New value"), "20");
   await page.getByRole("row", { name: "errors below 0.05" }).getByText("0.001").waitFor();
   const rollout = await start(page);
+  await page.getByRole("link", { name: "fast" }).waitFor();
+  await page.goBack();
+  assert.equal(await field(page, "New value").inputValue(), "", "a submitted draft is not restored");
+  await page.goForward();
   assert.deepEqual([rollout.template, rollout.value, rollout.weight], ["fast", 20, 10]);
   await page.getByRole("link", { name: "fast" }).click();
   await page.getByRole("complementary", { name: "Used by" }).getByRole("link", { name: "timeout" }).waitFor();
@@ -154,6 +193,10 @@ test("templates: create, use, edit beside a colleague, propose and delete", asyn
   await typeInto(field(page, "Limit of errors"), "0.1");
   const theirs = { ...(await template("fast")).plan, resalt: true };
   await hoist.call("TemplateService/Put", { ...dev, key: "fast", default: true, plan: JSON.stringify(theirs) });
+  await show(page, "env=dev&at=templates");
+  await page.getByRole("link", { name: "New template" }).waitFor();
+  await page.goBack();
+  assert.equal(await field(page, "Limit of errors").inputValue(), "0.1");
   await button(page, "Save").click();
   await page.getByText("Another user changed or deleted this template").waitFor();
   assert.deepEqual((await template("fast")).plan, theirs);

@@ -102,3 +102,10 @@ export function stepTimes(r: RolloutJson, now: number): Times {
   }
   return times;
 }
+
+/** The waits that Resume does not end. */
+const unresumable = ["hold", "approval", "gate", "unseen", "no-data"];
+
+export const isResumable = (r: RolloutJson) => Boolean(r.waits?.some((w) => !unresumable.includes(w.reason ?? "")));
+
+export const awaitsApproval = (r: RolloutJson) => Boolean(r.waits?.some((w) => w.reason === "approval"));

@@ -3,7 +3,7 @@ import type { RolloutEventJson, RolloutJson, RolloutMetricJson } from "./api/hoi
 import { counted } from "./format";
 import { formatLimit, formatResult, isBeyond, metricLimit, parseMeasurement } from "./measurements";
 import { actorName } from "./parts/basics";
-import { audience, formatSeconds, isLive, nextStage, stageAt, stepTimes } from "./rollout-steps";
+import { audience, awaitsApproval, formatSeconds, isLive, isResumable, nextStage, stageAt, stepTimes } from "./rollout-steps";
 import { valueText } from "./served";
 
 /** candidateLabel returns the new variant of a flag, or the beginning of the new value of a config. */
@@ -134,7 +134,8 @@ export function rolloutStatus(r: RolloutJson): string {
   const stage = stageAt(r);
   const where = stage?.ring ? `in ${audience(stage)}` : stage?.weight ? `at ${audience(stage)}` : "before the first users";
   const ended: Record<string, string> = { completed: "Completed", aborted: "Aborted", rolled_back: "Rolled back", superseded: "Superseded" };
-  return ended[r.phase ?? ""] ?? `${r.phase === "paused" ? "Paused" : "Running"} ${where}`;
+  const waiting = awaitsApproval(r) && !isResumable(r) ? "Awaiting approval" : "Paused";
+  return ended[r.phase ?? ""] ?? `${r.phase === "paused" ? waiting : "Running"} ${where}`;
 }
 
 function describeApprovals(r: RolloutJson): string {

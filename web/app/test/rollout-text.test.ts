@@ -44,6 +44,11 @@ test("rolloutSummary: says what happens next, or why not", () => {
   }
 });
 
+test("rolloutStatus: distinguishes a pending approval from a pause", () => {
+  const status = (...reasons: string[]) => plain(rolloutStatus({ ...holding, phase: "paused", step: 3, waits: reasons.map((reason) => ({ reason })) }));
+  assert.deepEqual([status("approval"), status("approval", "manual"), status("manual")], ["Awaiting approval at 10 %", "Paused at 10 %", "Paused at 10 %"]);
+});
+
 test("overallHealth: is not ok while any deciding metric lacks a success", () => {
   const ok = metric("a", "Successful");
   const levels = [[], [ok, { name: "b", phase: "Pending" }], [ok, metric("b", "NoData")], [ok, metric("b", "Error")], [ok, metric("b", "Failed", { dryRun: true })]].map((m) => overallHealth(m).level);

@@ -10,6 +10,7 @@ import { ActionButton } from "../parts/act";
 import { Fact } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { LoadState } from "../parts/load-state";
 import { describeWeights, displayName, freeKey } from "../results";
 import { percent } from "../served";
@@ -45,9 +46,9 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
   const flagKey = draft?.flag ?? query.value.get("compare") ?? "";
   const found = flags.value.get(env)?.get(flagKey);
   const state = isComparable(found?.flag) ? found : undefined;
-  const [typed, setTyped] = useState(() => ({ flagKey, ...formOf(draft) }));
-  /** The revision that the form was filled from. A save fails if a colleague has edited the draft since. */
-  const [revision] = useState(draft?.revision ?? "0");
+  // revision is the version that the form was filled from. A save fails if a colleague has edited the draft since.
+  const input = useFormDraft(["experiment", env, flagKey, draft?.key ?? ""], () => ({ flagKey, revision: draft?.revision ?? "0", ...formOf(draft) }));
+  const typed = input.values;
   const [planning, setPlanning] = useState(false);
   const [error, setError] = useState("");
   const [busy, setBusy] = useState("");
@@ -58,7 +59,7 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
   // Another flag resets the choices that depend on the flag, and keeps the rest.
   const reset = typed.flagKey === flagKey ? {} : { flagKey, controls: "", variants: undefined, weights: new Map<string, string>() };
   const form = { ...typed, ...reset, metric: primary?.key ?? "", guardrails: typed.guardrails.filter((key) => metrics.some((m) => m.key === key)) };
-  const update = (change: Partial<ExperimentForm>) => setTyped({ ...form, ...change });
+  const update = (change: Partial<ExperimentForm>) => input.update({ ...form, ...change });
   const field = (name: TextName) => ({ id: `experiment-${name}`, value: form[name], change: (text: string) => update({ [name]: text }) });
 
   const audience = state?.flag && audiencesOf(state.flag).find((a) => a.controls === (form.controls || "default"));
@@ -78,13 +79,15 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
     setBusy(start ? "start" : "save");
     setError("");
     try {
-      await api.write("ExperimentService/Put", { environment: env, experiment: { ...experiment, flag: flagKey, controls: audience?.controls }, write: { expectedRevision: revision } });
+      await api.write("ExperimentService/Put", { environment: env, experiment: { ...experiment, flag: flagKey, controls: audience?.controls }, write: { expectedRevision: typed.revision } });
       try {
         if (start && !(await sendOrPropose(env, `Start experiment ${key}`, (write) => api.write("ExperimentService/Move", { environment: env, key, move: "start", write })))) {
           return;
         }
       } catch (err) {
         toast.value = { text: `The experiment was saved but not started. ${errorText(err)}`, harm: true };
+      } finally {
+        input.discard();
       }
       navigate(screen({ experiment: key }));
     } catch (err) {
@@ -100,6 +103,7 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
   return (
     <>
       <Frozen env={env} freezes={freezes} />
+      <RestoredNotice of={input} />
       <div class="split">
         <ol class="steps stack wide">
           <Step number={1} title="Variants">

@@ -5,7 +5,7 @@ import { needsApproval, sendOrPropose } from "../approval";
 import { ActionButton } from "../parts/act";
 import { Icon, type IconName } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
-import { audience, isLive, nextStage, stageAt } from "../rollout-steps";
+import { audience, awaitsApproval, isLive, isResumable, nextStage, stageAt } from "../rollout-steps";
 import { candidateName, rolloutStatus, stableName } from "../rollout-text";
 import { currentEnv, flags, self } from "../store";
 
@@ -52,11 +52,6 @@ export function confirmMove(r: RolloutJson, name: Move, then?: Then): void {
   });
 }
 
-/** The waits that Resume does not end. */
-const unresumable = ["hold", "approval", "gate", "unseen", "no-data"];
-
-export const awaitsApproval = (r: RolloutJson) => Boolean(r.waits?.some((w) => w.reason === "approval"));
-
 /** cannotApprove returns why the signed-in user cannot approve the current step, or "". */
 export function cannotApprove(r: RolloutJson): string {
   const me = self.value?.actor?.id;
@@ -68,8 +63,7 @@ export function mainMoves(r: RolloutJson): Move[] {
   if (!isLive(r)) {
     return r.phase === "aborted" || r.phase === "rolled_back" ? ["retry", ...(r.rings?.length ? (["dismiss"] as const) : [])] : [];
   }
-  const resumable = r.waits?.some((w) => !unresumable.includes(w.reason ?? ""));
-  return [...(awaitsApproval(r) && !cannotApprove(r) ? (["approve"] as const) : []), resumable ? "resume" : "pause", "promote", "abort"];
+  return [...(awaitsApproval(r) && !cannotApprove(r) ? (["approve"] as const) : []), isResumable(r) ? "resume" : "pause", "promote", "abort"];
 }
 
 /** MoveButton names the flag in its accessible name if named is set, for screens with several rollouts. */

@@ -5,14 +5,14 @@ import { query, screen } from "../address";
 import { actorName, Fact, Icon, When } from "../parts/basics";
 import { Ladder } from "../parts/ladder";
 import { usePolled } from "../polled";
-import { audience, isLive, stageAt, stagesOf, stepTimes } from "../rollout-steps";
+import { audience, awaitsApproval, isLive, stageAt, stagesOf, stepTimes } from "../rollout-steps";
 import { candidateLabel, candidateName, describeEvent, describeFailure, describeOutcome, overallHealth, rolloutStatus, rolloutSummary, stableName } from "../rollout-text";
 import { currentEnv } from "../store";
 import { Frozen } from "./freeze";
 import { healthIcon } from "./health";
 import { EmergencyActions } from "./kill";
 import { type Measurements, Metric, useMeasurements } from "./metric";
-import { awaitsApproval, cannotApprove, mainMoves, MoveButton } from "./rollout-actions";
+import { cannotApprove, mainMoves, MoveButton } from "./rollout-actions";
 import { Routes } from "./routes";
 
 const gateIcons: Record<string, "check" | "pause" | undefined> = { open: "check", closed: "pause" };

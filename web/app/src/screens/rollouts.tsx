@@ -9,12 +9,12 @@ import { actorName, Icon, When } from "../parts/basics";
 import { ErrorMessage } from "../parts/fields";
 import { Ladder, Thumbnail } from "../parts/ladder";
 import { usePolled } from "../polled";
-import { audience, formatSeconds, isLive, nextStage, stageAt, stagesOf, stepTimes } from "../rollout-steps";
+import { audience, awaitsApproval, formatSeconds, isLive, nextStage, stageAt, stagesOf, stepTimes } from "../rollout-steps";
 import { candidateLabel, candidateName, describeOutcome, overallHealth, rolloutStatus, rolloutSummary } from "../rollout-text";
 import { currentEnv } from "../store";
 import { GuardedChanges } from "./guards";
 import { HealthLabel } from "./health";
-import { awaitsApproval, cannotApprove, mainMoves, MoveButton, moves } from "./rollout-actions";
+import { cannotApprove, mainMoves, MoveButton, moves } from "./rollout-actions";
 
 const day = 86_400_000;
 

@@ -5,6 +5,7 @@ import { screen } from "../address";
 import { needsApproval } from "../approval";
 import { ServedLabel } from "../parts/basics";
 import { TextField } from "../parts/fields";
+import { RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { rolloutTargets } from "../plan";
 import { flags, summarizeIn } from "../store";
 import { StartPanel } from "./start-submit";
@@ -70,9 +71,10 @@ analysis: none`;
 
 /** StartFromFile starts any plan, including those with gates or blue-green stages, which the form does not offer. */
 export function StartFromFile({ env }: { env: string }) {
-  const [plan, setPlan] = useState("");
+  const draft = useFormDraft<{ plan: string; later?: string; comment: string }>(["plan file", env], () => ({ plan: "", comment: "" }));
+  const [plan, setPlan] = draft.field("plan");
   const [supersede, setSupersede] = useState(false);
-  const [later, setLater] = useState<string>();
+  const [later, setLater] = draft.field("later");
   return (
     <>
       <div class="title">
@@ -81,6 +83,7 @@ export function StartFromFile({ env }: { env: string }) {
           <p>A plan file can use every field, including gates, analysis steps and blue-green stages. It starts in {env}.</p>
         </div>
       </div>
+      <RestoredNotice of={draft} />
       <div class="split">
         <div class="stack plan-text">
           <TextField id="plan-file" label="Plan, in YAML or JSON" rows={18} spellcheck={false} placeholder={example} value={plan} change={setPlan} />
@@ -90,7 +93,7 @@ export function StartFromFile({ env }: { env: string }) {
           </label>
         </div>
         <aside class="stack sticky" aria-labelledby="go">
-          <StartPanel env={env} title="Start a rollout from a plan file" blocker={plan.trim() ? "" : "Paste a plan."} proposes={needsApproval(env)} later={later} setLater={setLater} request={() => Promise.resolve({ plan, supersede })} />
+          <StartPanel env={env} title="Start a rollout from a plan file" blocker={plan.trim() ? "" : "Paste a plan."} proposes={needsApproval(env)} later={later} setLater={setLater} reason={draft.field("comment")} submitted={draft.discard} request={() => Promise.resolve({ plan, supersede })} />
         </aside>
       </div>
     </>

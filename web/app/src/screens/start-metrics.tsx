@@ -29,6 +29,7 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
   const metric = metricOf(form);
   const value = [probe?.stable, probe?.value].find((text) => formatResult(text, metric));
   const problem = error ?? (probe?.verdict === "Error" ? `The query failed: ${probe.detail}` : "");
+  const noDataHint = form.provider === "web" ? "Check that the JSON path matches a value in the response." : "Check the metric's name and labels.";
   const beyond = !Number.isNaN(parseNumber(form.limit)) && isBeyond(parseMeasurement(value, metric), metricLimit(metric));
   return (
     <div class="today">
@@ -39,7 +40,7 @@ function Today({ form, runner }: { form: MetricForm; runner: QueryRunner }) {
       )}
       <span role="status">
         {busy && !form.open && <span class="muted">Loading…</span>}
-        {probe && !problem && (value ? <>{form.open && `Today${value === probe.stable ? ", for the stable variant" : ""}: `}<b>{formatResult(value, metric)}</b></> : `No data${form.open ? ". Check the metric's name and labels." : ""}`)}
+        {probe && !problem && (value ? <>{form.open && `Today${value === probe.stable ? ", for the stable variant" : ""}: `}<b>{formatResult(value, metric)}</b></> : `No data${form.open ? `. ${noDataHint}` : ""}`)}
         {beyond && !problem && <span class="killed"> (already beyond the limit)</span>}
       </span>
       <ErrorMessage text={problem} />

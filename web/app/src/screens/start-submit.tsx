@@ -54,6 +54,10 @@ interface Props {
   /** The typed start time, or undefined to start now. */
   later: string | undefined;
   setLater: (later: string | undefined) => void;
+  /** The typed reason and its setter. */
+  reason: [string, (text: string) => void];
+  /** Called when the rollout has been started, scheduled or proposed. */
+  submitted: () => void;
   /** Called for every submit, also a blocked one. */
   attempt?: () => void;
   request: () => Promise<StartRolloutRequestJson>;
@@ -61,8 +65,7 @@ interface Props {
   children?: ComponentChildren;
 }
 
-export function StartPanel({ env, of, title, blocker: given, proposes, later, setLater, attempt, request, children }: Props) {
-  const [comment, setComment] = useState("");
+export function StartPanel({ env, of, title, blocker: given, proposes, later, setLater, reason: [comment, setComment], submitted, attempt, request, children }: Props) {
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
   const at = fromLocalInput(later ?? "") ?? "";
@@ -79,6 +82,7 @@ export function StartPanel({ env, of, title, blocker: given, proposes, later, se
     try {
       const start = { ...(await request()), environment: env, write: { comment: comment.trim() } };
       await (later === undefined ? startNow(start, title) : startLater(start, title, at));
+      submitted();
     } catch (err) {
       setError(errorText(err));
       setBusy(false);

@@ -5,15 +5,17 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { query, screen } from "../address";
 import { needsApproval } from "../approval";
+import { same } from "../draft";
 import { useLoaded } from "../loaded";
 import { toLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Fact, When } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { TextField } from "../parts/fields";
+import { type FormDraft, RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { Ladder } from "../parts/ladder";
 import { LoadState } from "../parts/load-state";
-import { analysisOf, expandSteps, newPlanForm, planError, planFor, planFormOf, planOf, presets, rolloutTargets, stepsOf, type Target } from "../plan";
+import { analysisOf, expandSteps, newPlanForm, planError, planFor, planFormOf, planOf, type PlanForm, presets, rolloutTargets, stepsOf, type Target } from "../plan";
 import { metricsOf, type PlanMetric } from "../plan-metric";
 import { plannedTimes, stagesOf } from "../rollout-steps";
 import { valueText } from "../served";
@@ -44,10 +46,19 @@ function Section({ n, title, note, children }: { n: number; title: string; note?
   );
 }
 
+interface Input {
+  controls: string;
+  to?: string;
+  custom: PlanForm;
+  chosen?: ReturnType<typeof selection>;
+  later?: string;
+  comment: string;
+}
+
 /** useTarget returns the fields that choose what to roll out, and the result. */
-function useTarget({ flag = {} }: FlagStateJson): { target: Target; error: string; fields: ComponentChildren } {
-  const [controls, setControls] = useState("");
-  const [to, setTo] = useState<string>();
+function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { target: Target; error: string; fields: ComponentChildren } {
+  const [controls, setControls] = draft.field("controls");
+  const [to, setTo] = draft.field("to");
   const key = flag.key ?? "";
   if (flag.kind === "config") {
     let value: Target["value"];
@@ -94,11 +105,14 @@ const selection = (template: TemplateJson) => ({ template, form: planFormOf(temp
 
 function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: Catalog; recent: PlanMetric[] }) {
   const { env, templates } = catalog;
-  const { target, error: targetError, fields } = useTarget(state);
-  const [custom, setCustom] = useState(() => newPlanForm(recent));
-  const [chosen, setChosen] = useState(() => templates.filter((t) => t.default).map(selection).at(0));
+  const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? ""], () => ({ controls: "", custom: newPlanForm(recent), chosen: templates.filter((t) => t.default).map(selection).at(0), comment: "" }));
+  const { target, error: targetError, fields } = useTarget(state, draft);
+  const [custom, setCustom] = draft.field("custom");
+  const [chosen, setChosen] = draft.field("chosen");
+  const isChosen = (t: TemplateJson) => t.key === chosen?.template.key && t.revision === chosen?.template.revision;
+  // Not part of the draft, because another rollout may be running when the user returns.
   const [supersede, setSupersede] = useState(false);
-  const [later, setLater] = useState<string>();
+  const [later, setLater] = draft.field("later");
   const [attempted, setAttempted] = useState(false);
   const freezes = useFreezes(env).filter((f) => !f.flag || f.flag === target.flag);
   const policy = environment.value?.policy;
@@ -116,6 +130,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
   const blockers = [
     flagBlocker(state) && `${target.flag} cannot be rolled out. ${flagBlocker(state)}`,
     targetError,
+    chosen && !templates.some(isChosen) && `The template ${chosen.template.key} was changed or deleted after you chose it. Choose the steps again.`,
     chosen ? "" : planError(form),
     watched.length === 0 && policy?.protected && `${env} is protected, so a rollout needs at least one guardrail metric.`,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
@@ -125,6 +140,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
   return (
     <>
       <Frozen env={env} freezes={freezes} />
+      <RestoredNotice of={draft} />
       <div class="split">
         <ol class="steps stack wide">
           <Section n={1} title="Audience and variant">
@@ -143,7 +159,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
               <fieldset class="choices templates">
                 <legend class="label">Templates, with their own metrics</legend>
                 {templates.map((t) => (
-                  <PlanCard key={t.key} name={`${t.key}${t.default ? " (default)" : ""}`} about={t.description} steps={t.expandedSteps ?? []} checked={chosen?.template === t} choose={() => setChosen(selection(t))} />
+                  <PlanCard key={t.key} name={`${t.key}${t.default ? " (default)" : ""}`} about={t.description} steps={t.expandedSteps ?? []} checked={isChosen(t)} choose={() => setChosen(selection(t))} />
                 ))}
               </fieldset>
             )}
@@ -185,7 +201,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
             )}
           </Section>
           <Section n={3} title="Guardrail metrics" note={`If a metric fails more often than tolerated, the rollout ${form.onFailure === "pause" ? "pauses" : "rolls back"} automatically.`}>
-            {!chosen && form.metrics.some((m) => m.base && recent.includes(m.base)) && <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>}
+            {!chosen && form.metrics.some((m) => recent.some((r) => same(r, m.base))) && <p class="small muted">These metrics come from recent rollouts in {env}. Clear those that do not apply to this flag.</p>}
             {chosen ? <MetricTable forms={form.metrics} runner={runner} /> : <EditMetrics forms={form.metrics} change={(metrics) => setCustom({ ...custom, metrics })} catalog={catalog} runner={runner} showMissing={attempted} />}
             {chosen && watched.length === 0 && <p class="muted">This template has no metrics.</p>}
           </Section>
@@ -215,6 +231,8 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
             proposes={proposes}
             later={later}
             setLater={(time) => setLater(time && later === undefined && Number.isFinite(thaw) ? toLocalInput(new Date(thaw + 60_000).toISOString()) : time)}
+            reason={draft.field("comment")}
+            submitted={draft.discard}
             attempt={() => setAttempted(true)}
             request={async () => ({ supersede: supersede && Boolean(running), ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }) })}
           >
@@ -279,5 +297,5 @@ function StartFlag({ env, flagKey }: { env: string; flagKey: string }) {
 
 export function Start() {
   const [env, key] = [currentEnv(), query.value.get("start") ?? ""];
-  return key ? <StartFlag key={`${env}/${key}`} env={env} flagKey={key} /> : query.value.has("plan") ? <StartFromFile env={env} /> : <ChooseFlag env={env} />;
+  return key ? <StartFlag key={`${env}/${key}`} env={env} flagKey={key} /> : query.value.has("plan") ? <StartFromFile key={env} env={env} /> : <ChooseFlag env={env} />;
 }

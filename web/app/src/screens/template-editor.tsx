@@ -7,6 +7,7 @@ import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { errorText } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
+import { RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { LoadState } from "../parts/load-state";
 import { expandSteps, newPlanForm, planError, planFormOf, planOf, presets } from "../plan";
 import { type Catalog, createOutcomeMetrics, loadCatalog } from "./start-data";
@@ -16,12 +17,21 @@ import { putTemplate, templatesNeedApproval } from "./template-actions";
 
 function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | undefined }) {
   const { env, templates } = catalog;
-  const [key, setKey] = useState(stored?.key ?? "");
-  const [description, setDescription] = useState(stored?.description ?? "");
-  const [isDefault, setDefault] = useState(stored ? Boolean(stored.default) : templates.length === 0);
-  const [form, setForm] = useState(() => (stored ? planFormOf(stored) : newPlanForm()));
+  const draft = useFormDraft(["template", env, stored?.key ?? ""], () => ({
+    key: stored?.key ?? "",
+    description: stored?.description ?? "",
+    isDefault: stored ? Boolean(stored.default) : templates.length === 0,
+    form: stored ? planFormOf(stored) : newPlanForm(),
+    text: undefined as string | undefined,
+    // A restored draft must not overwrite a version that was saved in the meantime.
+    revision: stored?.revision ?? "0",
+  }));
+  const [key, setKey] = draft.field("key");
+  const [description, setDescription] = draft.field("description");
+  const [isDefault, setDefault] = draft.field("isDefault");
+  const [form, setForm] = draft.field("form");
   /** The plan as text, once the user has switched to it. */
-  const [text, setText] = useState<string>();
+  const [text, setText] = draft.field("text");
   const [attempted, setAttempted] = useState(false);
   const [error, setError] = useState("");
   const [conflict, setConflict] = useState(false);
@@ -48,7 +58,8 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
   const save = (e: Event) => {
     e.preventDefault();
     void run(async (plan) => {
-      const review = await putTemplate(env, { key: key.trim(), description: description.trim(), default: isDefault, plan }, stored?.revision ?? "0");
+      const review = await putTemplate(env, { key: key.trim(), description: description.trim(), default: isDefault, plan }, draft.values.revision);
+      draft.discard();
       navigate(screen(review ? { review } : { template: key.trim() }));
     });
   };
@@ -92,6 +103,7 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
         </div>
       )}
       <aside class="stack sticky" aria-label="Save">
+        <RestoredNotice of={draft} />
         <form class="panel stack" onSubmit={save}>
           {!stored && <TextField id="template-key" label="Key" required value={key} change={setKey} />}
           <TextField id="template-description" label="Description" value={description} change={setDescription} />
@@ -113,7 +125,7 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
             <ActionButton verb="template.put" env={env} class="btn primary" type="submit" busy={busy}>
               {templatesNeedApproval(env) ? "Propose" : "Save"}
             </ActionButton>
-            <a class="btn quiet" href={screen(stored ? { template: key } : { at: "templates" })}>
+            <a class="btn quiet" href={screen(stored ? { template: key } : { at: "templates" })} onClick={draft.discard}>
               Cancel
             </a>
           </div>

@@ -41,8 +41,8 @@ test("preview: shows the affected users before a save", async (t) => {
 test("preview: a further edit aborts the pending request", async (t) => {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&flag=checkout");
   await page.evaluate(`{
-    const real = window.fetch; // a server that takes long
-    window.fetch = (to, how) => !to.endsWith("/Preview") ? real(to, how) : new Promise(() => {
+    const real = window.fetch; // a server that takes long for the preview of a draft, but suggests values at once
+    window.fetch = (to, how) => !to.endsWith("/Preview") || !JSON.parse(how.body).flag ? real(to, how) : new Promise(() => {
       document.body.dataset.preview ??= "asked";
       how.signal?.addEventListener("abort", () => (document.body.dataset.preview = "ended"));
     });

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"sync"
+	"syscall"
 )
 
 // A stopped server must get its ports back, so the range lies below the ephemeral ports (32768 and up on Linux), which an outgoing
@@ -55,6 +57,12 @@ func Addresses(n int) ([]string, error) {
 
 // checkFree checks that an address is free for both TCP and UDP, because gossip uses both.
 func checkFree(address string) error {
+	// A child that is forked meanwhile would keep the port bound until it executes its program. On other systems, package net takes this
+	// lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	tcp, err := net.Listen("tcp", address)
 	if err != nil {
 		return err

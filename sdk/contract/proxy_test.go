@@ -90,8 +90,11 @@ func (p *proxy) url() string { return "http://" + p.address }
 func (p *proxy) inject(f faults) {
 	p.faults.Store(&f)
 	if p.web == nil {
-		listener, err := net.Listen("tcp", p.address)
-		require.NoError(p.t, err)
+		var listener net.Listener
+		waitFor(p.t, "the proxy's port", func() bool { // a child that is just starting may still hold the closed listener
+			listener, _ = net.Listen("tcp", p.address)
+			return listener != nil
+		})
 		p.web = &http.Server{Handler: p, ErrorLog: log.New(io.Discard, "", 0)}
 		ready := make(chan struct{})
 		p.web.BaseContext = func(net.Listener) context.Context { close(ready); return context.Background() }

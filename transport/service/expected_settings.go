@@ -53,6 +53,33 @@ func budgetDefinition(b *hoistv1.Budget) *hoistv1.Budget {
 		Bad: b.GetBad(), Total: b.GetTotal()}
 }
 
+// revisionWarnings returns a warning if the expected revision of a command cannot detect a concurrent write to the same object. Such
+// objects have no revision of their own. Earlier releases accepted these requests, so they cannot be rejected.
+func revisionWarnings(cmd fsm.Command, expected *uint64) []string {
+	if expected == nil {
+		return nil
+	}
+	var object, remedy string
+	switch cmd.(type) {
+	case fsm.SetPolicy:
+		object, remedy = "the policy", "; use hoist env policy --if-policy, or SetPolicyRequest.expected"
+	case fsm.PutBudget:
+		object, remedy = "the error budget", "; use SetBudgetRequest.expected"
+	case fsm.OrderEnvironments:
+		object = "the order of environments"
+	case fsm.Freeze, fsm.Unfreeze:
+		object = "a freeze"
+	case fsm.PutMetric, fsm.DeleteMetric:
+		if *expected == 0 { // "must not exist" is checked
+			return nil
+		}
+		object = "a metric"
+	default:
+		return nil
+	}
+	return []string{"the expected revision does not detect a concurrent change of " + object + ", which has no revision" + remedy}
+}
+
 func settingConflict(verb string, scope model.Scope, setting string) error {
 	return &model.Error{Kind: model.KindConflict, Op: verb, Target: scope.Target(model.ObjectEnvironment, scope.Environment).String(),
 		Detail: "the " + setting + " was changed meanwhile; read it again and repeat the change"}

@@ -56,6 +56,7 @@ func (s *writer) write(ctx context.Context, req request, builder commandBuilder)
 		Comment: req.opts.GetComment(), Correlation: req.who.Correlation}
 	var before *fsm.State
 	var launch fsm.Command
+	var unprotected []string
 	req.checked = &checkedWrite{by: req.who.Actor}
 	build := builder.build
 	builder.build = func(state *fsm.State) (fsm.Command, error) {
@@ -65,6 +66,7 @@ func (s *writer) write(ctx context.Context, req request, builder commandBuilder)
 		}
 		if err == nil {
 			req.checked.begin(state, made, req.opts.GetDryRun())
+			unprotected = revisionWarnings(made, p.ExpectedRevision)
 		}
 		return made, err
 	}
@@ -80,6 +82,7 @@ func (s *writer) write(ctx context.Context, req request, builder commandBuilder)
 			m.Warnings = newlyBlocked(before, s.store.State(), req.who, launch)
 		}
 	}
+	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, s.clientWarnings(ctx, req.checked, m)...)
 	s.reportGuard(req, m)
 	return m, nil

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -26,6 +27,7 @@ func envPolicyCommand(a *command.App) *cobra.Command {
 	var defaults bool
 	var approvals int32
 	var approverScopes []string
+	var ifPolicy string
 	c := &cobra.Command{
 		Use: "policy", Annotations: command.Subject("ENV", "env"), Short: "Show or change the policy of an environment: approvals, protection, maximum step",
 		Long: `Show the policy of an environment, or change the fields given as options. By default the first environment requires no approval and the others
@@ -34,7 +36,10 @@ and promotions.
 
 Protection does not cover rollouts and experiments. With --rollouts approval, starting one also requires a change request.
 With --rollouts templates, so does every start except that of a rollout from an unchanged template, and so does every edit of a template.
-Pause, abort and kill never require approval.`,
+Pause, abort and kill never require approval.
+
+A list such as --approvers replaces the stored list. To detect a concurrent save, store the policy with -o json and pass that file to
+--if-policy. --if-revision cannot detect it, because a policy has no revision.`,
 		Example: "  hoist env policy -e production\n  hoist env policy -e production --approvals 2 --approvers release-managers\n" +
 			"  hoist env policy -e production --protected=false\n  hoist env policy -e production --max-step 25\n  hoist env policy -e production --rollouts approval",
 		Args: command.Takes(),
@@ -62,7 +67,15 @@ Pause, abort and kill never require approval.`,
 			}
 		}
 		if len(r.Fields) == 0 && !defaults {
+			if ifPolicy != "" {
+				return failure.Usage(cmd, "--if-policy needs a change, such as --approvals 2")
+			}
 			return showPolicy(cmd.Context(), a, n)
+		}
+		if ifPolicy != "" {
+			if r.Expected, err = readExpectedPolicy(cmd, n, ifPolicy); err != nil {
+				return err
+			}
 		}
 		done, err := command.Send(cmd.Context(), a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.SetPolicyResponse, error) {
 			r.Write = o
@@ -97,8 +110,41 @@ Pause, abort and kill never require approval.`,
 	f.StringVar(&p.GuardTemplate, "guard-template", "", "template of guards that name none; empty: the default template")
 	f.Lookup("guard-template").Annotations = map[string][]string{input.EmptyResets: {"true"}}
 	f.BoolVar(&defaults, "defaults", false, "reset all fields that are not given to their defaults")
+	f.StringVar(&ifPolicy, "if-policy", "", "write only if the policy still equals this file, the output of hoist env policy -o json; - for standard input")
 	c, w = a.Changing(c, fsm.SetPolicy{})
 	return c
+}
+
+// readExpectedPolicy reads the file of --if-policy and compares it with the current policy. The server compares it again atomically, but
+// servers of earlier releases ignore SetPolicyRequest.expected.
+func readExpectedPolicy(cmd *cobra.Command, n *remote.Node, path string) (*hoistv1.EnvironmentPolicy, error) {
+	expected := &hoistv1.EnvironmentPolicy{}
+	if err := readDefinition(cmd, path, expected); err != nil {
+		return nil, err
+	}
+	e, err := findEnvironment(cmd.Context(), n, nil)
+	if err != nil {
+		return nil, err
+	}
+	if !proto.Equal(expected, e.GetPolicy()) {
+		return nil, &failure.Error{Code: failure.ExitConflict, Message: "the policy of " + n.Environment + " was changed meanwhile: it differs from " + path,
+			Try: "read it again with hoist env policy -e " + n.Environment + " -o json, and repeat the change"}
+	}
+	return expected, nil
+}
+
+// findEnvironment returns the environment that n addresses.
+func findEnvironment(ctx context.Context, n *remote.Node, read *hoistv1.ReadOptions) (*hoistv1.Environment, error) {
+	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{Read: read})
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range all.GetEnvironments() {
+		if e.GetKey() == n.Environment {
+			return e, nil
+		}
+	}
+	return nil, &failure.Error{Code: failure.ExitNotFound, Message: "environment not found: " + n.Environment, Try: "hoist env list"}
 }
 
 // parseApproverScopes groups the terms of --approver-scope. A group name may contain "=", so the term starts at the first known prefix.
@@ -127,32 +173,26 @@ func approversText(p *hoistv1.EnvironmentPolicy) string {
 }
 
 func showPolicy(ctx context.Context, a *command.App, n *remote.Node) error {
-	all, err := n.Envs.List(ctx, &hoistv1.ListEnvironmentsRequest{Read: &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LOCAL}}) // no write follows
+	e, err := findEnvironment(ctx, n, &hoistv1.ReadOptions{Consistency: hoistv1.Consistency_CONSISTENCY_LOCAL}) // no write follows
 	if err != nil {
 		return err
 	}
-	for _, e := range all.GetEnvironments() {
-		if e.GetKey() != n.Environment {
-			continue
-		}
-		if a.Output != "table" {
-			return a.ShowMessage(e.GetPolicy())
-		}
-		p := e.GetPolicy()
-		for _, row := range [][2]string{
-			{"protected", output.YesNo(p.GetProtected())}, {"rollouts", cmp.Or(p.GetRollouts(), model.RolloutsDirect)},
-			{"approvals", fmt.Sprint(p.GetRequiredApprovals())},
-			{"approvers", approversText(p)}, {"team approval", output.YesNo(p.GetTeamApproval())},
-			{"allow from", cmp.Or(strings.Join(p.GetAllowFrom(), ", "), "nowhere")}, {"max step", output.Percent(p.GetMaxStep())},
-			{"temporary flags need an owner", output.YesNo(p.GetTemporaryOwner())},
-			{"guard", cmp.Or(p.GetGuard(), model.GuardOff)}, {"guard template", cmp.Or(p.GetGuardTemplate(), "the default template")},
-		} {
-			a.Print("%-30s %s\n", row[0], row[1])
-		}
-		notePolicyGaps(a, e)
-		return nil
+	if a.Output != "table" {
+		return a.ShowMessage(e.GetPolicy())
 	}
-	return &failure.Error{Code: failure.ExitNotFound, Message: "environment not found: " + n.Environment, Try: "hoist env list"}
+	p := e.GetPolicy()
+	for _, row := range [][2]string{
+		{"protected", output.YesNo(p.GetProtected())}, {"rollouts", cmp.Or(p.GetRollouts(), model.RolloutsDirect)},
+		{"approvals", fmt.Sprint(p.GetRequiredApprovals())},
+		{"approvers", approversText(p)}, {"team approval", output.YesNo(p.GetTeamApproval())},
+		{"allow from", cmp.Or(strings.Join(p.GetAllowFrom(), ", "), "nowhere")}, {"max step", output.Percent(p.GetMaxStep())},
+		{"temporary flags need an owner", output.YesNo(p.GetTemporaryOwner())},
+		{"guard", cmp.Or(p.GetGuard(), model.GuardOff)}, {"guard template", cmp.Or(p.GetGuardTemplate(), "the default template")},
+	} {
+		a.Print("%-30s %s\n", row[0], row[1])
+	}
+	notePolicyGaps(a, e)
+	return nil
 }
 
 // policyGap is a way in which one editor can change what an environment serves, although its policy suggests otherwise.

@@ -1,6 +1,10 @@
 package cli
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
@@ -153,4 +157,54 @@ func TestEnvPolicy_ApproverGroupWithCommas(t *testing.T) {
 	mustRun(t, "flag", "create", "pay", "--change", "add pay")
 	id := strings.Fields(strings.Split(mustRun(t, "change", "list"), "\n")[1])[0]
 	mustRun(t, "change", "approve", id, "--token", bob)
+}
+
+func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
+	server, err := url.Parse(dev(t))
+	require.NoError(t, err)
+	read := func(format string) string {
+		return file(t, "policy."+format, mustRun(t, "env", "policy", "-o", format))
+	}
+	mustRun(t, "env", "policy", "--approvers", "ops,web", "--approver-scope", "web=key:web.*", "--max-step", "12.5")
+	stale := read("json")
+	mustRun(t, "flag", "create", "unrelated")
+	mustRun(t, "env", "policy", "--approvers", "ops,web,ads", "--if-policy", stale)
+	mustFail(t, failure.ExitConflict, "changed meanwhile", "env", "policy", "--approvers", "ops,web,search", "--if-policy", stale)
+	mustRun(t, "env", "policy", "--max-step", "20", "--if-policy", read("yaml"))
+	mustFail(t, failure.ExitUsage, "needs a change", "env", "policy", "--if-policy", stale)
+	mustFail(t, failure.ExitFailed, "empty.json", "env", "policy", "--defaults", "--if-policy", file(t, "empty.json", ""))
+
+	// Another save arrives between the command's read and its write.
+	proxy := httputil.NewSingleHostReverseProxy(server)
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/SetPolicy") {
+			save := httptest.NewRequestWithContext(r.Context(), http.MethodPut, "/api/v1/config/environments/dev/policy", strings.NewReader(`{"maxStep":30000}`))
+			save.Header = http.Header{"Authorization": r.Header["Authorization"], "Content-Type": {"application/json"}}
+			save.Host = server.Host
+			proxy.ServeHTTP(httptest.NewRecorder(), save)
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	defer front.Close()
+	mustFail(t, failure.ExitConflict, "changed meanwhile", "env", "policy", "--max-step", "40", "--if-policy", read("json"), "--addr", front.URL)
+	require.Regexp(t, `(?s)ops, web \(key:web\.\*\), ads\n.*max step +30`, mustRun(t, "env", "policy"))
+}
+
+func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
+	dev(t)
+	revision := regexp.MustCompile(`revision (\d+)`).FindStringSubmatch(mustRun(t, "flag", "create", "beta"))[1]
+	mustRun(t, "metric", "put", "sales", "--event", "purchase")
+	// Each command succeeds with the same revision, because none advances it.
+	for _, line := range []string{"env policy --max-step 10", "env policy --max-step 20", "env freeze --reason x", "env unfreeze",
+		"env freeze --whole tenant --reason x", "env unfreeze --whole tenant", "env order dev production staging",
+		"metric put sales --event order", "metric delete sales"} {
+		got := hoist(t, append(strings.Fields(line), "--if-revision", revision)...)
+		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
+		require.Contains(t, got.Stderr, "warning: the expected revision", line)
+	}
+	for _, line := range []string{"env policy --max-step 100", "metric put sales --event order --if-revision 0", "flag enable beta --if-revision " + revision} {
+		got := hoist(t, strings.Fields(line)...)
+		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
+		require.NotContains(t, got.Stderr, "expected revision", line)
+	}
 }

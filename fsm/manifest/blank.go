@@ -17,13 +17,13 @@ func (p *parser) checkBlanks(o object) bool {
 	before := len(p.findings)
 	for i, rule := range listItems(member(o.node, "rules")) {
 		if clauses := member(rule, "if"); clauses != nil && isNull(resolveAlias(clauses)) {
-			p.fail(clauses.Line, o.name(), "/rules/"+strconv.Itoa(i)+"/if", "decode.null",
+			p.fail(nodePosition(clauses), o.name(), "/rules/"+strconv.Itoa(i)+"/if", "decode.null",
 				"if is null, so the rule would match all users: add clauses, or write if: [] to match all users")
 		}
 	}
 	for i, level := range listItems(member(o.node, "levels")) {
 		if isNull(resolveAlias(level)) {
-			p.fail(level.Line, o.name(), fmt.Sprint("/levels/", i), "decode.null", nullItem)
+			p.fail(nodePosition(level), o.name(), fmt.Sprint("/levels/", i), "decode.null", nullItem)
 		}
 	}
 	return len(p.findings) == before

@@ -64,18 +64,24 @@ func (p *parser) reportCycle(members []string) {
 		o := p.objects[slices.IndexFunc(p.objects, func(o object) bool { return o.name() == name })]
 		cycle := slices.Concat(members[i:], members[:i], []string{name})
 		p.file = o.file
-		p.fail(o.line, name, "", "reference.cycle", "the references form a cycle: %s", strings.Join(cycle, " -> "))
+		p.fail(o.position, name, "", "reference.cycle", "the references form a cycle: %s", strings.Join(cycle, " -> "))
 	}
 }
 
-// Locate returns the file and line that define a flag or segment, or the field of it at a JSON pointer. file is empty if the sources do not
-// define the object. It parses the sources again, because it is only needed after a server has rejected an object.
+// Locate returns the file and line of FindingAt.
 func Locate(kind model.ObjectKind, key, field string, sources ...Source) (file string, line int) {
-	p := read(sources, true)
-	for _, o := range p.objects {
+	f := FindingAt(kind, key, field, sources...)
+	return f.File, f.Line
+}
+
+// FindingAt returns a finding that has only the file, line and column that define an object, or its field at a JSON pointer. It is empty
+// if the sources do not define the object. It parses the sources again, because it is only needed after a later check has rejected an object.
+func FindingAt(kind model.ObjectKind, key, field string, sources ...Source) Finding {
+	for _, o := range read(sources, true).objects {
 		if o.kind == kind && o.key == key {
-			return o.file, lineOf(o.node, o.sources.Resolve(field))
+			at := fieldPosition(o.node, o.sources.Resolve(field))
+			return Finding{File: o.file, Line: at.line, Column: at.column}
 		}
 	}
-	return "", 0
+	return Finding{}
 }

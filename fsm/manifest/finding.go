@@ -48,7 +48,7 @@ func (f Finding) String() string {
 	return b.String()
 }
 
-// Findings holds the findings of a set of files, ordered by file and line.
+// Findings holds the findings of a set of files, ordered by file and position.
 type Findings []Finding
 
 // Errors returns the number of findings of severity error.
@@ -86,7 +86,7 @@ func (f Findings) String() string {
 
 func (f Findings) sort(files map[string]int) {
 	slices.SortStableFunc(f, func(a, b Finding) int {
-		return cmp.Or(cmp.Compare(files[a.File], files[b.File]), cmp.Compare(a.Line, b.Line))
+		return cmp.Or(cmp.Compare(files[a.File], files[b.File]), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
 }
 
@@ -94,12 +94,13 @@ func (f Findings) sort(files map[string]int) {
 func (p *parser) problems(o object, severity Severity, list evaluator.Problems) {
 	for _, one := range list {
 		path := o.sources.Resolve(one.Field)
-		p.findings = append(p.findings, Finding{File: p.file, Line: lineOf(o.node, path), Object: o.name(), Path: path,
+		at := fieldPosition(o.node, path)
+		p.findings = append(p.findings, Finding{File: p.file, Line: at.line, Column: at.column, Object: o.name(), Path: path,
 			Rule: one.Code, Severity: severity, Message: one.Text()})
 	}
 }
 
-func (p *parser) fail(line int, object, field, code, format string, args ...any) {
-	p.findings = append(p.findings, Finding{File: p.file, Line: line, Object: object, Path: field, Rule: code,
+func (p *parser) fail(at position, object, field, code, format string, args ...any) {
+	p.findings = append(p.findings, Finding{File: p.file, Line: at.line, Column: at.column, Object: object, Path: field, Rule: code,
 		Severity: SeverityError, Message: fmt.Sprintf(format, args...)})
 }

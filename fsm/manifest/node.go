@@ -28,7 +28,7 @@ type converter struct {
 
 func (c *converter) reject(n *yaml.Node, at, code, format string, args ...any) {
 	c.failed = true
-	c.fail(n.Line, c.object.name(), at, code, format, args...)
+	c.fail(nodePosition(n), c.object.name(), at, code, format, args...)
 }
 
 // append writes a node as JSON. An invalid node becomes null and conversion continues, so that one run reports every error.
@@ -140,7 +140,7 @@ func (c *converter) number(b []byte, n *yaml.Node, at string) []byte {
 	plain := strings.TrimPrefix(strings.ReplaceAll(n.Value, "_", ""), "+")
 	i, err := strconv.ParseInt(plain, 0, 64)
 	if strings.Contains(at, "/values/") && (strings.Contains(n.Value, "_") || strings.HasPrefix(strings.TrimLeft(n.Value, "+-"), "0b")) { // a string in YAML 1.2, and clauses accept both types
-		c.findings = append(c.findings, Finding{File: c.file, Line: n.Line, Object: c.object.name(), Path: at, Severity: SeverityWarning, Rule: "yaml.number",
+		c.findings = append(c.findings, Finding{File: c.file, Line: n.Line, Column: n.Column, Object: c.object.name(), Path: at, Severity: SeverityWarning, Rule: "yaml.number",
 			Message: n.Value + " is read as a number; put it in quotes if it is text"})
 	}
 	if err == nil {
@@ -167,27 +167,6 @@ func member(n *yaml.Node, name string) *yaml.Node {
 		}
 	}
 	return nil
-}
-
-// lineOf follows a JSON pointer as far as the document allows and returns the line reached.
-func lineOf(n *yaml.Node, pointer string) int {
-	line := n.Line
-	for token := range strings.SplitSeq(strings.TrimPrefix(pointer, "/"), "/") {
-		n = resolveAlias(n)
-		var next *yaml.Node
-		if n.Kind == yaml.SequenceNode {
-			if i, err := strconv.Atoi(token); err == nil && i >= 0 && i < len(n.Content) {
-				next = n.Content[i]
-			}
-		} else {
-			next = member(n, unescape(token))
-		}
-		if next == nil {
-			return line
-		}
-		n, line = next, next.Line
-	}
-	return line
 }
 
 func escape(name string) string {

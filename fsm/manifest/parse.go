@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
@@ -74,10 +75,10 @@ type parser struct {
 
 // object is one flag or segment and its location.
 type object struct {
+	position
 	file string
 	kind model.ObjectKind
 	key  string
-	line int
 	node *yaml.Node // nil if the fast path in plain.go read it
 
 	sources shortform.SourceMap // of a flag in the short form
@@ -89,20 +90,23 @@ func (o object) name() string { return string(o.kind) + " " + o.key }
 func (p *parser) source(s Source) {
 	p.file, p.copies = s.Name, maxCopies
 	if s.Err != nil {
-		p.fail(0, "", "", "file", "cannot be read: %v", s.Err)
+		p.fail(position{}, "", "", "file", "cannot be read: %v", s.Err)
 		return
 	}
 	if len(s.Data) > MaxFile {
-		p.fail(0, "", "", "yaml.size", "the file has more than %d MiB; split it", MaxFile>>20)
+		p.fail(position{}, "", "", "yaml.size", "the file has more than %d MiB; split it", MaxFile>>20)
 		return
 	}
 	if !p.nodes && p.plain(s.Data) {
+		if !startsWithBrace(s.Data) { // otherwise the fast path has checked the JSON syntax
+			p.warnInvalidJSON(s)
+		}
 		return
 	}
-	s.Data = jsonAsYAML(s.Data)
-	loader, err := yaml.NewLoader(bytes.NewReader(s.Data))
+	data := jsonAsYAML(s.Data)
+	loader, err := yaml.NewLoader(bytes.NewReader(data))
 	if err != nil {
-		p.syntax(s.Data, err)
+		p.syntax(s, err)
 		return
 	}
 	for declares := false; ; {
@@ -110,23 +114,33 @@ func (p *parser) source(s Source) {
 		err := loader.Load(&document)
 		if errors.Is(err, io.EOF) {
 			if !declares { // a failed export or checkout leaves an empty file, and --prune would then delete its flags
-				p.fail(0, "", "", "yaml.empty", "the file declares nothing; delete it, or write flags: [] if that is intended")
+				p.fail(position{}, "", "", "yaml.empty", "the file declares nothing; delete it, or write flags: [] if that is intended")
 			}
+			p.warnInvalidJSON(s)
 			return
 		}
 		if err != nil {
-			p.syntax(s.Data, err)
+			p.syntax(s, err)
 			return
+		}
+		if !bytes.Equal(data, s.Data) { // only valid JSON is rewritten, so this is the only document
+			root := &document
+			if root.Kind == yaml.DocumentNode {
+				root = root.Content[0]
+			}
+			setJSONPositions(root, trimBOM(s.Data), position{1, 1})
 		}
 		declares = p.document(&document) || declares
 	}
 }
 
-// syntax reports a YAML syntax error.
-func (p *parser) syntax(data []byte, err error) {
-	line, column, why := Syntax(data, err)
-	p.fail(line, "", "", "yaml.syntax", "%s", why)
-	p.findings[len(p.findings)-1].Column = column
+// syntax reports an error of the YAML parser. For a JSON file it reports the JSON syntax error instead, under the same rule.
+func (p *parser) syntax(s Source, err error) {
+	at, why := jsonSyntaxError(s)
+	if why == "" || !utf8.Valid(s.Data) {
+		at.line, at.column, why = Syntax(s.Data, err)
+	}
+	p.fail(at, "", "", "yaml.syntax", "%s", why)
 }
 
 // listKinds maps the top-level keys of a document to object kinds.
@@ -144,7 +158,7 @@ func (p *parser) document(n *yaml.Node) bool {
 		return false
 	}
 	if n.Kind != yaml.MappingNode {
-		p.fail(n.Line, "", "", "manifest.shape", "expected a mapping with flags, segments, schedules and templates")
+		p.fail(nodePosition(n), "", "", "manifest.shape", "expected a mapping with flags, segments, schedules and templates")
 		return true
 	}
 	given := map[string]bool{}
@@ -153,9 +167,9 @@ func (p *parser) document(n *yaml.Node) bool {
 		kind, ok := listKinds[key.Value]
 		switch {
 		case !ok:
-			p.fail(key.Line, "", "/"+key.Value, "manifest.unknown", "unknown field %q; expected flags, segments, schedules or templates", key.Value)
+			p.fail(nodePosition(key), "", "/"+key.Value, "manifest.unknown", "unknown field %q; expected flags, segments, schedules or templates", key.Value)
 		case given[key.Value]:
-			p.fail(key.Line, "", "/"+key.Value, "yaml.duplicate", "%q appears twice in one document; merge the lists", key.Value)
+			p.fail(nodePosition(key), "", "/"+key.Value, "yaml.duplicate", "%q appears twice in one document; merge the lists", key.Value)
 		default:
 			p.content.StatesSchedules = p.content.StatesSchedules || kind == objectSchedule
 			p.content.StatesTemplates = p.content.StatesTemplates || kind == model.ObjectTemplate
@@ -171,11 +185,11 @@ func (p *parser) list(kind model.ObjectKind, key, value *yaml.Node) {
 		return
 	}
 	if value.Kind != yaml.SequenceNode {
-		p.fail(value.Line, "", "/"+key.Value, "manifest.shape", "%s must be a list; begin each item with a dash", key.Value)
+		p.fail(nodePosition(value), "", "/"+key.Value, "manifest.shape", "%s must be a list; begin each item with a dash", key.Value)
 		return
 	}
 	for i, n := range value.Content {
-		p.object(object{file: p.file, kind: kind, key: keyOf(n, i), line: n.Line, node: n})
+		p.object(object{file: p.file, kind: kind, key: keyOf(n, i), position: nodePosition(n), node: n})
 	}
 }
 
@@ -213,7 +227,7 @@ func (p *parser) object(o object) {
 		problems = segment.Check()
 	}
 	if err != nil && !errors.As(err, &problems) {
-		p.fail(o.line, o.name(), "", "decode", "%v", err)
+		p.fail(o.position, o.name(), "", "decode", "%v", err)
 		return
 	}
 	p.problems(o, SeverityError, problems)
@@ -252,7 +266,7 @@ func (p *parser) schedule(o object, record []byte) {
 		return
 	}
 	if err != nil {
-		p.fail(o.line, o.name(), "", "decode", "%v", err)
+		p.fail(o.position, o.name(), "", "decode", "%v", err)
 		return
 	}
 	if problems := s.Check(); len(problems) > 0 {
@@ -261,7 +275,7 @@ func (p *parser) schedule(o object, record []byte) {
 	}
 	for _, other := range p.content.Schedules {
 		if other.Flag == s.Flag && other.Rule == s.Rule {
-			p.fail(o.line, o.name(), "/flag", "manifest.duplicate", "this rule or default of flag %s has a schedule already; keep one", s.Flag)
+			p.fail(o.position, o.name(), "/flag", "manifest.duplicate", "this rule or default of flag %s has a schedule already; keep one", s.Flag)
 			return
 		}
 	}
@@ -276,7 +290,7 @@ func (p *parser) rejectDuplicate(o object) bool {
 	}
 	first, duplicate := p.seen[id]
 	if duplicate {
-		p.fail(o.line, o.name(), "/key", "manifest.duplicate", "this key %s already defined at %s:%d; keep one",
+		p.fail(o.position, o.name(), "/key", "manifest.duplicate", "this key %s already defined at %s:%d; keep one",
 			words, p.objects[first].file, p.objects[first].line)
 		return true
 	}
@@ -289,7 +303,7 @@ func (p *parser) warnUnusedSegments() {
 	unused := evaluator.UnusedSegments(p.content.Flags, p.content.Segments)
 	for _, o := range p.objects {
 		if o.kind == model.ObjectSegment && slices.Contains(unused, o.key) {
-			p.findings = append(p.findings, Finding{File: o.file, Line: o.line, Object: o.name(), Rule: "segment.unused",
+			p.findings = append(p.findings, Finding{File: o.file, Line: o.line, Column: o.column, Object: o.name(), Rule: "segment.unused",
 				Severity: SeverityWarning, Message: "nothing in these files refers to this segment"})
 		}
 	}

@@ -45,7 +45,7 @@ func source(text string) manifest.Source {
 
 func TestParse_ExampleHasOneWarning(t *testing.T) {
 	content, findings := manifest.Parse(source(example))
-	require.Equal(t, `flags.yaml:7:1: warning lint.unserved: flag checkout: /variants/2: variant "in-code" is never served`, findings.String())
+	require.Equal(t, `flags.yaml:7:76: warning lint.unserved: flag checkout: /variants/2: variant "in-code" is never served`, findings.String())
 	require.Len(t, content.Flags, 3)
 	require.Len(t, content.Segments, 1)
 	require.Equal(t, 25000, content.Flags[0].Rules[1].Then.Split.Weights[0].Weight)
@@ -141,10 +141,10 @@ func TestParse_ExcludesCycles(t *testing.T) {
 	content, findings := manifest.Parse(source("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
 		fmt.Sprintf(flag, "c", "a") +
 		"segments:\n  - {key: s, rules: [{if: [{operator: segment, values: [s]}]}]}\n"))
-	require.Equal(t, `flags.yaml:3:1: error reference.cycle: flag a: the references form a cycle: flag a -> flag b -> flag c -> flag a
-flags.yaml:4:1: error reference.cycle: flag b: the references form a cycle: flag b -> flag c -> flag a -> flag b
-flags.yaml:5:1: error reference.cycle: flag c: the references form a cycle: flag c -> flag a -> flag b -> flag c
-flags.yaml:7:1: error reference.cycle: segment s: the references form a cycle: segment s -> segment s`, findings.String())
+	require.Equal(t, `flags.yaml:3:5: error reference.cycle: flag a: the references form a cycle: flag a -> flag b -> flag c -> flag a
+flags.yaml:4:5: error reference.cycle: flag b: the references form a cycle: flag b -> flag c -> flag a -> flag b
+flags.yaml:5:5: error reference.cycle: flag c: the references form a cycle: flag c -> flag a -> flag b -> flag c
+flags.yaml:7:5: error reference.cycle: segment s: the references form a cycle: segment s -> segment s`, findings.String())
 	require.Len(t, content.Flags, 1)
 	require.Empty(t, content.Segments)
 }
@@ -152,7 +152,7 @@ flags.yaml:7:1: error reference.cycle: segment s: the references form a cycle: s
 func TestParse_WarnsAboutUnusedSegment(t *testing.T) {
 	content, findings := manifest.Parse(source("segments:\n  - {key: beta, include: [a]}\n"))
 	require.Len(t, content.Segments, 1)
-	require.Equal(t, "flags.yaml:2:1: warning segment.unused: segment beta: nothing in these files refers to this segment", findings.String())
+	require.Equal(t, "flags.yaml:2:5: warning segment.unused: segment beta: nothing in these files refers to this segment", findings.String())
 	require.False(t, findings.Failed())
 }
 

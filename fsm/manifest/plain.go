@@ -22,10 +22,10 @@ import (
 // listItem is one flag, segment or schedule of a file.
 type listItem struct {
 	kind  model.ObjectKind
-	index int    // index in its list
-	line  int    // line of its dash, or of its opening brace
-	text  []byte // source lines
-	json  bool   // the file is in JSON syntax
+	index int      // index in its list
+	start position // after its dash, or at its opening brace
+	text  []byte   // source lines
+	json  bool     // the file is in JSON syntax
 
 	// Parsing sets one of these, or none if the item cannot be parsed in isolation.
 	flag    *evaluator.Flag
@@ -35,7 +35,7 @@ type listItem struct {
 
 // plain parses a source item by item. If it returns false, it has added nothing and the library must parse the whole source.
 func (p *parser) plain(data []byte) bool {
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
+	data = trimBOM(data)
 	if !printable(data) {
 		return false
 	}
@@ -43,7 +43,7 @@ func (p *parser) plain(data []byte) bool {
 		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	}
 	cut := cutItems
-	if bytes.HasPrefix(bytes.TrimLeft(data, " \n"), []byte("{")) {
+	if startsWithBrace(data) {
 		cut = cutJSON
 	}
 	items, lists := cut(data)
@@ -54,7 +54,7 @@ func (p *parser) plain(data []byte) bool {
 	p.content.StatesTemplates = p.content.StatesTemplates || slices.Contains(lists, model.ObjectTemplate)
 	p.objects = slices.Grow(p.objects, len(items))
 	for _, it := range items {
-		o := object{file: p.file, kind: it.kind, line: it.line}
+		o := object{file: p.file, kind: it.kind, position: it.start}
 		switch {
 		case it.flag != nil:
 			o.key = it.flag.Key
@@ -63,7 +63,7 @@ func (p *parser) plain(data []byte) bool {
 			o.key = it.segment.Key
 			p.keep(o, nil, it.segment)
 		default:
-			o.key, o.node, o.line = keyOf(it.node, it.index), it.node, it.node.Line
+			o.key, o.node, o.position = keyOf(it.node, it.index), it.node, nodePosition(it.node)
 			p.object(o)
 		}
 	}
@@ -97,7 +97,8 @@ func cutItems(data []byte) (items []listItem, lists []model.ObjectKind) {
 		case rest[0] == '\t':
 			return nil, nil
 		case len(lists) > 0 && hasDash(rest) && (index == 0 || indent == dashes):
-			items = append(items, listItem{kind: lists[len(lists)-1], index: index, line: number})
+			column := len(line) - len(bytes.TrimLeft(rest[1:], " ")) + 1
+			items = append(items, listItem{kind: lists[len(lists)-1], index: index, start: position{number, column}})
 			index, dashes, begin = index+1, indent, end-len(line)
 		case indent == 0:
 			name, after, _ := bytes.Cut(line, []byte(":"))
@@ -136,7 +137,7 @@ func readItems(items []listItem) bool {
 	return !slices.ContainsFunc(items, func(it listItem) bool { return it.flag == nil && it.segment == nil && it.node == nil })
 }
 
-// readPlain accepts a flag or segment that has no findings. Findings need YAML nodes for their line numbers.
+// readPlain accepts a flag or segment that has no findings. Findings need YAML nodes for their positions.
 func (it *listItem) readPlain(convert func(text []byte) ([]byte, bool)) bool {
 	switch record, ok := convert(it.text); {
 	case bytes.Contains(record, []byte(`"if":null`)): // checkBlanks reports it
@@ -169,7 +170,10 @@ func (it *listItem) readNodes() bool {
 	if len(root.Content) != 2 || len(root.Content[1].Content) != 1 {
 		return false
 	}
-	if n := root.Content[1].Content[0]; shiftLines(n, it.line-2) {
+	if n := root.Content[1].Content[0]; it.json {
+		setJSONPositions(n, it.text, it.start)
+		it.node = n
+	} else if shiftLines(n, it.start.line-2) {
 		it.node = n
 	}
 	return it.node != nil

@@ -19,7 +19,7 @@ func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
 		token, err := d.ReadToken()
 		return err == nil && token.Kind() == want
 	}
-	line, counted := 1, 0 // the line at offset counted
+	at, counted := position{1, 1}, 0 // the position at offset counted
 	if !next('{') {
 		return nil, nil
 	}
@@ -40,8 +40,8 @@ func cutJSON(data []byte) (items []listItem, lists []model.ObjectKind) {
 			}
 			end := int(d.InputOffset())
 			begin := end - len(value)
-			line, counted = line+bytes.Count(data[counted:begin], []byte("\n")), begin
-			items = append(items, listItem{kind: kind, index: index, line: line, text: data[begin:end], json: true})
+			at, counted = at.after(data[counted:begin]), begin
+			items = append(items, listItem{kind: kind, index: index, start: at, text: data[begin:end], json: true})
 		}
 		if !next(']') {
 			return nil, nil

@@ -69,7 +69,7 @@ func bothWays(t *testing.T, text string) {
 		p := read([]Source{{Name: "a.yaml", Data: []byte(text)}}, nodes)
 		said[i] = fmt.Sprintln(p.findings, p.content.StatesSchedules, len(p.content.Schedules))
 		for _, o := range p.objects {
-			said[i] += fmt.Sprintln(o.name(), o.line)
+			said[i] += fmt.Sprintln(o.name(), o.position)
 		}
 		for _, f := range p.content.Flags {
 			said[i] += string(f.Canonical())

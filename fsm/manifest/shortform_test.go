@@ -77,7 +77,7 @@ func TestParse_ShortFormErrorsPointIntoTheFile(t *testing.T) {
 		content, findings := Parse(Source{Data: []byte("flags:\n- key: a\n  " + c.fields + "\n")})
 		require.Empty(t, content.Flags, c.fields)
 		require.Contains(t, findings.String(), c.message)
-		require.Contains(t, findings.String(), fmt.Sprintf(":%d:1: error", c.line), c.fields)
+		require.Regexp(t, fmt.Sprintf(`:%d:\d+: error`, c.line), findings.String(), c.fields)
 		require.Contains(t, findings.String(), "flag a: "+c.path+": ", c.fields)
 	}
 }

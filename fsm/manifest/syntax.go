@@ -14,8 +14,9 @@ import (
 // Syntax converts the YAML parser's error to a position and a readable reason. line and column are 0 if unknown. Common mistakes get
 // specific messages, such as a wrong encoding, tabs, and non-breaking spaces pasted from a word processor or browser.
 func Syntax(data []byte, err error) (line, column int, why string) {
-	if line := firstInvalidUTF8Line(data); line > 0 {
-		return line, 1, "this is not UTF-8; save the file as UTF-8"
+	if i := firstInvalidUTF8(data); i >= 0 {
+		at := position{1, 1}.after(trimBOM(data[:i]))
+		return at.line, at.column, "this is not UTF-8; save the file as UTF-8"
 	}
 	one, why := (*yaml.LoadError)(nil), err.Error()
 	var loadErrs *yaml.LoadErrors
@@ -38,7 +39,7 @@ func Syntax(data []byte, err error) (line, column int, why string) {
 	}
 	for at := max(one.Mark.Line-2, 1); at <= min(one.Mark.Line, len(lines)); at++ {
 		if text := bytes.TrimSpace(lines[at-1]); bytes.HasPrefix(text, []byte("//")) || bytes.HasPrefix(text, []byte("/*")) {
-			return at, 1, "a comment begins with #"
+			return at, bytes.Index(lines[at-1], text) + 1, "a comment begins with #"
 		}
 	}
 	for at := max(one.Mark.Line-1, 1); at <= min(one.Mark.Line, len(lines)); at++ {
@@ -62,7 +63,7 @@ func jsonAsYAML(data []byte) []byte {
 	for raw := range yamlLineBreaks {
 		affected = affected || bytes.Contains(data, []byte(raw))
 	}
-	if !affected || !json.Valid(bytes.TrimPrefix(data, []byte("\ufeff"))) {
+	if !affected || !json.Valid(trimBOM(data)) {
 		return data
 	}
 	for raw, escaped := range yamlLineBreaks {
@@ -77,18 +78,14 @@ func jsonAsYAML(data []byte) []byte {
 	})
 }
 
-// firstInvalidUTF8Line returns the first line that is not valid UTF-8, or 0.
-func firstInvalidUTF8Line(data []byte) int {
-	line := 1
-	for len(data) > 0 {
-		r, n := utf8.DecodeRune(data)
+// firstInvalidUTF8 returns the offset of the first byte that is not valid UTF-8, or -1.
+func firstInvalidUTF8(data []byte) int {
+	for i := 0; i < len(data); {
+		r, n := utf8.DecodeRune(data[i:])
 		if r == utf8.RuneError && n == 1 {
-			return line
+			return i
 		}
-		if r == '\n' {
-			line++
-		}
-		data = data[n:]
+		i += n
 	}
-	return 0
+	return -1
 }

@@ -16,12 +16,12 @@ func TestSyntax_ReportsPositionAndReason(t *testing.T) {
 		line, column int
 		says         string
 	}{
-		"another encoding":                      {"flags:\n  - key: a\n    name: caf\xe9 x\n", 3, 1, "save the file as UTF-8"},
+		"another encoding":                      {"flags:\n  - key: a\n    name: caf\xe9 x\n", 3, 14, "save the file as UTF-8"},
 		"a tab before a key":                    {"flags:\n\t- key: a\n", 2, 1, "a tab indents"},
 		"a tab behind spaces":                   {"flags:\n  - key: a\n  \ttype: b\n", 3, 3, "a tab indents"},
 		"a space from a web page":               {"flags:\n  - key:\u00a0a\n    type: string\n", 2, 9, "U+00A0"},
 		"copied with its fence":                 {"```yaml\nflags: []\n```\n", 1, 1, "Markdown"},
-		"a comment of another language":         {"{\n  \"flags\": [\n    // all: of them\n    {\"key\": \"a\"}]}\n", 3, 1, "a comment begins with #"},
+		"a comment of another language":         {"{\n  \"flags\": [\n    // all: of them\n    {\"key\": \"a\"}]}\n", 3, 5, "a comment begins with #"},
 		"a comment above JSON":                  {"// exported\n{\n  \"flags\": []\n}\n", 1, 1, "a comment begins with #"},
 		"a bracket that is never closed":        {"flags:\n  - tags: [a, b\n", 3, 1, "this is not YAML"},
 		"a colon in the middle of a plain text": {"flags:\n  - key: a: b\n", 2, 11, "mapping values are not allowed"},

@@ -16,14 +16,14 @@ func (p *parser) template(o object, record []byte) {
 	if err == nil {
 		problems = t.Check()
 	} else if !ok {
-		p.fail(o.line, o.name(), "", "decode", "%v", err)
+		p.fail(o.position, o.name(), "", "decode", "%v", err)
 		return
 	}
 	if p.problems(o, SeverityError, problems); len(problems) > 0 {
 		return
 	}
 	if at := slices.IndexFunc(p.content.Templates, func(other *model.PlanTemplate) bool { return other.Default }); at >= 0 && t.Default {
-		p.fail(lineOf(o.node, "/default"), o.name(), "/default", "manifest.default", "template %s is the default already; keep one", p.content.Templates[at].Key)
+		p.fail(fieldPosition(o.node, "/default"), o.name(), "/default", "manifest.default", "template %s is the default already; keep one", p.content.Templates[at].Key)
 		return
 	}
 	if !p.rejectDuplicate(o) {

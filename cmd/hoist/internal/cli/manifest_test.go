@@ -189,7 +189,7 @@ func TestApply_ReadsStandardInput(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "not a CloudBees tree", "diff", "-f", "-", "--format", "cloudbees")
 	mustFail(t, failure.ExitUsage, "written to a folder", "export", "-f", "-", "--format", "cloudbees")
 	piped("flags:\n  - {key: a, type: nonsense}\n")
-	mustFail(t, failure.ExitFailed, "-:2:1: error flag.type", "apply", "-f", "-")
+	mustFail(t, failure.ExitFailed, "-:2:20: error flag.type", "apply", "-f", "-")
 	piped("")
 	mustFail(t, failure.ExitFailed, "declares nothing", "apply", "-f", "-", "--prune")
 }

@@ -37,7 +37,7 @@ func TestValueSchema_FromFilesToManifest(t *testing.T) {
 	valid := hoisttest.File(t, "flags.yaml", schemaFlags)
 	tight := hoisttest.File(t, "tight.yaml", strings.ReplaceAll(schemaFlags, "maximum: 5", "maximum: 4"))
 	offline := mustFail(t, failure.ExitFailed, "2 error(s)", "validate", "-f", tight).Stdout
-	require.Regexp(t, `tight.yaml:9:.*variant "patient" at /retries: must be at most 4, got 5\n.*tight.yaml:17:`, offline)
+	require.Regexp(t, `tight.yaml:9:\d\d: .*variant "patient" at /retries: must be at most 4, got 5\n.*tight.yaml:17:`, offline)
 
 	mustRun(t, "apply", "-f", valid)
 	mustRun(t, "diff", "-f", hoisttest.File(t, "exported.yaml", mustRun(t, "export")))

@@ -68,8 +68,8 @@ type Loaded struct {
 	skipped  []string // objects, or whole files, that have errors and are not in Content
 	Summary  string   // human-readable counts of the objects
 	Alone    bool     // a single file of a tree was read without the rest, so references to other files cannot be checked
-	// locate returns the position of an object or of one of its fields. The line is 0 if it is unknown.
-	locate func(kind model.ObjectKind, key, field string) (file string, line int)
+	// locate returns a finding with the position of an object or of one of its fields. The line is 0 if it is unknown.
+	locate func(kind model.ObjectKind, key, field string) manifest.Finding
 }
 
 // FindingsOf converts the state machine's rejection of the content to findings with file positions. It returns nil if err is not about the
@@ -86,8 +86,8 @@ func (l *Loaded) FindingsOf(err error) manifest.Findings {
 	}
 	var found manifest.Findings
 	for _, p := range e.Problems {
-		file, line := l.locate(kind, key, p.Field)
-		found = append(found, manifest.Finding{File: file, Line: line, Object: string(kind) + " " + key, Path: p.Field,
+		at := l.locate(kind, key, p.Field)
+		found = append(found, manifest.Finding{File: at.File, Line: at.Line, Column: at.Column, Object: string(kind) + " " + key, Path: p.Field,
 			Severity: manifest.SeverityError, Rule: p.Code, Message: p.Message})
 	}
 	if further, ok := e.Err.(interface{ Unwrap() []error }); ok { // the errors of other objects are joined directly
@@ -202,8 +202,8 @@ func ParseNative(tree fs.FS, root, folder string) (*Loaded, error) {
 
 // parseSources parses files in hoist's own format.
 func parseSources(sources ...manifest.Source) *Loaded {
-	l := &Loaded{locate: func(kind model.ObjectKind, key, field string) (string, int) {
-		return manifest.Locate(kind, key, field, sources...)
+	l := &Loaded{locate: func(kind model.ObjectKind, key, field string) manifest.Finding {
+		return manifest.FindingAt(kind, key, field, sources...)
 	}}
 	l.Content, l.Findings = manifest.Parse(sources...)
 	l.checkTemplates()
@@ -269,8 +269,8 @@ func readTreeFile(s *Source, o cloudbees.Options) (*Loaded, error) {
 // directory.
 func fromCloudBees(got *cloudbees.Imported, folder string) *Loaded {
 	l := &Loaded{Content: got.Content, Findings: got.Findings, skipped: got.Skipped}
-	l.locate = func(kind model.ObjectKind, key, _ string) (string, int) {
-		return filepath.Join(folder, got.Paths[string(kind)+"/"+key]), 0
+	l.locate = func(kind model.ObjectKind, key, _ string) manifest.Finding {
+		return manifest.Finding{File: filepath.Join(folder, got.Paths[string(kind)+"/"+key])}
 	}
 	for i := range l.Findings {
 		l.Findings[i].File = filepath.Join(folder, l.Findings[i].File)

@@ -14,8 +14,8 @@ func (l *Loaded) checkTemplates() {
 	l.Content.Templates = slices.DeleteFunc(l.Content.Templates, func(t *model.PlanTemplate) bool {
 		problems := rollout.Check(t.Example())
 		for _, p := range problems {
-			file, line := l.locate(model.ObjectTemplate, t.Key, "/plan"+p.Field)
-			l.Findings = append(l.Findings, manifest.Finding{File: file, Line: line, Object: "template " + t.Key, Path: "/plan" + p.Field,
+			at := l.locate(model.ObjectTemplate, t.Key, "/plan"+p.Field)
+			l.Findings = append(l.Findings, manifest.Finding{File: at.File, Line: at.Line, Column: at.Column, Object: "template " + t.Key, Path: "/plan" + p.Field,
 				Severity: manifest.SeverityError, Rule: p.Code, Message: p.Message})
 		}
 		return len(problems) > 0

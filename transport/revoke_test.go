@@ -363,3 +363,32 @@ func TestEdge_KeepsServingAfterOwnTokenIsRevoked(t *testing.T) {
 		s.web.CloseIdleConnections()
 	})
 }
+
+func TestEdge_ReportsRevokedTokenLikeAServer(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		n := apitest.GoldenNode(t)
+		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		srv := n.Token(t, "srv", apitest.ServerGrant())
+		s := newBubbleNetwork()
+		defer s.web.CloseIdleConnections()
+		defer s.cores(t, false)("node", n)()
+		defer s.guardedEdge(t, "edge", dir, edg, "http://node")()
+		defer s.guardedEdge(t, "last", dir, edg, "http://edge")()
+		time.Sleep(time.Minute)
+		n.Revoke(t, "srv")
+		time.Sleep(5 * time.Second)
+		for _, host := range []string{"node", "edge", "last"} {
+			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+host+"/hoist.v1.EvaluationService/Evaluate", strings.NewReader(`{}`))
+			require.NoError(t, err)
+			req.Header = http.Header{"Authorization": {"Bearer " + srv}, "Content-Type": {"application/json"}}
+			res, err := s.web.Do(req)
+			require.NoError(t, err)
+			body, err := io.ReadAll(res.Body)
+			require.NoError(t, err)
+			require.NoError(t, res.Body.Close())
+			require.Equal(t, http.StatusUnauthorized, res.StatusCode, host)
+			require.Contains(t, string(body), "the token was revoked", host)
+		}
+	})
+}

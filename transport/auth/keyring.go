@@ -107,7 +107,7 @@ func OpenKeyring(cfg KeyringConfig) (*Keyring, error) {
 // Version returns a counter that increases whenever the tokens change. The epoch is always empty, because the counter is local.
 func (k *Keyring) Version() (epoch string, revision uint64) { return "", k.held.Load().version }
 
-// Tokens returns all valid tokens and their version.
+// Tokens returns the tokens, including those known to be revoked, and their version.
 func (k *Keyring) Tokens() (epoch string, revision uint64, all []*fsm.Token) {
 	held := k.held.Load()
 	return "", held.version, held.tokens
@@ -196,7 +196,7 @@ func (k *Keyring) follow(ctx context.Context, node *client.Services) (heard bool
 	defer stream.Close() //nolint:errcheck // the stream is over, why is returned
 	for stream.Receive() {
 		alarm.Reset(keyringIdleTimeout)
-		if err := k.applyMessage(stream.Msg()); err != nil {
+		if err := k.applyMessage(stream.Msg(), !heard); err != nil {
 			return heard, err
 		}
 		heard = true
@@ -223,8 +223,8 @@ func idleError(ctx context.Context) error {
 
 // applyMessage replaces the tokens with those of a complete message, and ignores heartbeats. It rejects a message from a lagging upstream,
 // which would reinstate revoked tokens. Revision 0 is always accepted, which lets a current upstream replace tokens from before a disk
-// rollback.
-func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse) error {
+// rollback. first is set for the first message of a stream.
+func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse, first bool) error {
 	if !m.GetComplete() {
 		return nil
 	}
@@ -243,6 +243,7 @@ func (k *Keyring) applyMessage(m *hoistv1.FollowTokensResponse) error {
 		}
 		tokens = append(tokens, t)
 	}
+	tokens = append(tokens, k.held.Load().revokedTokens(m, tokens, first)...)
 	k.replace(keyringState{epoch: m.GetEpoch(), revision: m.GetRevision(), tokens: tokens})
 	k.save(tokens)
 	return nil
@@ -256,7 +257,7 @@ func (k *Keyring) replace(next keyringState) {
 		known[t.ID] = t
 	}
 	for i, t := range next.tokens {
-		if before := known[t.ID]; before != nil && before.Revision == t.Revision && before.Digest == t.Digest {
+		if before := known[t.ID]; before != nil && before.Revision == t.Revision && before.Digest == t.Digest && before.RevokedAt == t.RevokedAt {
 			next.tokens[i] = before
 		}
 	}

@@ -1,0 +1,72 @@
+package auth
+
+import (
+	"encoding/hex"
+	"log/slog"
+	"net/http"
+	"path/filepath"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/source"
+)
+
+// currentSource is a source.Source that has caught up.
+type currentSource struct{ source.Source }
+
+func (currentSource) Behind() bool { return false }
+
+func TestKeyring_ReportsRevocationOnlyIfItIsCertain(t *testing.T) {
+	const id, revoked, unknown = "app000000000", "was revoked", "not known here"
+	secret := model.FormatCredential(model.TokenClient, id, "sssssssssssssssssssssssssssssssssssssssssss")
+	digest := model.CredentialDigest(secret)
+	record := func(expires int64, scope ...string) [][]byte {
+		data, err := json.Marshal(fsm.Token{ID: id, Digest: hex.EncodeToString(digest[:]), Expires: expires, Grant: model.Grant{Kind: model.TokenClient, Scope: scope}})
+		require.NoError(t, err)
+		return [][]byte{data}
+	}
+	type message = hoistv1.FollowTokensResponse
+	for name, c := range map[string]struct {
+		first, second *message
+		reconnects    bool
+		want          string
+	}{
+		"revoked":                    {&message{Tokens: record(0)}, &message{Epoch: "a"}, false, revoked},
+		"revoked while disconnected": {&message{Tokens: record(0)}, &message{Epoch: "a"}, true, revoked},
+		"scoped and revoked":         {&message{ScopedTokens: record(0, "key:a")}, &message{Epoch: "a"}, false, revoked},
+		"scoped, earlier upstream":   {&message{ScopedTokens: record(0, "key:a")}, &message{Epoch: "a"}, true, unknown},
+		"restored from a backup":     {&message{Tokens: record(0)}, &message{Epoch: "b"}, true, unknown},
+		"expired and evicted":        {&message{Tokens: record(1)}, &message{Epoch: "a"}, false, unknown},
+		"unreadable":                 {&message{Tokens: record(0)}, &message{Epoch: "a", Tokens: [][]byte{[]byte("[]")}}, false, unknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cfg := KeyringConfig{CacheFile: filepath.Join(t.TempDir(), "tokens"), Logger: slog.New(slog.DiscardHandler)}
+			open := func() *Keyring {
+				k := EmptyKeyring()
+				k.cfg = cfg
+				k.restore()
+				return k
+			}
+			authenticate := func(k *Keyring) error {
+				_, err := New(k, currentSource{}, false, cfg.Logger).Authenticate(http.Header{"X-Api-Key": {secret}})
+				return err
+			}
+			c.first.Epoch, c.first.Complete, c.second.Complete = "a", true, true
+			k := open()
+			require.NoError(t, k.applyMessage(c.first, true))
+			require.NoError(t, k.applyMessage(c.second, c.reconnects))
+			require.ErrorContains(t, authenticate(k), c.want)
+
+			k = open()
+			require.NoError(t, k.applyMessage(c.second, true))
+			require.ErrorContains(t, authenticate(k), c.want, "after a restart")
+			require.NoError(t, k.applyMessage(&message{Epoch: "c", Complete: true, Tokens: record(0)}, true))
+			require.NoError(t, authenticate(k), "a restore can make the token valid again")
+		})
+	}
+}

@@ -19,14 +19,18 @@ type checkedWrite struct {
 	target    model.Target
 	before    *fsm.State // nil if the write is not checked
 	simulated *fsm.State // the result of a dry run
+
+	setsPolicy bool
 }
 
 // begin is called with the command of a write and the state that it was built from.
 func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
+	w.target = fsm.TargetOf(cmd)
+	_, w.setsPolicy = cmd.(fsm.SetPolicy)
 	_, draft := cmd.(fsm.OpenPromotion) // a promotion is checked when it is validated
 	if !isUrgent(cmd) && (dryRun || !draft) {
-		w.target, w.before = fsm.TargetOf(cmd), state
-	} else if t := fsm.TargetOf(cmd); t.Object == model.ObjectFlag {
+		w.before = state
+	} else if t := w.target; t.Object == model.ObjectFlag {
 		if env, ok := state.Environment(t.Tenant, t.Environment); ok {
 			w.urgent = impact.TeamWarning(state, env, w.by, t.Object, t.Key)
 		}

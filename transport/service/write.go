@@ -84,6 +84,7 @@ func (s *writer) write(ctx context.Context, req request, builder commandBuilder)
 	}
 	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, s.clientWarnings(ctx, req.checked, m)...)
+	m.Warnings = append(m.Warnings, s.approverWarnings(req, m)...)
 	s.reportGuard(req, m)
 	return m, nil
 }

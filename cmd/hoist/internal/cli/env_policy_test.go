@@ -208,3 +208,39 @@ func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 		require.NotContains(t, got.Stderr, "expected revision", line)
 	}
 }
+
+func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {
+	dev(t)
+	warnings := func(line string) string {
+		t.Helper()
+		got := hoist(t, strings.Fields(line)...)
+		require.Zero(t, got.Code, got.Stderr)
+		return strings.Join(regexp.MustCompile(`(?m)^warning: too few approvers.*`).FindAllString(got.Stderr, -1), "\n")
+	}
+	const token = "token create --kind admin "
+	mustRun(t, "flag", "create", "pay", "--owner", "payments")
+	require.Empty(t, warnings("flag enable pay --change none-required"))
+	require.Empty(t, warnings("env policy --approvals 1"), "an editor's request can be approved by the admin")
+	require.Regexp(t, `requires 1 approval.*0 known user.*SSO`, warnings("flag enable pay --change alone"))
+	require.NotEmpty(t, warnings("flag disable pay --change urgent"))
+	require.NotEmpty(t, warnings("flag enable pay --change preview --dry-run"))
+	require.NotEmpty(t, warnings("promotion create --from dev --to staging"))
+	require.Regexp(t, `requires 2 approval.*1 known user`, warnings("env policy --approvals 2 --dry-run"))
+
+	for _, line := range []string{"--role editor --owner eve", "--role approver --owner sam -e staging", "--role approver --owner ann --scope owner:search"} {
+		warnings(token + line)
+	}
+	warnings("token revoke " + strings.TrimSpace(second(t, "rex", "approver")) + " --reason left")
+	require.Contains(t, warnings("flag enable pay --change scoped"), `flag "pay"`)
+	warnings(token + "--role approver --owner bob --group ops")
+	warnings(token + "--role approver --owner Bob --group ops")
+	require.Empty(t, warnings("flag enable pay --change enough"))
+	mustRun(t, "segment", "set", "vip", "--include", "u", "--owner", "payments")
+	mustRun(t, "flag", "create", "banner", "-f", file(t, "banner.yaml",
+		"{type: boolean, owner: ads, default: off, rules: [{id: r, if: [{operator: segment, values: [vip]}], then: on}]}"))
+	require.Empty(t, warnings("env policy --team-approval"))
+	require.Contains(t, warnings("segment add vip v --change shared"), `flag "banner" (owner ads)`)
+	require.Regexp(t, `requires 2 approval.*1 known user`, warnings("env policy --approvals 2 --approvers ops"))
+	warnings(token + "--role approver --owner gateway --group ops --act-as")
+	require.Empty(t, warnings("env policy --approvals 5"), "a gateway approves for any number of users")
+}

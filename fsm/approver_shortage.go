@@ -1,0 +1,77 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+// ApproverShortage reports whether too few users can give the approvals that the open request c needs. If c is nil, it checks the policy
+// of e for any request. It considers the tokens that are valid at now, in unix ms, so it cannot count users who have never signed in.
+//
+// missing is 0 if there are enough approvers. Otherwise item names the flag or other object that lacks them, or is empty for the whole
+// request. The token of a gateway counts as any number of users.
+func (s *State) ApproverShortage(e *Environment, c *Change, now int64) (required, missing int, item string) {
+	g, _ := s.Governance(e.tenant, e.key)
+	if required = g.RequiredApprovals; required == 0 && !e.needsTeamApproval() {
+		return 0, 0, ""
+	}
+	var actors []model.Actor
+	var approvers []approver
+	verb, target := changeVerb(ChangeMoveApprove), model.Target{Tenant: e.tenant, Environment: e.key}
+	s.EachToken(func(t *Token) {
+		if t.Kind != model.TokenAdmin || t.Tenant != e.tenant && !t.Everywhere || t.Ended(now) || t.Allows(verb, target) != nil {
+			return
+		}
+		by := t.Actor("", "")
+		if t.isGateway() {
+			by = t.Actor("(another user)", "") // it cannot approve its owner's requests, but those of the users that it acts for
+		}
+		if c == nil || !c.isAuthor(by, s.samePerson) {
+			actors, approvers = append(actors, by), append(approvers, s.approverOf(e, by, verb, g.Approvers))
+		}
+	})
+	if missing = missingApprovers(approvers, required, func(a approver) bool { return len(a.groups) > 0 }); missing > 0 || c == nil {
+		return required, missing, ""
+	}
+	m := s.trialMove(e, c, c.Author, 0)
+	if !m.limitsApprovals(actors...) {
+		return required, 0, ""
+	}
+	subjects := m.subjects()
+	for _, x := range subjects {
+		if missing = missingApprovers(approvers, required, func(a approver) bool { return a.covers(x) }); missing > 0 {
+			return required, missing, x.describe().Current
+		}
+	}
+	if e.needsTeamApproval() {
+		for _, u := range m.otherTeams(subjects) {
+			if !slices.ContainsFunc(approvers, func(a approver) bool { return a.represents(e, u.flag) }) {
+				return 1, 1, u.flag.describe().Current
+			}
+		}
+	}
+	return required, 0, ""
+}
+
+// isGateway reports whether the token was created to act for other users. The bootstrap token has ActAs too, but nearly every cluster has
+// one, so it counts only as its owner.
+func (t *Token) isGateway() bool { return t.ActAs && (t.Name != "bootstrap" || !t.Everywhere) }
+
+// missingApprovers returns how many distinct users are missing from the approvers that match, to reach the required number.
+func missingApprovers(approvers []approver, required int, matches func(approver) bool) int {
+	users := map[string]bool{}
+	for _, a := range approvers {
+		if len(users) == required {
+			break
+		}
+		if !matches(a) {
+			continue
+		}
+		if a.token.isGateway() {
+			return 0
+		}
+		users[model.NormalizeUser(a.token.Owner)] = true
+	}
+	return required - len(users)
+}

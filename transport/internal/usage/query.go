@@ -32,6 +32,7 @@ const (
 	gapStarted     = "started"
 	gapLost        = "lost"
 	gapLimit       = "limit"
+	gapScope       = "scope"
 )
 
 // readRequest asks a server for its counts in one environment.

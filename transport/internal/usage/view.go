@@ -43,6 +43,7 @@ func (s *Store) List(ctx context.Context, env *fsm.Environment, q Query) *hoistv
 		out.Flags = append(out.Flags, v.flag(flag))
 	}
 	noteOtherApplications(coverage, out.Flags...)
+	v.noteOutOfScope(coverage, s.cfg.State())
 	return out
 }
 

@@ -3,6 +3,7 @@ package usage_test
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -150,5 +151,26 @@ func TestMeter_FreesIdleApplications(t *testing.T) {
 		s.maintain()
 		meter.Add(usage.Application{Name: "shop"}, "checkout", "on", 1)
 		require.Equal(t, map[string]uint64{"shop": 1}, evaluationsByApplication(s.get("checkout", day, time.Hour).GetFlag().GetApplications()))
+	})
+}
+
+func TestList_ReportsFlagsThatAScopeHid(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, "a")
+		s, shop := c.servers[0], usage.Application{Name: "shop"}
+		gaps := func() []*hoistv1.UsageGap {
+			return slices.DeleteFunc(s.list(usage.Query{Window: time.Hour, UnknownKeys: true}).GetCoverage().GetGaps(),
+				func(g *hoistv1.UsageGap) bool { return g.GetKind() != "scope" })
+		}
+		s.Meter(apitest.Dev).NotFound(shop, "created-later", nil, nil)
+		s.Meter(apitest.Dev).NotFound(shop, "search", nil, nil)
+		c.Token(t, "all", apitest.ServerGrant())
+		require.Empty(t, gaps(), "no key has a scope")
+
+		time.Sleep(time.Minute) // simulated time
+		c.Put(t, apitest.SimpleFlag("created-later", "on"))
+		c.Token(t, "shop", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Scope: model.Selector{"key:checkout"}})
+		require.Len(t, gaps(), 1)
+		require.Regexp(t, `^1 key.*: search \(shop\)$`, gaps()[0].GetMessage())
 	})
 }

@@ -43,3 +43,27 @@ func TestFlagUsage_ShowsVariantsApplicationsAndUnknownKeys(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "--step needs a KEY", "flag", "usage", "--step", "1m")
 	mustFail(t, failure.ExitUsage, "invalid --since", "flag", "usage", "--since", "90d")
 }
+
+func TestFlagUsage_ReportsFlagsOutsideTheScopeOfAnSDKKey(t *testing.T) {
+	url := hoisttest.Dev(t)
+	key := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "dev", "--name", "shop", "--scope", "key:pay*"))
+	evaluate := func(flag string) {
+		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags/"+flag, strings.NewReader(`{"context":{}}`))
+		require.NoError(t, err)
+		r.Header = http.Header{"Authorization": {"Bearer " + key}, "Content-Type": {"application/json"}}
+		response, err := http.DefaultClient.Do(r)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		require.Equal(t, http.StatusNotFound, response.StatusCode)
+	}
+	evaluate("pay")
+	require.Contains(t, mustRun(t, "flag", "usage", "--unknown"), "pay")
+	mustRun(t, "flag", "create", "pay")
+	mustRun(t, "flag", "create", "rank")
+	require.NotContains(t, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr, "warning", "pay was only evaluated before it existed")
+
+	evaluate("rank")
+	require.Regexp(t, `warning: .*1 key.*outside the scope.*: rank \(shop\)\n`, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr)
+	require.Contains(t, mustRun(t, "flag", "usage", "--unknown", "-o", "json"), `"scope"`)
+	require.NotContains(t, hoisttest.Run(t, "flag", "usage").Stderr, "warning")
+}

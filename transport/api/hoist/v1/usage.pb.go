@@ -970,6 +970,7 @@ type UsageGap struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// "unreachable": a server did not respond, or runs a release that does not count. "started": a server began counting within the window,
 	// after a returned flag was created. "lost": a crash or a damaged file lost counts. "limit": a limit was reached.
+	// "scope": `unknown_keys` omits flags that are outside the scope of the SDK keys that evaluated them.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Empty if the gap is not specific to a server.
 	Server string `protobuf:"bytes,2,opt,name=server,proto3" json:"server,omitempty"`

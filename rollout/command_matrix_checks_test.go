@@ -1,0 +1,148 @@
+package rollout
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+func TestCommandMatrix_HasRowForEveryVerb(t *testing.T) {
+	permissionsOnly := []string{"change.override", "environment.break-glass", fsm.VerbManageCluster, fsm.VerbReportUse}
+	rows := commandMatrix()
+	for _, verb := range fsm.Verbs() {
+		if !fsm.Reads(verb) && !slices.Contains(permissionsOnly, verb) {
+			assert.Contains(t, slices.Sorted(maps.Keys(rows)), verb, "add a row to commandMatrix")
+		}
+	}
+}
+
+func TestCommandMatrix(t *testing.T) {
+	for name, row := range commandMatrix() {
+		column := func(column string, check func(*testing.T, *fixture, fsm.Command)) {
+			t.Run(name+"/"+column, func(t *testing.T) {
+				f := newFixture(t)
+				c := row.prepare(f)
+				require.Equal(t, strings.Fields(name)[0], c.Verb())
+				check(t, f, c)
+			})
+		}
+		column("events and apply", row.checkEventsAndApply)
+		column("protected", func(t *testing.T, f *fixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsDirect) })
+		column("rollouts need approval", func(t *testing.T, f *fixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsApproval) })
+		column("emergency", row.checkEmergency)
+		column("frozen", func(t *testing.T, f *fixture, c fsm.Command) {
+			f.do(fsm.Freeze{Scope: matrixEnv, Reason: "column"})
+			assert.Equal(t, row.frozen, f.send(c, ""))
+		})
+		column("killed", func(t *testing.T, f *fixture, c fsm.Command) {
+			f.do(fsm.Kill{Scope: matrixEnv, Key: "f"})
+			assert.Equal(t, row.killed, f.send(c, ""))
+			if !row.unkills {
+				assert.Len(t, f.served("dark"), matrixUsers, "the kill holds")
+			}
+		})
+	}
+}
+
+func (row commandRow) checkEventsAndApply(t *testing.T, f *fixture, c fsm.Command) {
+	seq, _ := f.state().AuditHead()
+	hash := f.state().DomainHash()
+	f.do(c)
+	var verbs, types []string
+	for _, event := range f.state().Audit(seq, 100) {
+		verbs = append(verbs, event.Verb)
+	}
+	assert.Equal(t, row.audit, strings.Join(verbs, " "), "audit events")
+	if len(verbs) == 0 {
+		assert.Equal(t, hash, f.state().DomainHash(), "every change of the configuration has an audit event")
+	} else {
+		types = f.webhooksAfter(seq, "*")
+	}
+	for _, name := range types {
+		assert.True(t, name == "changes" || KnownEvent(name), "a receiver can subscribe to %s", name)
+	}
+	assert.Equal(t, row.webhook, strings.Join(types, " "), "webhook messages")
+
+	if f.env() == nil {
+		return
+	}
+	served, declared := f.served("new"), f.env().DeclaredHash()
+	warnings := f.applyFiles()
+	switch row.apply {
+	case applyChangesNothing, applyKeeps:
+		assert.Equal(t, declared, f.env().DeclaredHash())
+		assert.Equal(t, served, f.served("new"))
+	case applyReverts:
+		assert.NotEqual(t, declared, f.env().DeclaredHash())
+	}
+	var warned applyColumn
+	for _, w := range warnings {
+		warned = map[bool]applyColumn{true: applyKeeps, false: applyReverts}[w.Kept]
+	}
+	assert.Equal(t, row.apply, warned)
+}
+
+// checkPolicy sends the command to a protected environment. A rejected command must succeed through an approved change request.
+func (row commandRow) checkPolicy(t *testing.T, f *fixture, c fsm.Command, rollouts string) {
+	f.do(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{Protected: new(true), Rollouts: &rollouts}})
+	before, kind := f.served("new"), f.send(c, "")
+	switch {
+	case row.policy == neverIfProtected:
+		assert.NotEmpty(t, kind)
+	case row.policy == isEdit, row.policy == needsApproval && rollouts == model.RolloutsApproval:
+		require.Equal(t, model.KindProtected, kind)
+		request, err := fsm.Waiting(c, "title", "")
+		require.NoError(t, err)
+		id := f.open(request)
+		assert.Equal(t, before, f.served("new"), "opening the request serves nothing")
+		apply := fsm.MoveChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeMoveApply}
+		require.Equal(t, model.KindState, f.send(apply, ""), "it has no approval yet")
+		f.do(fsm.MoveChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeMoveApprove})
+		seq, _ := f.state().AuditHead()
+		f.do(apply)
+		events := f.state().Audit(seq, 100)
+		assert.Len(t, events, len(strings.Fields(row.audit))+1, "those of the direct write, and change.apply")
+		for _, event := range events {
+			assert.Equal(t, "bob", event.Approvals, "%s names the approver", event.Verb)
+		}
+	default:
+		assert.Empty(t, kind)
+		if row.policy == alwaysDirect {
+			assert.Subset(t, before, f.served("new"), "a command that needs no approval exposes no further user")
+		}
+	}
+}
+
+// checkEmergency sends the command as an operator with a reason, which may only reduce exposure: at once, and later by a schedule. It
+// does so with and without a kill, which hides the immediate effect.
+func (row commandRow) checkEmergency(t *testing.T, f *fixture, c fsm.Command) {
+	if row.policy == approved || c.Verb() == (fsm.DeleteEnvironment{}).Verb() {
+		return
+	}
+	f.do(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{Protected: new(true), Rollouts: new(model.RolloutsApproval)}})
+	for range 2 {
+		before := f.served("new")
+		kind := f.send(c, "emergency")
+		assert.Subset(t, before, f.served("new"))
+		if row.policy == needsApproval || c.Verb() == "schedule.put" || c.Verb() == "schedule.resume" {
+			assert.Equal(t, model.KindProtected, kind)
+		}
+		f.do(fsm.Kill{Scope: matrixEnv, Key: "f"})
+	}
+}
+
+func TestNews_ScheduleEventFallsBackToFlagChanged(t *testing.T) {
+	f := newFixture(t)
+	pause := commandMatrix()["schedule.pause"].prepare(f)
+	seq, _ := f.state().AuditHead()
+	f.do(pause)
+	require.Equal(t, []string{"flag.changed"}, f.webhooksAfter(seq, "flag.*"))
+	require.Equal(t, []string{"schedule.paused"}, f.webhooksAfter(seq, "schedule.*"))
+}

@@ -1,0 +1,177 @@
+package rollout
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+)
+
+const (
+	holdForever = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"}]`
+	matrixStart = int64(1_795_000_000_000)
+)
+
+var (
+	matrixEnv    = model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
+	matrixSource = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
+)
+
+// subscription is an Audience of one receiver that subscribes to a pattern of event types.
+type subscription string
+
+func (subscription) Listens() bool { return true }
+
+func (s subscription) Listeners(e *Event) []string {
+	if !model.MatchKey(string(s), e.Type) {
+		return nil
+	}
+	return []string{"receiver"}
+}
+
+// webhooksAfter returns the types of the messages that the audit events after seq cause for a subscription.
+func (f *fixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
+	_, notices, _ := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(f.state())
+	for _, n := range notices {
+		types = append(types, n.Notice.Kind)
+	}
+	return types
+}
+
+const (
+	matrixID    = "0192f000-0000-7000-8000-000000000001"
+	matrixUsers = 100
+)
+
+// fixture is a state in which files were applied: the flag f serves the variant old, and the segment s is unused.
+type fixture struct {
+	t      *testing.T
+	store  *fsm.Store
+	now    int64
+	holder model.Actor // of the token that session and trigger commands use
+	err    error       // of the last command
+}
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{t: t, store: fsm.NewStore(), now: matrixStart}
+	f.do(fsm.Founding("a", matrixID, matrixID)...)
+	f.do(fsm.PutFlag{Scope: matrixSource, Flag: matrixFlag("new")}, matrixMetric("sales"))
+	f.applyFiles()
+	return f
+}
+
+func matrixFlag(serves string) *evaluator.Flag {
+	flag := &evaluator.Flag{Key: "f", Type: evaluator.TypeString, Enabled: true, Off: "dark", Default: &evaluator.Serve{Variant: serves}}
+	for _, key := range []string{"old", "new", "dark"} {
+		flag.Variants = append(flag.Variants, evaluator.Variant{Key: key, Value: new(evaluator.String(key))})
+	}
+	return flag
+}
+
+func matrixMetric(key string) fsm.PutMetric {
+	return fsm.PutMetric{Scope: matrixEnv, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}}
+}
+
+// applyFiles does what hoist apply does with the fixture's files, and returns its warnings.
+func (f *fixture) applyFiles() []fsm.Overtaken {
+	files := fsm.Content{Flags: []*evaluator.Flag{matrixFlag("old")}, Segments: []*evaluator.Segment{{Key: "s", Include: []string{"user-1"}}}, StatesSchedules: true}
+	merged, warnings := f.env().Merge(files, false)
+	f.do(fsm.Batch{Scope: matrixEnv, Files: true, Commands: fsm.Diff(matrixEnv, f.env(), merged, true)})
+	return warnings
+}
+
+func (f *fixture) state() *fsm.State { return f.store.State() }
+
+// env returns the environment under test, or nil if it was deleted.
+func (f *fixture) env() *fsm.Environment {
+	e, _ := f.state().Environment(matrixEnv.Tenant, matrixEnv.Environment)
+	return e
+}
+
+// served lists the users who get the variant.
+func (f *fixture) served(variant string) []int {
+	users := []int{}
+	for i := range matrixUsers {
+		if f.env().Snapshot().Evaluate("f", &evaluator.Context{TargetingKey: fmt.Sprint("user-", i)}).Variant == variant {
+			users = append(users, i)
+		}
+	}
+	return users
+}
+
+func (f *fixture) encode(c fsm.Command) []byte {
+	data, err := fsm.EncodeCommand(c)
+	require.NoError(f.t, err)
+	return data
+}
+
+// send applies a command as the actor who normally sends it, and returns the kind of its error. A stored rejection counts as accepted.
+func (f *fixture) send(c fsm.Command, comment string) model.Kind {
+	f.now++
+	index := f.state().Index() + 1
+	p := &fsm.Proposal{At: f.now, RequestID: fmt.Sprint("request-", index), Actor: model.Actor{Kind: model.ActorUser, ID: "ann"}, Comment: comment}
+	if permission, _ := fsm.PermissionOf(c.Verb()); permission.Reach == model.ReachSystem {
+		p.Actor, p.ControllerTerm = model.Actor{Kind: model.ActorSystem}, 1
+		if target := fsm.TargetOf(c); target.Object == model.ObjectRollout {
+			r, _ := f.env().Rollout(target.Key)
+			p.ExpectedRevision = &r.Revision
+			if move, ok := c.(fsm.MoveRollout); ok {
+				move.Seq = r.Seq + 1
+				c = move
+			}
+		}
+	} else if permission.Role == model.RoleApprover {
+		p.Actor.ID = "bob"
+	} else if strings.HasPrefix(c.Verb(), "session.") || c.Verb() == "trigger.fire" {
+		p.Actor = f.holder
+	}
+	p.Command = f.encode(c)
+	f.err = f.store.Apply([]fsm.Entry{{Index: index, Term: 1, Data: p.Encode()}})[0].Err
+	if _, stored := c.(fsm.Refuse); f.err == nil || stored {
+		return ""
+	}
+	known, ok := errors.AsType[*model.Error](f.err)
+	require.True(f.t, ok, "%v", f.err)
+	return known.Kind
+}
+
+func (f *fixture) do(commands ...fsm.Command) {
+	f.t.Helper()
+	for _, c := range commands {
+		kind := f.send(c, "")
+		require.Empty(f.t, kind, "%s: %v", c.Verb(), f.err)
+	}
+}
+
+// open sends a command that opens a change request or a promotion, and returns its ID.
+func (f *fixture) open(c fsm.Command) string {
+	f.do(c)
+	change, ok := f.env().Opened(f.state().Index())
+	require.True(f.t, ok)
+	return change.ID
+}
+
+func (f *fixture) plan(steps string) *model.Plan {
+	plan, err := ParsePlan([]byte(`{"kind":"RolloutPlan","name":"p","flag":"f","target":{"variant":"new"},"steps":` + steps + `,"analysis":{"background":{"metrics":[
+		{"name":"errors","interval":"10s","failureCondition":"result[0] > 0.1","prometheus":{"address":"http://p:9090","query":"q{cohort='{{args.cohort}}'}"}}]}}}`))
+	require.NoError(f.t, err)
+	return plan
+}
+
+func (f *fixture) startRollout(steps string) string {
+	f.do(fsm.StartRollout{Scope: matrixEnv, Plan: f.plan(steps)})
+	return model.RolloutID("p", f.state().Index())
+}
+
+// success returns a successful measurement of the rollout's metric.
+func (f *fixture) success(id string) fsm.Measured {
+	r, _ := f.env().Rollout(id)
+	return fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: matrixEnv, ID: id, Metrics: []model.MetricMeasured{
+		{Run: r.OpenRuns()[0].ID, Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}}}}}}
+}

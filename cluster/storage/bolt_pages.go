@@ -25,6 +25,7 @@ const (
 	pageMeta      = 4
 	pageFreelist  = 16
 	metaSize      = 64
+	metaEndOffset = 40 // of the high-water mark
 	metaMagic     = 0xED0CDAED
 	metaVersion   = 2
 	noFreelist    = ^uint64(0)
@@ -119,7 +120,7 @@ func (p *pageChecker) readMeta() (newest metaPage, err error) {
 		}
 		u := func(at int) uint64 { return binary.NativeEndian.Uint64(m[at:]) }
 		p.size = uint64(binary.NativeEndian.Uint32(m[8:]))
-		if m := (metaPage{root: u(16), freelist: u(32), end: u(40), transaction: u(48)}); i == 0 || m.transaction > newest.transaction {
+		if m := (metaPage{root: u(16), freelist: u(32), end: u(metaEndOffset), transaction: u(48)}); i == 0 || m.transaction > newest.transaction {
 			newest = m
 		}
 	}

@@ -93,7 +93,7 @@ func Open(dir string, asked LogKind, logger hclog.Logger) (stores *Stores, kind 
 	if err != nil {
 		return nil, "", err
 	}
-	stores = &Stores{Log: checksummedLog{bolt}, Stable: checksummedStable{bolt}, Files: Directory(dir), Room: newRoom(Directory(dir)), Close: bolt.Close}
+	stores = &Stores{Stable: checksummedStable{bolt}, Files: Directory(dir), Room: newRoom(Directory(dir)), Close: bolt.Close}
 	// If a later step fails, close what is open. The stores are passed as an argument because the returns below set the result to nil.
 	defer func(opened *Stores) {
 		if err != nil {
@@ -111,19 +111,29 @@ func Open(dir string, asked LogKind, logger hclog.Logger) (stores *Stores, kind 
 	if kind, err = resolveLogKind(dir, asked); err != nil {
 		return nil, "", err
 	}
-	if kind == WAL {
-		log, err := openWAL(dir, segmentSize, logger)
-		if err != nil {
-			return nil, "", err
-		}
-		stores.Log, stores.Close = checksummedLog{log}, func() error { return errors.Join(log.Close(), mark.Close(), bolt.Close()) }
+	log, closeLog, err := openLog(dir, kind, bolt, logger)
+	if err != nil {
+		return nil, "", err
 	}
+	stores.Log, stores.Close = checksummedLog{log}, func() error { return errors.Join(closeLog(), mark.Close(), bolt.Close()) }
 	files, err := statFiles(dir, ".", "raft.db", "snapshots", "wal")
 	if err != nil {
 		return nil, "", err
 	}
 	stores.Lost = files.check
 	return stores, kind, nil
+}
+
+// openLog opens the store of the entries. closeLog does not close bolt.
+func openLog(dir string, kind LogKind, bolt raft.LogStore, logger hclog.Logger) (_ raft.LogStore, closeLog func() error, err error) {
+	if kind != WAL {
+		return prefill(bolt, filepath.Join(dir, "raft.db"))
+	}
+	log, err := openWAL(dir, segmentSize, logger)
+	if err != nil {
+		return nil, nil, err
+	}
+	return log, log.Close, nil
 }
 
 // resolveLogKind returns the log store to use for the data directory, which must be locked.

@@ -1,0 +1,93 @@
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+
+	"github.com/hashicorp/raft"
+)
+
+const (
+	// prefillMargin is the least unused space at the end of the bolt file. The file grows by twice that, so that few appends extend it.
+	prefillMargin = 256 << 10
+	// maxPrefill limits the time that one append spends on extending the file.
+	maxPrefill = 4 << 20
+)
+
+// prefilledLog extends the bolt file with zeros before bbolt needs the space. bbolt would extend it with a hole, and syncing a page in a
+// hole takes twice as long, because the file system must also allocate a block. fallocate has the same cost.
+//
+// The zeros are written with O_APPEND, so they cannot overwrite a page, even during another transaction.
+type prefilledLog struct {
+	raft.LogStore
+	file     *os.File
+	pageSize int64
+}
+
+// prefill returns log with prefilling, and a function that closes the additional file descriptor. Only Linux is known to benefit.
+func prefill(log raft.LogStore, path string) (_ raft.LogStore, closeFile func() error, err error) {
+	if runtime.GOOS != "linux" {
+		return log, func() error { return nil }, nil
+	}
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	pages := pageChecker{file: file}
+	if _, err := pages.readMeta(); err != nil {
+		return nil, nil, errors.Join(err, file.Close())
+	}
+	return prefilledLog{log, file, int64(pages.size)}, file.Close, nil
+}
+
+func (s prefilledLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+
+func (s prefilledLog) StoreLogs(logs []*raft.Log) error {
+	var needed int64
+	for _, l := range logs {
+		needed += 2 * int64(len(l.Data)) // bbolt fills half of each page
+	}
+	if err := s.extend(needed); err != nil && !IsFull(err) { // on a full disk, the entries may still fit into free pages
+		return fmt.Errorf("extend raft.db: %w", err)
+	}
+	return s.LogStore.StoreLogs(logs)
+}
+
+// extend makes the file long enough for the given number of further bytes and the margin.
+func (s prefilledLog) extend(needed int64) error {
+	used, err := s.usedBytes()
+	if err != nil {
+		return err
+	}
+	info, err := s.file.Stat()
+	if err != nil {
+		return err
+	}
+	missing := used + needed + prefillMargin - info.Size()
+	if missing <= 0 {
+		return nil
+	}
+	// Larger writes would create large folios in the page cache, which are then written back whole for each changed page.
+	page := make([]byte, s.pageSize)
+	for range min(missing+prefillMargin, maxPrefill) / s.pageSize {
+		if _, err := s.file.Write(page); err != nil {
+			return err
+		}
+	}
+	return s.file.Sync()
+}
+
+// usedBytes returns the high-water mark of the file. A concurrent transaction can make it outdated, which only delays the extension.
+func (s prefilledLog) usedBytes() (used int64, err error) {
+	var end [8]byte
+	for meta := range int64(2) {
+		if _, err := s.file.ReadAt(end[:], meta*s.pageSize+pageHeader+metaEndOffset); err != nil {
+			return 0, err
+		}
+		used = max(used, int64(binary.NativeEndian.Uint64(end[:]))*s.pageSize)
+	}
+	return used, nil
+}

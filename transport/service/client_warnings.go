@@ -37,6 +37,9 @@ func (w *checkedWrite) begin(state *fsm.State, cmd fsm.Command, dryRun bool) {
 	}
 }
 
+// writeCheck is the method Review or Written of an impact.Checker.
+type writeCheck func(context.Context, *fsm.State, impact.Write) []string
+
 // isUrgent reports whether a command is a response to an incident, whose caller must not wait for any check.
 func isUrgent(cmd fsm.Command) bool {
 	switch c := cmd.(type) {
@@ -83,12 +86,7 @@ func (s *writer) clientWarnings(ctx context.Context, w *checkedWrite, receipt *h
 	if ok {
 		by = c.Author
 	}
-	return allWarnings(ctx, check, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), By: by})
-}
-
-// allWarnings checks a write against the clients, the trigger tokens and the flags of other teams.
-func allWarnings(ctx context.Context, check func(context.Context, impact.Write) []string, state *fsm.State, w impact.Write) []string {
-	return slices.Concat(check(ctx, w), impact.TriggerWarnings(state, w), impact.TeamWarnings(state, w))
+	return check(ctx, state, impact.Write{Before: before, After: after, Revision: receipt.GetRevision(), By: by})
 }
 
 // isPending reports whether a change request or promotion has content that can still be applied.
@@ -103,7 +101,7 @@ func (s *writer) reviewWarnings(ctx context.Context, tenant, id string) []string
 	return nil
 }
 
-func changeWarnings(ctx context.Context, check func(context.Context, impact.Write) []string, state *fsm.State, env *fsm.Environment, c *fsm.Change) []string {
+func changeWarnings(ctx context.Context, check writeCheck, state *fsm.State, env *fsm.Environment, c *fsm.Change) []string {
 	if c.Oversized() {
 		return []string{impact.PartialData + "the change request is too large to check against clients before it is applied"}
 	}
@@ -111,7 +109,7 @@ func changeWarnings(ctx context.Context, check func(context.Context, impact.Writ
 	if err != nil {
 		return nil // it cannot be applied, which its blockers or findings report
 	}
-	return allWarnings(ctx, check, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, By: c.Author})
+	return check(ctx, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, By: c.Author})
 }
 
 // reviewDiff adds the warnings that applying a diff would cause, and its impact if the caller asked for it.
@@ -140,7 +138,7 @@ func (s manifestService) reviewDiff(ctx context.Context, state *fsm.State, env *
 			}
 		}
 		if err == nil {
-			warnings = allWarnings(ctx, s.checker.Review, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, By: who.Actor})
+			warnings = s.checker.Review(ctx, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, By: who.Actor})
 		} else {
 			warnings = []string{impact.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}
 		}

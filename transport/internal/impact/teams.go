@@ -12,9 +12,8 @@ import (
 
 const teamPrefix = "other teams: "
 
-// TeamWarnings names the other teams whose flags use a segment or prerequisite that the write changed.
-func TeamWarnings(state *fsm.State, w Write) []string {
-	c := w.changes()
+// teamWarnings names the other teams whose flags use a segment or prerequisite that the write changed.
+func teamWarnings(state *fsm.State, w Write, c *changes) []string {
 	var out findings
 	for _, f := range c.flags {
 		out.warnings = append(out.warnings, TeamWarning(state, w.Before, w.By, model.ObjectFlag, f.Key())...)

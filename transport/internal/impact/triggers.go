@@ -11,15 +11,18 @@ import (
 // triggerPrefix starts the warning that a write removes a flag of a trigger. It is part of the API.
 const triggerPrefix = "trigger: "
 
-// TriggerWarnings warns about each flag that a write deletes or archives while a valid trigger token names it. The warnings do not identify
+// triggerWarnings warns about each flag that a write deletes or archives while a valid trigger token names it. The warnings do not identify
 // the tokens, because only admins may list them.
-func TriggerWarnings(state *fsm.State, w Write) []string {
-	c, effects := w.changes(), map[string]string{}
+func triggerWarnings(state *fsm.State, w Write, c *changes) []string {
+	effects := map[string]string{}
 	for _, key := range c.deleted {
 		effects[key] = "deleting it makes them skip it, and return 404 if they have no other flag"
 	}
 	for _, f := range c.flags {
-		if old, _, ok := c.before.Flag(f.Key()); ok && f.Archived() && !old.Archived() {
+		if !f.Archived() {
+			continue
+		}
+		if old, _, ok := c.before.Flag(f.Key()); ok && !old.Archived() {
 			effects[f.Key()] = "archiving it leaves them without effect on it"
 		}
 	}

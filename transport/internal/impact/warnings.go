@@ -52,10 +52,20 @@ type Checker struct {
 }
 
 // Review returns the warnings for a write that has not happened, from fresh data.
-func (k *Checker) Review(ctx context.Context, w Write) []string { return k.check(ctx, w, false) }
+func (k *Checker) Review(ctx context.Context, state *fsm.State, w Write) []string {
+	return k.check(ctx, state, w, false)
+}
 
 // Written returns the warnings for a committed write. It waits only briefly, and may reuse the data of a recent write.
-func (k *Checker) Written(ctx context.Context, w Write) []string { return k.check(ctx, w, true) }
+func (k *Checker) Written(ctx context.Context, state *fsm.State, w Write) []string {
+	return k.check(ctx, state, w, true)
+}
+
+// check checks a write against the clients, the trigger tokens and the flags of other teams.
+func (k *Checker) check(ctx context.Context, state *fsm.State, w Write, committed bool) []string {
+	c := w.changes()
+	return slices.Concat(k.checkClients(ctx, w, &c, committed), triggerWarnings(state, w, &c), teamWarnings(state, w, &c))
+}
 
 // findings is the result of one check.
 type findings struct {
@@ -64,8 +74,8 @@ type findings struct {
 	caveat   string   // a warning that is exempt from maxPerCheck
 }
 
-func (k *Checker) check(ctx context.Context, w Write, committed bool) []string {
-	c, scope := w.changes(), model.Scope{Tenant: w.Before.Tenant(), Environment: w.Before.Key()}
+func (k *Checker) checkClients(ctx context.Context, w Write, c *changes, committed bool) []string {
+	scope := model.Scope{Tenant: w.Before.Tenant(), Environment: w.Before.Key()}
 	var checks []func(context.Context) findings
 	if removals := c.removals(); len(removals) > 0 {
 		checks = append(checks, func(ctx context.Context) findings {
@@ -78,7 +88,7 @@ func (k *Checker) check(ctx context.Context, w Write, committed bool) []string {
 		return k.readers.get(scope, committed, func() audience { return audienceOf(k.Clients(ctx, scope)) })
 	}
 	written := w.After.FlagsWrittenAt(w.Revision)
-	uses := sync.OnceValue(func() []attributeUse { return newAttributeUses(w, written, &c) })
+	uses := sync.OnceValue(func() []attributeUse { return newAttributeUses(w, written, c) })
 	if len(written) > maxPrechecked || len(uses()) > 0 {
 		checks = append(checks, func(ctx context.Context) findings {
 			return checkAttributes(uses, k.attributes.get(scope, committed, func() *hoistv1.ListUsageResponse {

@@ -13,7 +13,7 @@ import (
 type Write struct {
 	Before, After *fsm.Environment
 	Revision      uint64
-	By            model.Actor // the author; only TeamWarnings uses it
+	By            model.Actor // the author; only teamWarnings uses it
 }
 
 // changes lists what a write changed for clients.

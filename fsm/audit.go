@@ -42,6 +42,9 @@ func (a *auditTail) write(row *model.Audit, record []byte) {
 		return
 	}
 	a.dropOldest(len(a.rows) + 1 - a.limit())
+	if len(a.rows) == cap(a.rows) {
+		a.rows = slices.Grow(a.rows, len(a.rows)) // append would add a quarter, and so copy each event four times
+	}
 	a.rows = append(a.rows, *row)
 }
 

@@ -116,6 +116,16 @@ func (d *declarations) History(kind model.ObjectKind, key string) []Version {
 	return out
 }
 
+// AuthorAt returns the author of the version that an item got at a revision, if the history still has it.
+func (d *declarations) AuthorAt(kind model.ObjectKind, key string, revision uint64) (model.Actor, bool) {
+	for _, v := range slices.Backward(d.versions(kind, key)) {
+		if v.Revision == revision {
+			return v.Actor, true
+		}
+	}
+	return model.Actor{}, false
+}
+
 // versions returns the history of an existing or deleted item, oldest first.
 func (d *declarations) versions(kind model.ObjectKind, key string) []*version {
 	if it, ok := d.item(kind, key); ok {

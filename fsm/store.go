@@ -84,6 +84,7 @@ func (s *Store) Apply(entries []Entry) []Outcome {
 	if len(entries) > 1 {
 		// The states between entries are never published, so they can edit their own index pages in place.
 		start.batch = &evaluator.Owner{}
+		start.audit.news = make([]model.Written, 0, len(entries)) // most entries write one event
 	}
 	state := &start
 	var fatal *model.LawError

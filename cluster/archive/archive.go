@@ -193,7 +193,11 @@ func (a *Archive) Head() (seq uint64, hash string) {
 func (a *Archive) Append(rows []model.Written) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var frames []byte
+	size := 0
+	for i := 0; i < len(rows) && size < writeBatchBytes; i++ {
+		size += frameCapacity(&rows[i])
+	}
+	frames := make([]byte, 0, size)
 	var ends []int
 	for len(rows) > 0 {
 		if err := a.prepareAppend(&rows[0]); err != nil {

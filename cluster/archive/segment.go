@@ -64,10 +64,13 @@ func header(first uint64, previous string) ([]byte, error) {
 	return append(binary.BigEndian.AppendUint64([]byte(magic), first), hash...), nil
 }
 
+// frameCapacity estimates the size of an event on disk.
+func frameCapacity(row *model.Written) int { return frameSize + 512 + len(row.Record) }
+
 // appendFrame appends the on-disk encoding of one event to b.
 func appendFrame(b []byte, row *model.Written) []byte {
 	at := len(b)
-	b = row.Encode(append(slices.Grow(b, frameSize+512+len(row.Record)), make([]byte, frameSize)...))
+	b = row.Encode(append(slices.Grow(b, frameCapacity(row)), make([]byte, frameSize)...))
 	head, body := b[at:at+frameSize], b[at+frameSize:]
 	binary.BigEndian.PutUint32(head, uint32(len(body)))
 	binary.BigEndian.PutUint32(head[4:], crc32.Checksum(body, castagnoli))

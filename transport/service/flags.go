@@ -99,11 +99,8 @@ func (s FlagService) Get(ctx context.Context, r *hoistv1.GetFlagRequest) (*hoist
 // encodeFlagState encodes a flag together with the author of its definition.
 func encodeFlagState(env *fsm.Environment, record *fsm.FlagRecord, flag *evaluator.Flag, overrides []model.Override, now time.Time) *hoistv1.FlagState {
 	state := wire.EncodeFlagState(record, flag, overrides, now)
-	for _, version := range env.History(model.ObjectFlag, record.Key) {
-		if version.Revision == record.Revision {
-			state.UpdatedBy = wire.EncodeActor(version.Actor)
-			break
-		}
+	if author, ok := env.AuthorAt(model.ObjectFlag, record.Key, record.Revision); ok {
+		state.UpdatedBy = wire.EncodeActor(author)
 	}
 	return state
 }

@@ -76,6 +76,8 @@ const (
 	// The archive and snapshots retain a large write for a few seconds while allocating too little to be detected, so memory is released
 	// again.
 	secondReleaseAfter = 4 // quiet seconds
+	// A heap that has grown less than this is kept until the second release, because the next burst of small writes would map it again.
+	largeGrowth = 2 * garbageAllowance
 )
 
 // releaseIdleMemory returns unused memory to the OS after loading and after each large write, until ctx ends. It does so in the first quiet
@@ -83,8 +85,8 @@ const (
 func releaseIdleMemory(ctx context.Context) {
 	wait := time.NewTimer(startupReleaseDelay)
 	defer wait.Stop()
-	var before heapUsage
-	quiet := 0 // consecutive quiet seconds
+	var before, released heapUsage // a second ago, and after the last release
+	quiet := 0                     // consecutive quiet seconds
 	for {
 		select {
 		case <-ctx.Done():
@@ -97,9 +99,10 @@ func releaseIdleMemory(ctx context.Context) {
 			quiet = 0
 		}
 		before = now
-		if quiet == 1 || quiet == secondReleaseAfter {
+		if quiet == 1 && (released.mapped == 0 || now.mapped >= released.mapped+largeGrowth) || quiet == secondReleaseAfter {
 			debug.FreeOSMemory()
-			live := max(memoryInUse().live, 1)
+			released = memoryInUse()
+			live := max(released.live, 1)
 			setGCPercent(int(min(serverGCPercent, max(minGCPercent, 100*garbageAllowance/live))))
 		}
 	}
@@ -109,10 +112,13 @@ func releaseIdleMemory(ctx context.Context) {
 type heapUsage struct {
 	allocated uint64 // cumulative since process start
 	live      uint64 // at the last collection
+	mapped    uint64 // objects, including garbage, and free memory that was not released
 }
 
 func memoryInUse() heapUsage {
-	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"}}
+	samples := []metrics.Sample{{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	metrics.Read(samples)
-	return heapUsage{allocated: samples[0].Value.Uint64(), live: samples[1].Value.Uint64()}
+	return heapUsage{allocated: samples[0].Value.Uint64(), live: samples[1].Value.Uint64(),
+		mapped: samples[2].Value.Uint64() + samples[3].Value.Uint64()}
 }

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
+	"os"
+	"runtime"
 	"sync"
 	"time"
 
@@ -16,10 +18,12 @@ const (
 	precomputeGrace = 250 * time.Millisecond
 	// precomputedFor is how long a server keeps the results for a write that does not reach the log.
 	precomputedFor = time.Minute
+	// largeCommit is the least fsm.State.CommitMemory for which servers reserve memory: that of 16,384 flags.
+	largeCommit = 32 << 20
 )
 
-// precomputer keeps large segment writes from blocking the goroutine that applies the log. Before the leader appends such a write, all
-// servers do its expensive work beside the log; see fsm.State.Precompute.
+// precomputer keeps large writes from blocking the goroutine that applies the log. Before the leader appends a large segment write or
+// the commit of many flags, all servers do its expensive work beside the log; see fsm.State.Precompute.
 //
 // This is only an optimization. If a server is slow, down or older, or if half of the caller's time has passed, the write is appended anyway.
 type precomputer struct {
@@ -33,9 +37,15 @@ type precomputer struct {
 }
 
 // prepare waits for the turn of a segment write, and precomputes it if it is heavy. The caller must call release after the write has been
-// applied. release is nil for a proposal that writes no segment.
+// applied. release is nil for a proposal that writes no segment and is not a large commit.
 func (pc *precomputer) prepare(ctx context.Context, p *fsm.Proposal) (release func()) {
-	load := func() fsm.SegmentLoad { return pc.node.cfg.Store.State().SegmentLoad(p.Command) }
+	load := func() fsm.SegmentLoad {
+		state := pc.node.cfg.Store.State()
+		if state.CommitMemory(p.Command) >= largeCommit {
+			return fsm.SegmentLoadHeavy
+		}
+		return state.SegmentLoad(p.Command)
+	}
 	first := load()
 	if first == fsm.SegmentLoadNone {
 		return nil
@@ -107,7 +117,7 @@ func (pc *precomputer) handle(ctx context.Context, body []byte) []byte {
 	return []byte{}
 }
 
-// run precomputes a proposal on this server.
+// run prepares this server for a proposal.
 func (pc *precomputer) run(state *fsm.State, p *fsm.Proposal) {
 	store := pc.node.cfg.Store
 	pc.mu.Lock()
@@ -117,4 +127,23 @@ func (pc *precomputer) run(state *fsm.State, p *fsm.Proposal) {
 	pc.expiry = time.AfterFunc(precomputedFor, func() { store.State().DiscardPrecomputed() })
 	pc.mu.Unlock()
 	state.Precompute(p)
+	if bytes := state.CommitMemory(p.Command); bytes >= largeCommit {
+		reserveHeap(bytes)
+	}
+}
+
+// reserveHeap leaves the heap with that many free bytes that the operating system has already mapped, and with the next collection as far
+// away as possible. Page faults and a collection would otherwise take more than half of the time of a large commit.
+func reserveHeap(bytes int) {
+	runtime.GC()               // the reservation reuses existing garbage instead of adding to it
+	const chunkBytes = 8 << 10 // one page of the Go heap, so that the gaps between live objects are mapped too
+	chunks := make([][]byte, bytes/chunkBytes)
+	for i := range chunks {
+		chunks[i] = make([]byte, chunkBytes)
+		for at := 0; at < chunkBytes; at += os.Getpagesize() {
+			chunks[i][at] = 1
+		}
+	}
+	runtime.KeepAlive(chunks)
+	runtime.GC()
 }

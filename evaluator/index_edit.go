@@ -1,6 +1,9 @@
 package evaluator
 
-import "slices"
+import (
+	"math/bits"
+	"slices"
+)
 
 // Edit batches writes into one new Index, copying each touched page and sheet once. It is not safe for concurrent use and ends with Done.
 type Edit[T any] struct {
@@ -56,6 +59,27 @@ func (e *Edit[T]) Put(key string, value T, revision uint64) {
 	}
 	p.insert(entry[T]{key: key, value: value, revision: revision}, hash)
 	e.next.len++
+}
+
+// Reserve makes room for at least the given total number of entries, if that is several times the current number. Splitting pages as they
+// fill would move each entry several times.
+func (e *Edit[T]) Reserve(entries int) {
+	const minEntries, meanLoad = 16 * pageSize, pageSize * 3 / 4 // few pages exceed the mean by a third
+	if entries < minEntries || entries < 4*e.next.len {
+		return
+	}
+	old := e.next
+	depth := uint8(min(bits.Len(uint(entries/meanLoad)), maxDirectory))
+	pages := make([]*page[T], 1<<depth)
+	for i := range pages {
+		pages[i] = newPage[T](depth, min(entries>>depth*4/3, pageSize), e.owner)
+	}
+	e.next = Index[T]{depth: depth}
+	e.setDirectory(pages)
+	old.All(func(key string, value T, revision uint64) bool {
+		e.Put(key, value, revision)
+		return true
+	})
 }
 
 // Delete removes key and reports whether it was there.
@@ -128,11 +152,16 @@ func (e *Edit[T]) growDirectory() {
 			places = append(places, p, p)
 		}
 	}
+	e.next.depth++
+	e.setDirectory(places)
+}
+
+// setDirectory divides the pages into sheets that this edit owns.
+func (e *Edit[T]) setDirectory(places []*page[T]) {
 	e.next.directory = nil
 	for one := range slices.Chunk(places, 1<<sheetBits) {
 		e.next.directory = append(e.next.directory, one)
 	}
-	e.next.depth++
 	e.privateSheets = slices.Repeat([]bool{true}, len(e.next.directory))
 }
 

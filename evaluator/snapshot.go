@@ -160,12 +160,13 @@ func newSnapshotBuilder(s *Snapshot, c Changes) *snapshotBuilder {
 	if c.Revision <= s.revision {
 		next.earlier = nil // without a new revision, Since would miss these changes
 	}
-	return &snapshotBuilder{old: s, next: next, changes: c}
+	return &snapshotBuilder{old: s, next: next, changes: c, touched: make([]*Compiled, 0, len(c.Flags))}
 }
 
 func (st *snapshotBuilder) editFlags() *Edit[*Compiled] {
 	if st.flags == nil {
 		st.flags = st.old.flags.EditAs(st.changes.Owner)
+		st.flags.Reserve(len(st.changes.Flags))
 	}
 	return st.flags
 }

@@ -24,7 +24,11 @@ func TestIndex_BehavesLikeMap(t *testing.T) {
 		x := &evaluator.Index[int]{}
 		edit := x.Edit()
 		filled := rapid.SampledFrom([]int{0, 10, 300, 3000, 12_000}).Draw(t, "filled")
+		reserveAt, reserved := rapid.IntRange(0, 400).Draw(t, "reserveAt"), rapid.SampledFrom([]int{0, 1100, 20_000}).Draw(t, "reserved")
 		for i := range filled { // the newest first, so that pages split after they got their highest revision
+			if i == reserveAt {
+				edit.Reserve(reserved)
+			}
 			key := fmt.Sprintf("key-%d", i)
 			model[key] = cell{i, uint64(filled - i)}
 			edit.Put(key, i, uint64(filled-i))

@@ -22,6 +22,7 @@ type draft struct {
 	before         *Environment // the environment before this entry
 	env            *Environment // private copy, written by flush
 	touches        []*touch     // in the order of the first touch
+	spareTouches   []touch      // allocated together for a large write
 	byNode         map[string]*touch
 	folded         map[string][]*touch // touches of new flags, by lower-case key
 	changedTouches []*touch            // the touches that flush found to have changed
@@ -237,7 +238,7 @@ func (d *draft) revisionOf(t model.Target) uint64 {
 
 // compile compiles the changed flags and segments for the environment's next snapshot.
 func (d *draft) compile() (evaluator.Changes, error) {
-	changes := evaluator.Changes{Revision: d.state.index, At: d.state.now}
+	changes := evaluator.Changes{Revision: d.state.index, At: d.state.now, Flags: make([]*evaluator.Compiled, 0, len(d.changedTouches))}
 	for _, t := range d.changedTouches {
 		switch {
 		case t.now == nil && t.kind == model.ObjectFlag:
@@ -342,13 +343,22 @@ func (d *draft) at(kind model.ObjectKind, key string) *touch {
 func (d *draft) reserveTouches(touches int) {
 	if len(d.touches) == 0 {
 		d.touches, d.byNode = make([]*touch, 0, touches), make(map[string]*touch, touches)
+		d.spareTouches = make([]touch, touches)
+		if d.files {
+			d.fileFlags = make([]*touch, 0, touches)
+		}
 		d.folded = make(map[string][]*touch, max(touches-d.before.flags.Len(), 0))
 	}
 }
 
 // touch creates the touch of an item. it is nil if the item does not exist.
 func (d *draft) touch(kind model.ObjectKind, key, node string, it *item) *touch {
-	t := &touch{kind: kind, key: key, node: node, before: it, now: it}
+	if len(d.spareTouches) == 0 {
+		d.spareTouches = make([]touch, 1)
+	}
+	t := &d.spareTouches[0]
+	d.spareTouches = d.spareTouches[1:]
+	t.kind, t.key, t.node, t.before, t.now = kind, key, node, it, it
 	if kind == model.ObjectSegment {
 		t.memo = d.state.memo
 	}

@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"sync"
+	"sync/atomic"
 )
 
 // Decoding, encoding and compiling a large segment takes seconds, during which Apply would hold back every other write, including kills.
@@ -11,9 +12,10 @@ import (
 // memo holds results of pure functions for one command. A key identifies all inputs of its function, usually by the address of immutable
 // data. A result is therefore valid in any state, and a server that lacks it computes the same value. A nil memo stores nothing.
 type memo struct {
-	encoded []byte                  // the command
-	decode  func() (Command, error) // decodes it once, so that the dry run and Apply see the same addresses
-	results sync.Map                // a func() V by key; each memoized function has its own key type
+	encoded []byte                        // the command
+	decode  func() (Command, error)       // decodes it once, so that the dry run and Apply see the same addresses
+	results sync.Map                      // a func() V by key; each memoized function has its own key type
+	touches atomic.Pointer[commitTouches] // of a Commit, until a draft takes them
 }
 
 // memoized returns the result of compute for key. If another goroutine is already computing it, memoized waits for that result.
@@ -47,15 +49,24 @@ func idOf[T any](s []T) sliceID[T] {
 	return sliceID[T]{&s[0], len(s)}
 }
 
-// Precompute does the expensive work of a proposal on segments, so that applying it is quick. It never affects the result of Apply, and may
-// run concurrently with it. The results are kept until the proposal is applied, Precompute is called again, or DiscardPrecomputed is called.
+// Precompute does the expensive work of a proposal that writes large segments or commits many flags, so that applying it is quick. It never
+// affects the result of Apply, and may run concurrently with it. The results are kept until the proposal is applied, Precompute is called
+// again, or DiscardPrecomputed is called.
 func (s *State) Precompute(p *Proposal) {
 	encoded := bytes.Clone(p.Command)
 	work := *s
 	work.memo = &memo{encoded: encoded, decode: sync.OnceValues(func() (Command, error) { return DecodeCommand(encoded) })}
 	s.recent.memo.Store(work.memo)
-	if c, err := work.memo.decode(); err == nil {
+	c, err := work.memo.decode()
+	if err != nil {
+		return // Apply reports it
+	}
+	commit, isCommit := c.(Commit)
+	if !isCommit || s.SegmentLoad(encoded) == SegmentLoadHeavy {
 		_, _, _ = work.simulate(p, c) // Apply reports any error
+	}
+	if isCommit {
+		work.memo.touches.Store(work.precomputeTouches(p, commit))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -119,12 +118,9 @@ func TestPrecompute_LeavesLittleWorkForApply(t *testing.T) {
 			if state := n.store.State(); state.SegmentLoad(p.Command) == fsm.SegmentLoadHeavy {
 				state.Precompute(p)
 			}
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			out := n.apply(p)
-			runtime.ReadMemStats(&after)
+			var out fsm.Outcome
+			require.Less(t, allocatedBy(func() { out = n.apply(p) }), uint64(3<<19), what)
 			require.NoError(t, out.Err, what)
-			require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(3<<19), what)
 			receipt = out.Receipt
 		}
 		return receipt

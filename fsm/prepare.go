@@ -132,6 +132,23 @@ func (d *draft) applyPrepared(c preparedPut) bool {
 	return true
 }
 
+// bytesPerCommittedFlag is about what committing a flag allocates: its touch, version, audit event and index entries.
+const bytesPerCommittedFlag = 2 << 10
+
+// CommitMemory estimates the bytes that applying an encoded Commit allocates. It returns 0 for any other command.
+func (s *State) CommitMemory(encoded []byte) int {
+	if len(encoded) < 2 || uint64(encoded[1]) != commitDescriptor.number {
+		return 0
+	}
+	decoded, _ := DecodeCommand(encoded) // Apply reports a malformed command
+	if c, ok := decoded.(Commit); ok {
+		if i := s.staged.index(c.Scope, c.Change); i >= 0 {
+			return s.staged[i].commandCount() * bytesPerCommittedFlag
+		}
+	}
+	return 0
+}
+
 // recentFlags caches the decoded and compiled forms of recently changed flags, which are likely to change again. Both derive from the
 // record alone, so the cache never affects a result and may differ between servers. All states share it, and dry runs may use it
 // concurrently with Apply.

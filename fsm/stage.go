@@ -50,6 +50,13 @@ func (s *stagedChange) commands() []Command {
 	return slices.Concat(lists...)
 }
 
+func (s *stagedChange) commandCount() (count int) {
+	for _, part := range s.parts {
+		count += len(part.commands)
+	}
+	return count
+}
+
 func stageChain(previous digest, part []byte) digest {
 	h := sha256.New()
 	h.Write(previous[:])
@@ -344,11 +351,10 @@ func (c Commit) apply(d *draft) error {
 	}
 	s.staged.drop(i, &s.rest)
 	d.since, d.files = c.Since, c.Files
-	commands := 0
-	for _, part := range change.parts {
-		commands += len(part.commands)
+	if d.adoptTouches(change) {
+		return nil
 	}
-	d.reserveTouches(commands)
+	d.reserveTouches(change.commandCount())
 	for _, part := range change.parts {
 		if err := part.apply(d); err != nil {
 			return err

@@ -51,6 +51,7 @@ func (d recorder) remove(c Command) error {
 // the rest.
 func (d recorder) flush() {
 	w := flusher{draft: d.draft}
+	d.changedTouches = slices.Grow(d.changedTouches, len(d.touches))
 	for _, t := range d.touches {
 		// Changes that cancel out are a no-op.
 		if t.definitionUnchanged() {
@@ -83,6 +84,9 @@ func (w *flusher) flushDefinitions() {
 		}
 		if *edit == nil {
 			*edit = w.env.table(kind).Edit()
+			if kind == model.ObjectFlag {
+				(*edit).Reserve(w.env.flags.Len() + len(w.folded))
+			}
 		}
 		return *edit
 	}

@@ -97,6 +97,13 @@ const (
 	burstPause        = 5 * time.Millisecond   // the pause after each burst
 )
 
+// After a large write, the archiver pauses while the write is delivered to subscribers, because a kill that follows it waits in the same
+// streams.
+const (
+	deliveryPerEvent = 10 * time.Microsecond
+	maxDeliveryPause = stuckAfter / 3
+)
+
 // Run fills the archive until the node is closed. An error means that the existing archive cannot be read.
 func (a *Archiver) Run() error {
 	if err := a.read(); err != nil {
@@ -140,10 +147,7 @@ func (a *Archiver) waitForWork(expiring <-chan time.Time) bool {
 	case <-a.ctx.Done():
 		return false
 	}
-	select { // let more events accumulate into one batch
-	case <-time.After(batchTime):
-	case <-a.ctx.Done():
-	}
+	a.pause(batchTime) // let more events accumulate into one batch
 	a.advance()
 	return true
 }
@@ -151,23 +155,40 @@ func (a *Archiver) waitForWork(expiring <-chan time.Time) bool {
 // advance moves to the newest state and collects the events of all states in between. If a restore began a new epoch, the earlier events
 // are written first: afterwards they would no longer continue the chain, and nothing else keeps them.
 func (a *Archiver) advance() {
+	var news [][]model.Written
 	for before := a.trail.State(); ; {
 		state, ok := a.trail.Ahead()
 		if !ok {
+			a.collect(news)
 			return
 		}
 		if before.Epoch() != "" && state.Epoch() != before.Epoch() {
+			a.collect(news)
 			if err := a.archiveState(before); err != nil {
 				a.cfg.Log.Error("the audit events before a restore could not be archived", "log", a.folder, "error", err)
 			}
-			a.rows, a.restored = nil, true
+			a.rows, news, a.restored = nil, nil, true
 		}
-		if news := a.logOf(state).News(); len(a.rows) == 0 {
-			a.rows = slices.Clip(news) // avoid copying the events of a large write
-		} else {
-			a.rows = append(a.rows, news...)
+		if events := a.logOf(state).News(); len(events) > 0 {
+			news = append(news, events)
 		}
 		before = state
+	}
+}
+
+// collect adds the events of several states to those waiting to be written.
+func (a *Archiver) collect(news [][]model.Written) {
+	largest := 0
+	for _, events := range news {
+		largest = max(largest, len(events))
+	}
+	if largest > burst {
+		a.pause(min(time.Duration(largest)*deliveryPerEvent, maxDeliveryPause))
+	}
+	if len(a.rows) == 0 && len(news) == 1 {
+		a.rows = news[0] // avoid copying the events of a large write
+	} else if len(news) > 0 {
+		a.rows = slices.Concat(slices.Insert(news, 0, a.rows)...)
 	}
 }
 
@@ -227,12 +248,17 @@ func (a *Archiver) appendThrottled(rows []model.Written) error {
 			return err
 		}
 		rows = rows[burst:]
-		select {
-		case <-time.After(burstPause):
-		case <-a.ctx.Done():
-		}
+		a.pause(burstPause)
 	}
 	return a.Archive.Append(rows)
+}
+
+// pause waits for the given time, or until the node closes.
+func (a *Archiver) pause(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-a.ctx.Done():
+	}
 }
 
 // unarchived returns the events in the state that the archive lacks.

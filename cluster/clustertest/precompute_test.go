@@ -89,6 +89,39 @@ func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 	})
 }
 
+// A frozen follower keeps the commit of many flags in its preparation, and a kill overtakes it.
+func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const flags = 16_500
+		c, _ := startStaged(t)
+		leader, batch := c.Leader(), fsm.Batch{Scope: dev}
+		for i := range flags {
+			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: dev, Flag: &evaluator.Flag{Key: fmt.Sprint("limit-", i),
+				Kind: evaluator.KindConfig, Type: evaluator.TypeBoolean, Value: new(evaluator.Bool(true))}})
+		}
+		parts, err := fsm.Split(batch, "flags")
+		require.NoError(t, err)
+		for _, part := range parts[:len(parts)-1] {
+			_, err := leader.Node().Propose(t.Context(), proposal(t, part))
+			require.NoError(t, err)
+		}
+		served := func(m *clustertest.Member) int {
+			env, _ := m.State().Environment(dev.Tenant, dev.Environment)
+			return env.Snapshot().Len()
+		}
+		frozen := others(c, leader)[0]
+		c.Network.Pause(frozen.Name)
+		committed := proposeInBackground(t, leader, proposal(t, parts[len(parts)-1]))
+		_, err = leader.Node().Propose(t.Context(), proposal(t, fsm.Kill{Scope: dev, Key: "checkout", Reason: "test"}))
+		require.NoError(t, err)
+		require.Equal(t, 1, served(leader))
+		require.NoError(t, <-committed)
+		c.Network.Resume(frozen.Name)
+		requireConverged(t, c, 0)
+		require.Equal(t, flags+1, served(frozen))
+	})
+}
+
 func TestPrecompute_SurvivesLeaderCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, commit := startStaged(t)

@@ -62,6 +62,11 @@ func (v *view) reads(form int) bool { return form <= max(v.form, evaluator.First
 
 func (v *view) flag(f *evaluator.Compiled) closure {
 	_, revision, _ := v.Flag(f.Key())
+	return v.flagAt(f, revision)
+}
+
+// flagAt is like flag, for a caller that knows the flag's revision.
+func (v *view) flagAt(f *evaluator.Compiled, revision uint64) closure {
 	if v.readsAll() || f.Constant() != nil {
 		return closure{evaluator.FirstForm, revision}
 	}
@@ -153,7 +158,7 @@ func (v *view) pack(p *packer, flags []*evaluator.Compiled, segments []*evaluato
 		default:
 			body, _ = f.Untried()
 		}
-		add(hoistv1.RecordKind_RECORD_KIND_FLAG, f.Key(), f.Owner(), revision, v.flag(f), body)
+		add(hoistv1.RecordKind_RECORD_KIND_FLAG, f.Key(), f.Owner(), revision, v.flagAt(f, revision), body)
 	}
 	for _, g := range segments {
 		_, revision, _ := v.Segment(g.Key())

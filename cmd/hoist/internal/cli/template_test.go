@@ -130,7 +130,7 @@ func TestApply_Templates(t *testing.T) {
 	for text, finding := range map[string]string{
 		standard + template("other", "    default: true\n"):               "7:14: error manifest.default",
 		standard + template("standard", ""):                               "manifest.duplicate",
-		strings.Replace(standard, "result > 0.05", "result >", 1):         "5:1: error plan.condition: template standard",
+		strings.Replace(standard, "result > 0.05", "result >", 1):         "5:56: error plan.condition: template standard",
 		strings.Replace(standard, "{steps:", "{flag: beta, steps:", 1):    "/plan/flag: each rollout sets this field",
 		strings.Replace(standard, "rollbackWindow:", "rollbackWindo:", 1): "/plan/rollbackWindo: no such field",
 	} {

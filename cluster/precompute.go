@@ -3,8 +3,6 @@ package cluster
 import (
 	"context"
 	"encoding/binary"
-	"os"
-	"runtime"
 	"sync"
 	"time"
 
@@ -130,20 +128,4 @@ func (pc *precomputer) run(state *fsm.State, p *fsm.Proposal) {
 	if bytes := state.CommitMemory(p.Command); bytes >= largeCommit {
 		reserveHeap(bytes)
 	}
-}
-
-// reserveHeap leaves the heap with that many free bytes that the operating system has already mapped, and with the next collection as far
-// away as possible. Page faults and a collection would otherwise take more than half of the time of a large commit.
-func reserveHeap(bytes int) {
-	runtime.GC()               // the reservation reuses existing garbage instead of adding to it
-	const chunkBytes = 8 << 10 // one page of the Go heap, so that the gaps between live objects are mapped too
-	chunks := make([][]byte, bytes/chunkBytes)
-	for i := range chunks {
-		chunks[i] = make([]byte, chunkBytes)
-		for at := 0; at < chunkBytes; at += os.Getpagesize() {
-			chunks[i][at] = 1
-		}
-	}
-	runtime.KeepAlive(chunks)
-	runtime.GC()
 }

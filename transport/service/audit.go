@@ -35,14 +35,14 @@ func (s auditService) List(ctx context.Context, r *hoistv1.ListAuditRequest) (*h
 	out.HeadSeq, out.HeadHash = state.AuditHead()
 	want := auditFilter(who.Tenant, r.GetFilter())
 	if !r.GetNewest() && r.GetBefore() == 0 {
-		rows, scanned, err := s.rowsAfter(state, want, r.GetAfter(), limit)
+		rows, scanned, err := s.rowsAfter(ctx, state, want, r.GetAfter(), limit)
 		for _, row := range rows {
 			out.Rows = append(out.Rows, wire.EncodeAudit(row))
 		}
 		out.Scanned = scanned
 		return out, err
 	}
-	rows, err := s.newestRows(state, want, r.GetBefore(), limit)
+	rows, err := s.newestRows(ctx, state, want, r.GetBefore(), limit)
 	for _, row := range slices.Backward(rows) {
 		if row.Seq > r.GetAfter() {
 			out.Rows = append(out.Rows, wire.EncodeAudit(row.Audit))

@@ -24,7 +24,7 @@ type Ledger interface {
 }
 
 // auditLog reads recent audit events from the state and older ones from the ledger. The two overlap and the ledger can lag, so a query
-// first determines the ledger's head and takes everything after it from the state.
+// first determines the ledger's head and takes everything after it from the state. If that leaves a gap, it waits for the ledger.
 type auditLog struct {
 	ledger    Ledger        // nil: only the events in the state
 	rollouts  Ledger        // rollout events; may be nil
@@ -39,7 +39,7 @@ const (
 )
 
 // newestRows returns up to limit matching events, newest first, without their records.
-func (s *auditLog) newestRows(state *fsm.State, want model.AuditFilter, before uint64, limit int) ([]model.Written, error) {
+func (s *auditLog) newestRows(ctx context.Context, state *fsm.State, want model.AuditFilter, before uint64, limit int) ([]model.Written, error) {
 	kept := s.ledgerHead(state)
 	var out []model.Written
 	if before == 0 {
@@ -53,12 +53,16 @@ func (s *auditLog) newestRows(state *fsm.State, want model.AuditFilter, before u
 			out = append(out, model.Written{Audit: row})
 		}
 	}
-	if kept == 0 || len(out) == limit {
+	// Continue in the ledger, below the events taken from the state.
+	next := min(before-1, max(kept, lastDropped(state)))
+	if s.ledger == nil || next == 0 || len(out) == limit {
 		return out, nil
 	}
-	// Continue in the ledger, below the events taken from the state.
+	if err := s.awaitArchived(ctx, next); err != nil {
+		return nil, err
+	}
 	want.Bare = true
-	older, err := s.ledger.Find(want, min(before, kept+1), limit-len(out))
+	older, err := s.ledger.Find(want, next+1, limit-len(out))
 	return append(out, older...), err
 }
 
@@ -74,7 +78,12 @@ func (s *auditLog) ledgerHead(state *fsm.State) uint64 {
 
 // rowsAfter returns up to limit matching events, oldest first. scanned is the last sequence number examined, which can be beyond the last
 // match. The caller continues from there.
-func (s *auditLog) rowsAfter(state *fsm.State, want model.AuditFilter, after uint64, limit int) (out []model.Audit, scanned uint64, err error) {
+func (s *auditLog) rowsAfter(ctx context.Context, state *fsm.State, want model.AuditFilter, after uint64, limit int) (out []model.Audit, scanned uint64, err error) {
+	if dropped := lastDropped(state); s.ledger != nil && after < dropped {
+		if err := s.awaitArchived(ctx, dropped); err != nil {
+			return nil, 0, err
+		}
+	}
 	scanned = after
 	take := func(row *model.Audit) bool {
 		if len(out) == limit {
@@ -119,6 +128,10 @@ func (s *auditLog) verifyRows(ctx context.Context, state *fsm.State) (model.Audi
 		return report, ctx.Err()
 	}
 	if s.ledger != nil {
+		// A ledger that stalls is verified anyway, and its gap becomes a finding.
+		if !awaitLedger(ctx, s.ledger, lastDropped(state)) && ctx.Err() != nil {
+			return report, ctx.Err()
+		}
 		var err error
 		// Start with the ledger, which has the oldest events.
 		if report, err = s.ledger.Verify(); err != nil {

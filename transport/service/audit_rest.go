@@ -127,7 +127,7 @@ func (s auditService) auditRows(r *rest.Call, set func(*model.AuditFilter, *rest
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.newestRows(r.State, want, before, skip+limit+1)
+	rows, err := s.newestRows(r.HTTP.Context(), r.State, want, before, skip+limit+1)
 	if err != nil {
 		return nil, err
 	}

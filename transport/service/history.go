@@ -25,8 +25,6 @@ type historyService struct{ items }
 const (
 	// clockSkew is how far in the future a time may be. The caller's clock may be ahead.
 	clockSkew = 5 * time.Second
-	// archiveWait limits how long a call waits for the archive, which is written shortly after the state.
-	archiveWait = 2 * time.Second
 )
 
 // parsePoint parses a time or a revision, and rejects a time in the future.
@@ -48,9 +46,8 @@ func (s historyService) withPast(ctx context.Context, state *fsm.State, scope mo
 	if err != nil {
 		return err
 	}
-	head, _ := state.AuditHead()
-	for begun := time.Now(); s.ledger != nil && s.ledgerHead(state) < head && time.Since(begun) < archiveWait && ctx.Err() == nil; {
-		time.Sleep(5 * time.Millisecond)
+	if head, _ := state.AuditHead(); s.ledger != nil {
+		awaitLedger(ctx, s.ledger, head) // load reports missing events
 	}
 	if err := s.replays.acquire(ctx); err != nil {
 		return err

@@ -67,16 +67,19 @@ func (s memberService) list(ctx context.Context, state *fsm.State, tenant string
 
 // archivedActivity returns the time of a member's newest audit event among those that the state has dropped, in unix ms, or 0.
 func (s memberService) archivedActivity(ctx context.Context, state *fsm.State, tenant string, m *fsm.Member) (at int64, err error) {
-	oldest := state.Audit(0, 1)
-	if s.log.ledger == nil || len(oldest) == 0 || oldest[0].Seq == 1 {
+	dropped := lastDropped(state)
+	if s.log.ledger == nil || dropped == 0 {
 		return 0, nil
+	}
+	if err := s.log.awaitArchived(ctx, dropped); err != nil {
+		return 0, err
 	}
 	spellings := map[string]bool{m.Name: true} // the archive's index is case-sensitive
 	for _, t := range m.Tokens {
 		spellings[t.Owner] = true
 	}
 	for name := range spellings {
-		rows, err := s.log.ledger.Find(model.AuditFilter{Tenant: tenant, User: name, Bare: true}, oldest[0].Seq, 1)
+		rows, err := s.log.ledger.Find(model.AuditFilter{Tenant: tenant, User: name, Bare: true}, dropped+1, 1)
 		if err != nil {
 			return 0, err
 		}

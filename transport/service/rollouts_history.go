@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -15,11 +14,10 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-// Events per ledger query, the size limit of a response, and the maximum wait for the ledger to catch up with the state.
+// Events per ledger query, and the size limit of a response.
 const (
 	historyRows  = 100
 	historyBytes = 1 << 20
-	historyWait  = 2 * time.Second
 )
 
 func (s rolloutService) History(ctx context.Context, r *hoistv1.RolloutHistoryRequest) (*hoistv1.RolloutHistoryResponse, error) {
@@ -48,7 +46,8 @@ func (s rolloutService) history(ctx context.Context, who auth.Caller, r *hoistv1
 		return nil, &model.Error{Kind: apierror.KindUnimplemented, Op: "rollout.history", Target: r.GetId(),
 			Detail: "this server has no data directory and therefore no rollout history; the rollout itself has its most recent events"}
 	}
-	s.awaitLedger(ctx, state)
+	head, _ := state.RolloutLog().AuditHead()
+	awaitLedger(ctx, s.ledger, head) // a caller that has just seen a transition expects to find it
 	out := &hoistv1.RolloutHistoryResponse{Position: s.position(state)}
 	want := model.AuditFilter{Tenant: scope.Tenant, Environment: env.Key(), Target: string(model.ObjectRollout) + "/" + r.GetId()}
 	for before, size := r.GetBefore(), 0; ; {
@@ -81,22 +80,4 @@ func (s rolloutService) checkRolloutExists(env *fsm.Environment, r *hoistv1.Roll
 		return nil
 	}
 	return rolloutNotFound(env, r.GetId())
-}
-
-// awaitLedger waits up to historyWait for the ledger to catch up with state. Events are written to it after they are applied, and a caller
-// that has just seen a transition expects to find it.
-func (s rolloutService) awaitLedger(ctx context.Context, state *fsm.State) {
-	seq, _ := state.RolloutLog().AuditHead()
-	ctx, cancel := context.WithTimeout(ctx, historyWait)
-	defer cancel()
-	for {
-		if kept, _ := s.ledger.Head(); kept >= seq {
-			return
-		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			return
-		}
-	}
 }

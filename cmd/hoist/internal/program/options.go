@@ -3,6 +3,7 @@ package program
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 )
@@ -35,6 +37,26 @@ func addOptionChecks(c *cobra.Command) {
 		}
 		return inner(cmd, args)
 	}
+}
+
+// warnOfRepeatedOptions warns if a client command gets different values for a text option that takes only one, as in "-e dev -e production".
+// It is not an error, because scripts may rely on the last value.
+func warnOfRepeatedOptions(a *command.App, root *cobra.Command, args []string) {
+	c, rest, err := root.Find(args)
+	if err != nil || c.Flags().Lookup("addr") == nil {
+		return
+	}
+	options := pflag.NewFlagSet("", pflag.ContinueOnError)
+	options.SetOutput(io.Discard)
+	options.AddFlagSet(c.Flags())
+	values := map[string]string{}
+	_ = options.ParseAll(rest, func(f *pflag.Flag, value string) error { // it sets nothing, and the command reports any error
+		if earlier, given := values[f.Name]; given && earlier != value && f.Value.Type() == "string" {
+			a.Notef("warning: --%s is given more than once; only the last value is used", f.Name)
+		}
+		values[f.Name] = value
+		return nil
+	})
 }
 
 // trimOption trims the value of an option and reports whether it is non-empty.

@@ -25,6 +25,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	a := &command.App{Stdout: stdout, Stderr: stderr}
 	root := newRootCommand(a)
 	root.SetArgs(args)
+	warnOfRepeatedOptions(a, root, args)
 	command, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return failure.ExitDone

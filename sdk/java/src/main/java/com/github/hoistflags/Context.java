@@ -28,6 +28,11 @@ public final class Context {
   /** The targeting key is not a string, so every evaluation fails. */
   final boolean invalid;
 
+  /** Copies from {@link #root}, which save two dependent loads in a lookup of the targeting key. */
+  final long keyHead;
+
+  final long keyTail;
+
   /** The reporting interval that last inspected this context. A race only repeats an inspection. */
   Object inspectedBy;
 
@@ -36,6 +41,8 @@ public final class Context {
         Value.object(
             Arrays.copyOf(builder.names, builder.size),
             Arrays.copyOf(builder.values, builder.size));
+    keyHead = root.keyHead();
+    keyTail = root.keyTail();
     problem = builder.problem;
     Value key = root.get(Selector.TARGETING_KEY);
     invalid = key != null && !key.type().equals("string");

@@ -379,7 +379,10 @@ public final class HoistClient implements AutoCloseable {
   private static Result decide(
       Copy copy, Flag flag, Context context, Predicate<Object> usable, Exposures exposures) {
     try {
-      return copy.environment().evaluate(flag, context.root, usable, exposures);
+      Result listed = flag.decideByKey(context.keyHead, context.keyTail);
+      return listed != null
+          ? listed
+          : copy.environment().evaluate(flag, context.root, usable, exposures);
     } catch (RuntimeException
         | StackOverflowError e) { // For example, a JVM in FIPS mode has no MD5.
       return Result.failure(ErrorCode.GENERAL, e.toString());

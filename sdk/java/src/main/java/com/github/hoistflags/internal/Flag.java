@@ -73,6 +73,12 @@ public final class Flag {
   /** For each step, the table of the rules that start there, or null. */
   private final RuleTable[] tables;
 
+  /** The lists of targeting keys with which the rules begin, or null. */
+  private final StringLists keyLists;
+
+  /** The result for a key in none of those lists, and then for each list; null if not fixed. */
+  private final Result[] keyResults;
+
   /** Serves a result or a split if the condition holds or is null. */
   private record Step(Condition when, Result result, Splitter split) {}
 
@@ -103,6 +109,9 @@ public final class Flag {
     enabled = fixed == null && !flag.object("default").text("label").equals(KILL);
     references = Set.copyOf(clauses.references);
     selfContained = references.isEmpty();
+    RuleTable first = selfContained && tables.length > 0 ? tables[0] : null;
+    keyLists = first != null && first.selector.isTargetingKey() ? first.lists : null;
+    keyResults = keyLists == null ? null : resultsOf(first);
     experiments =
         Arrays.stream(steps)
             .map(Step::split)
@@ -117,6 +126,24 @@ public final class Flag {
   /** Rejects unknown fields even if the flag is disabled, as it is when "enabled" is misspelt. */
   public static void checkFields(String record) {
     Fields.of("a flag", Json.parse(record)).only(FIELDS);
+  }
+
+  /**
+   * Returns the result if lists of targeting keys decide it alone, and otherwise null. The
+   * arguments are {@link Value#keyHead} and {@link Value#keyTail} of the context.
+   */
+  public Result decideByKey(long head, long tail) {
+    return keyLists == null || tail == 0
+        ? null
+        : keyResults[keyLists.firstContaining(head, tail) - StringLists.NONE];
+  }
+
+  private Result[] resultsOf(RuleTable first) {
+    Result[] results = new Result[1 + first.length];
+    Step next = steps[first.length];
+    Arrays.setAll(
+        results, i -> i > 0 ? steps[i - 1].result : next.when == null ? next.result : null);
+    return results;
   }
 
   /** Evaluates a flag without a constant result. The last step always gives a result. */

@@ -23,6 +23,10 @@ public final class Selector {
     rest = steps.length == 1 ? null : Arrays.copyOfRange(steps, 1, steps.length);
   }
 
+  boolean isTargetingKey() {
+    return first == TARGETING_KEY && rest == null;
+  }
+
   /** Returns the attribute, or null if it is absent. */
   Value find(Value context) {
     Value value = first == TARGETING_KEY ? context.targetingKey : context.get(first);

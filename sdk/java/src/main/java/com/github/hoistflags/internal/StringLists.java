@@ -46,10 +46,14 @@ final class StringLists {
 
   /** Returns the index of the first list that contains the string, or NONE. */
   int firstContaining(Value string) {
-    if (string.tail == 0) {
-      return others.getOrDefault(string.text, NONE);
-    }
-    int at = find(string);
+    return string.tail == 0
+        ? others.getOrDefault(string.text, NONE)
+        : firstContaining(string.head, string.tail);
+  }
+
+  /** Returns the index of the first list that contains a short string, or NONE. */
+  int firstContaining(long head, long tail) {
+    int at = find(head, tail);
     return packed[at + 1] == 0 ? NONE : listOfPair == null ? 0 : listOfPair[at >> 1];
   }
 
@@ -58,7 +62,7 @@ final class StringLists {
       others.put(string.text, list);
       return;
     }
-    int at = find(string);
+    int at = find(string.head, string.tail);
     packed[at] = string.head;
     packed[at + 1] = string.tail;
     if (listOfPair != null) {
@@ -67,12 +71,11 @@ final class StringLists {
   }
 
   /** Returns the position of a short string, or of the free slot where it belongs. */
-  private int find(Value string) {
+  private int find(long head, long tail) {
     // Multiplicative hashing spreads consecutive IDs more evenly than a random function would.
-    long hash = string.head * 0x9e3779b97f4a7c15L + string.tail * 0xd6e8feb86659fd93L;
+    long hash = head * 0x9e3779b97f4a7c15L + tail * 0xd6e8feb86659fd93L;
     int at = 2 * (int) (hash >>> shift);
-    while (((packed[at] ^ string.head) | (packed[at + 1] ^ string.tail)) != 0
-        && packed[at + 1] != 0) {
+    while (((packed[at] ^ head) | (packed[at + 1] ^ tail)) != 0 && packed[at + 1] != 0) {
       at = at + 2 & packed.length - 1;
     }
     return at;

@@ -236,6 +236,16 @@ public final class Value {
     return null;
   }
 
+  /** Returns the {@link #head} of a context's targeting key. */
+  public long keyHead() {
+    return targetingKey == null ? 0 : targetingKey.head;
+  }
+
+  /** Returns the {@link #tail} of a context's targeting key, or 0 if that is not a short string. */
+  public long keyTail() {
+    return targetingKey == null || targetingKey.kind != Kind.STRING ? 0 : targetingKey.tail;
+  }
+
   /** Returns the number of an object's fields. */
   public int size() {
     return names.length;

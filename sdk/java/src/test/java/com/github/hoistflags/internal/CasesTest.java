@@ -24,9 +24,11 @@ class CasesTest {
 
   private record Case(Environment environment, Flag flag, Value context, Fields json) {
     Result evaluate() {
-      return flag == null
-          ? Result.NOT_FOUND
-          : environment.evaluate(flag, context, value -> true, IGNORED);
+      if (flag == null) {
+        return Result.NOT_FOUND;
+      }
+      Result listed = flag.decideByKey(context.keyHead(), context.keyTail());
+      return listed != null ? listed : environment.evaluate(flag, context, value -> true, IGNORED);
     }
 
     @Override

@@ -1,6 +1,8 @@
 package com.github.hoistflags.internal;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,16 +30,17 @@ class RuleTableTest {
   void evaluate_servesTheFirstMatchingRuleThatDoesNotFallThrough() {
     Random random = new Random(1);
     Map<String, Object> fallThrough =
-        Map.of("split", Map.of("weights", List.of(Map.of("weight", 100_000))));
+        Map.of("split", Map.of("by", "id", "weights", List.of(Map.of("weight", 100_000))));
+    int decidedByKey = 0;
     for (int round = 0; round < 500; round++) {
-      Map<String, Object> context = new HashMap<>(Map.of("targetingKey", "user"));
-      Map<String, String> chosen = Map.of("a", pick(random), "b", pick(random));
+      Map<String, Object> context = new HashMap<>(Map.of("id", "user"));
+      Map<String, String> chosen = Map.of("targetingKey", pick(random), "b", pick(random));
       chosen.forEach(
           (name, word) -> context.put(name, random.nextInt(4) == 0 ? List.of(word) : word));
       List<Object> rules = new ArrayList<>();
       String expected = null;
       for (int i = 0; i < 6; i++) {
-        String attribute = random.nextInt(4) == 0 ? "b" : "a";
+        String attribute = random.nextInt(4) == 0 ? "b" : "targetingKey";
         List<String> values = List.of(pick(random), pick(random));
         boolean serves = random.nextInt(4) > 0;
         rules.add(
@@ -67,8 +70,16 @@ class RuleTableTest {
                       rules,
                       "default",
                       Map.of("variant", "on"))));
-      assertEquals(expected, flag.decide(Value.of(context), null).ruleId, flag.record + context);
+      Value value = Value.of(context);
+      Result result = flag.decide(value, null);
+      assertEquals(expected, result.ruleId, flag.record + context);
+      Result listed = flag.decideByKey(value.keyHead(), value.keyTail());
+      if (listed != null) {
+        assertSame(result, listed, flag.record + context);
+        decidedByKey++;
+      }
     }
+    assertTrue(decidedByKey > 50, "decided by key: " + decidedByKey);
   }
 
   private static String pick(Random random) {

@@ -6,15 +6,18 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 )
 
 const (
-	// prefillMargin is the least unused space at the end of the bolt file. The file grows by twice that, so that few appends extend it.
+	// prefillMargin is the unused space at the end of the bolt file below which it is extended, to twice that.
 	prefillMargin = 256 << 10
 	// maxPrefill limits the time that one append spends on extending the file.
 	maxPrefill = 4 << 20
+	// entryOverhead is about the size of a stored entry without its data.
+	entryOverhead = 128
 )
 
 // prefilledLog extends the bolt file with zeros before bbolt needs the space. bbolt would extend it with a hole, and syncing a page in a
@@ -25,6 +28,9 @@ type prefilledLog struct {
 	raft.LogStore
 	file     *os.File
 	pageSize int64
+	// grown estimates the bytes added since the last check. Checking for each append would make syncs slower by a third, because querying
+	// the file causes updates of its timestamps.
+	grown atomic.Int64
 }
 
 // prefill returns log with prefilling, and a function that closes the additional file descriptor. Only Linux is known to benefit.
@@ -40,24 +46,29 @@ func prefill(log raft.LogStore, path string) (_ raft.LogStore, closeFile func() 
 	if _, err := pages.readMeta(); err != nil {
 		return nil, nil, errors.Join(err, file.Close())
 	}
-	return prefilledLog{log, file, int64(pages.size)}, file.Close, nil
+	s := &prefilledLog{LogStore: log, file: file, pageSize: int64(pages.size)}
+	s.grown.Store(prefillMargin) // check at the first append
+	return s, file.Close, nil
 }
 
-func (s prefilledLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
+func (s *prefilledLog) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Log{log}) }
 
-func (s prefilledLog) StoreLogs(logs []*raft.Log) error {
-	var needed int64
+func (s *prefilledLog) StoreLogs(logs []*raft.Log) error {
+	needed := s.pageSize
 	for _, l := range logs {
-		needed += 2 * int64(len(l.Data)) // bbolt fills half of each page
+		needed += 2 * int64(entryOverhead+len(l.Data)) // bbolt fills half of each page
 	}
-	if err := s.extend(needed); err != nil && !IsFull(err) { // on a full disk, the entries may still fit into free pages
-		return fmt.Errorf("extend raft.db: %w", err)
+	if s.grown.Add(needed) >= prefillMargin/2 {
+		s.grown.Store(0)
+		if err := s.extend(needed); err != nil && !IsFull(err) { // on a full disk, the entries may still fit into free pages
+			return fmt.Errorf("extend raft.db: %w", err)
+		}
 	}
 	return s.LogStore.StoreLogs(logs)
 }
 
 // extend makes the file long enough for the given number of further bytes and the margin.
-func (s prefilledLog) extend(needed int64) error {
+func (s *prefilledLog) extend(needed int64) error {
 	used, err := s.usedBytes()
 	if err != nil {
 		return err
@@ -81,7 +92,7 @@ func (s prefilledLog) extend(needed int64) error {
 }
 
 // usedBytes returns the high-water mark of the file. A concurrent transaction can make it outdated, which only delays the extension.
-func (s prefilledLog) usedBytes() (used int64, err error) {
+func (s *prefilledLog) usedBytes() (used int64, err error) {
 	var end [8]byte
 	for meta := range int64(2) {
 		if _, err := s.file.ReadAt(end[:], meta*s.pageSize+pageHeader+metaEndOffset); err != nil {

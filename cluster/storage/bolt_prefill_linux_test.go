@@ -18,7 +18,7 @@ func TestPrefill_KeepsEntriesAndBoundsFile(t *testing.T) {
 	dir, random := t.TempDir(), rand.New(rand.NewPCG(1, 0))
 	stores, _, err := Open(dir, Bolt, hclog.NewNullLogger())
 	require.NoError(t, err)
-	log := stores.Log.(checksummedLog).LogStore.(prefilledLog)
+	log := stores.Log.(checksummedLog).LogStore.(*prefilledLog)
 	unused := func() int64 {
 		used, err := log.usedBytes()
 		require.NoError(t, err)
@@ -41,7 +41,7 @@ func TestPrefill_KeepsEntriesAndBoundsFile(t *testing.T) {
 	}
 	for range 150 {
 		store(random.IntN(20 << 10))
-		require.Greater(t, unused(), int64(prefillMargin/2))
+		require.Greater(t, unused(), int64(prefillMargin/4))
 		require.Less(t, unused(), int64(3*prefillMargin))
 	}
 	store(2 * maxPrefill) // bbolt extends the file itself

@@ -65,18 +65,30 @@ var plainNumber = regexp.MustCompile(`^-?[0-9]{1,15}(\.[0-9]{0,15}[1-9])?$`)
 const maxYAMLKey = 1000
 
 // jsonReader checks items in JSON syntax.
-type jsonReader struct{ decoder jsontext.Decoder }
+type jsonReader struct {
+	decoder jsontext.Decoder
+	compact []byte
+}
 
-// item returns the item unchanged, or false if converter would change or report it.
+// item returns the item without whitespace, which is decoded faster, or false if converter would change or report it. The result is valid
+// until the next call.
 func (r *jsonReader) item(text []byte) ([]byte, bool) {
 	d := &r.decoder
 	d.Reset(bytes.NewBuffer(text))
+	r.compact = r.compact[:0]
 	for {
 		begin := d.InputOffset()
 		token, err := d.ReadToken()
 		if err != nil {
-			return text, errors.Is(err, io.EOF)
+			return r.compact, errors.Is(err, io.EOF)
 		}
+		read := text[begin:d.InputOffset()] // whitespace and a separator, then the token
+		for ; read[0] <= ' ' || read[0] == ',' || read[0] == ':'; read = read[1:] {
+			if read[0] > ' ' {
+				r.compact = append(r.compact, read[0])
+			}
+		}
+		r.compact = append(r.compact, read...)
 		parent, length := d.StackIndex(d.StackDepth())
 		switch kind := token.Kind(); {
 		case kind == 'n', d.StackDepth() > maxDepth,

@@ -116,6 +116,14 @@ func (d *declarations) History(kind model.ObjectKind, key string) []Version {
 	return out
 }
 
+// EachFlag calls f for every flag in no particular order. Unlike Flags, it does not sort them.
+func (d *declarations) EachFlag(f func(*FlagRecord)) {
+	d.flags.All(func(_ string, it *item, _ uint64) bool {
+		f(&it.FlagRecord)
+		return true
+	})
+}
+
 // AuthorAt returns the author of the version that an item got at a revision, if the history still has it.
 func (d *declarations) AuthorAt(kind model.ObjectKind, key string, revision uint64) (model.Actor, bool) {
 	for _, v := range slices.Backward(d.versions(kind, key)) {

@@ -49,7 +49,8 @@ type prepared struct {
 
 // stagedFacts are values that a commit would otherwise derive from each of its flags while other writes wait.
 type stagedFacts struct {
-	declared, object sum // the flag's declaredLeaf and objectLeaf
+	declared, object sum    // the flag's declaredLeaf and objectLeaf
+	digestHex        string // for its audit event
 	noSchema         bool
 }
 
@@ -98,7 +99,7 @@ func prepareOn(base *item, put PutFlag) *prepared {
 	r.form = form{digest: digestOf(r.item.Record), archived: f.Archived, ranges: hasRanges(r.item.Record)}
 	v := &version{form: r.form}
 	r.staged = &stagedFacts{declared: declaredLeaf(model.ObjectFlag, f.Key, v), object: objectLeafOf(put.Scope, model.ObjectFlag, f.Key, v),
-		noSchema: !mayHaveSchema(r.item.Record)}
+		digestHex: r.digest.Hex(), noSchema: !mayHaveSchema(r.item.Record)}
 	var err error
 	if r.compiled, err = evaluator.CompileOf(f, r.item.Record); err != nil {
 		return nil // the commit reports the error
@@ -132,10 +133,10 @@ func (d *draft) applyPrepared(c preparedPut) bool {
 	return true
 }
 
-// bytesPerCommittedFlag is about what committing a flag allocates: its touch, version, audit event and index entries.
+// bytesPerCommittedFlag is about what committing and delivering a flag allocates: its version, audit event, index entries and frame.
 const bytesPerCommittedFlag = 2 << 10
 
-// CommitMemory estimates the bytes that applying an encoded Commit allocates. It returns 0 for any other command.
+// CommitMemory estimates the bytes that applying and delivering an encoded Commit allocates. It returns 0 for any other command.
 func (s *State) CommitMemory(encoded []byte) int {
 	if len(encoded) < 2 || uint64(encoded[1]) != commitDescriptor.number {
 		return 0

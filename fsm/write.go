@@ -406,7 +406,9 @@ func (d recorder) audit(t *touch, verb string, before, after *item, reason strin
 	if before != nil {
 		row.Before = before.newest().digest.Hex()
 	}
-	if after != nil {
+	if known := t.ready.staged; known != nil && after != nil && after != t.before {
+		row.After = known.digestHex
+	} else if after != nil {
 		row.After = after.newest().digest.Hex()
 	}
 	if before != after && after != nil {

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -55,6 +56,23 @@ func isUrgent(cmd fsm.Command) bool {
 		return !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !isUrgent(inner) })
 	}
 	return false
+}
+
+// yieldToDelivery delays the checks and the response of a very large write, for at most a twentieth of the caller's remaining time. They
+// would compete for the CPU with the delivery of the write to subscribers, behind which any kill waits.
+func yieldToDelivery(ctx context.Context, items int) {
+	const largeWrite, perItem = 16_384, 5 * time.Microsecond
+	if items < largeWrite {
+		return
+	}
+	pause := time.Duration(items) * perItem
+	if deadline, ok := ctx.Deadline(); ok {
+		pause = min(pause, time.Until(deadline)/20)
+	}
+	select {
+	case <-time.After(pause):
+	case <-ctx.Done():
+	}
 }
 
 // clientWarnings checks a successful write or dry run against what clients report. If the write leaves a change request or promotion open,

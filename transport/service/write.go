@@ -82,6 +82,9 @@ func (s *writer) write(ctx context.Context, req request, builder commandBuilder)
 			m.Warnings = newlyBlocked(before, s.store.State(), req.who, launch)
 		}
 	}
+	if !m.GetDryRun() && !receipt.Replayed {
+		yieldToDelivery(ctx, receipt.Items)
+	}
 	addEffectWarnings(m, unprotected)
 	m.Warnings = append(m.Warnings, s.clientWarnings(ctx, req.checked, m)...)
 	m.Warnings = append(m.Warnings, s.approverWarnings(req, m)...)

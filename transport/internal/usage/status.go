@@ -83,11 +83,11 @@ func (s *Store) notePreexisting(env *fsm.Environment) {
 		return
 	}
 	var highest uint64
-	for _, r := range env.Flags() {
+	env.EachFlag(func(r *fsm.FlagRecord) {
 		if r.UpdatedAt < started {
 			highest = max(highest, r.Created)
 		}
-	}
+	})
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.status.Preexisting = max(s.status.Preexisting, highest)

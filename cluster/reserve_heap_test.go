@@ -11,9 +11,9 @@ import (
 
 func TestReserveHeap_StaysBelowMemoryLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		require.Equal(t, 4<<20, reserveHeap(4<<20))
+		require.True(t, reserveHeap(4<<20))
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(16 << 20))
-		require.LessOrEqual(t, reserveHeap(1<<30), 8<<20)
+		require.False(t, reserveHeap(8<<20))
 		time.Sleep(2 * reservedFor) // virtual time: GOGC is restored
 	})
 }

@@ -166,8 +166,12 @@ func (s *auditLog) verifyRows(ctx context.Context, state *fsm.State) (model.Audi
 	if s.rollouts == nil {
 		return report, nil
 	}
+	kept := state.RolloutLog().Audit(0, 1)
+	if len(kept) > 0 && !awaitLedger(ctx, s.rollouts, kept[0].Seq-1) && ctx.Err() != nil {
+		return report, ctx.Err()
+	}
 	rollouts, err := s.rollouts.Verify()
-	if kept := state.RolloutLog().Audit(0, 1); len(kept) > 0 {
+	if len(kept) > 0 {
 		rollouts.Complete(kept[0].Seq, "files of rollouts")
 	}
 	report.Findings = append(report.Findings, rollouts.Findings...)

@@ -81,7 +81,7 @@ func (s *prefilledLog) extend(needed int64) error {
 	if missing <= 0 {
 		return nil
 	}
-	// Larger writes would create large folios in the page cache, which are then written back whole for each changed page.
+	// Larger writes would create large folios in the page cache, which are then written back in full for each changed page.
 	page := make([]byte, s.pageSize)
 	for range min(missing+prefillMargin, maxPrefill) / s.pageSize {
 		if _, err := s.file.Write(page); err != nil {

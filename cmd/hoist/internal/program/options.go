@@ -39,7 +39,7 @@ func addOptionChecks(c *cobra.Command) {
 	}
 }
 
-// warnOfRepeatedOptions warns if a client command gets different values for a text option that takes only one, as in "-e dev -e production".
+// warnOfRepeatedOptions warns if a client command gets different values for a single-valued string option, as in "-e dev -e production".
 // It is not an error, because scripts may rely on the last value.
 func warnOfRepeatedOptions(a *command.App, root *cobra.Command, args []string) {
 	c, rest, err := root.Find(args)

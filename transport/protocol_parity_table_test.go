@@ -77,6 +77,7 @@ func parityObjects() []setupStep {
 	for _, key := range []string{"spare", "killed", "rolling", "halted", "timed", "tested", "routed", "reviewed"} {
 		add("", "POST "+devFlags+" "+forFlag(apitest.FlagBody, key))
 	}
+	add("", "POST "+devFlags+" "+strings.Replace(forFlag(apitest.FlagBody, "disabled"), `"enabled":true`, `"enabled":false`, 1))
 	add("flag", "POST "+devFlags+" "+apitest.FlagBody)
 	add("", "PUT "+devFlags+"/checkout "+withFields(apitest.FlagBody, `"name":"second"`))
 	add("config", "POST "+devConfigs+" "+config("limit", "one"))
@@ -404,6 +405,10 @@ func rolloutParityCases() []parityCase {
 			"PUT /templates/"+key+` {"description":"d","plan":`+plan+`}`)
 	}
 	plan := strings.Replace(ladder, `"r"`, `"new"`, 1)
+	enable := func(name, code, plan string) parityCase {
+		return rejectedCase("rollout enable"+name, code, `RolloutService/Start {"enable":true,"plan":`+strconv.Quote(plan)+`}`, "POST /rollouts?enable=true "+plan)
+	}
+	const disabledFlag = `{"template":"unused","flag":"disabled","variant":"on"}`
 	return []parityCase{
 		start("", "", plan).asTypical().withWarning("a warning"),
 		start(" of served variant", "", strings.Replace(plan, `"off"`, `"on"`, 1)),
@@ -411,6 +416,12 @@ func rolloutParityCases() []parityCase {
 		start(" without steps", errInvalid, `{"name":"new","flag":"checkout"}`),
 		acceptedCase("rollout supersede", `RolloutService/Start {"supersede":true,"plan":`+strconv.Quote(forFlag(plan, "rolling"))+`}`,
 			"POST /rollouts?supersede=true "+forFlag(plan, "rolling")),
+		enable("", "", strings.Replace(forFlag(plan, "disabled"), `"off"`, `"on"`, 1)).asTypical(),
+		enable(" with off variant", errInvalid, forFlag(plan, "disabled")),
+		enable(" for enabled flag", "", plan),
+		rejectedCase("enable on another write", errInvalid, "", "POST "+devFlags+"/killed/unkill?enable=true"),
+		acceptedCase("rollout enable from template", `RolloutService/Start {"enable":true,"fromTemplate":`+disabledFlag+`}`,
+			"POST /rollouts/from-template?enable=true "+disabledFlag),
 		fromTemplate("template", "", `{"template":"unused","flag":"checkout","variant":"off"}`).asTypical(),
 		fromTemplate("template for config", "", `{"template":"unused","flag":"limit","value":"new"}`),
 		fromTemplate("template without target", errInvalid, `{"flag":"checkout"}`),

@@ -40,7 +40,8 @@ func actorName(a model.Actor) string {
 	return cmp.Or(a.ID, a.Owner, "An unknown caller")
 }
 
-func counted(n int, noun string) string {
+// Counted returns a number with its noun, in the plural unless the number is 1.
+func Counted(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

@@ -169,7 +169,7 @@ func describeApprovals(r *model.Rollout) string {
 		noun, given = "more approval", "Approved by "+strings.Join(names, ", ")+"."
 	}
 	if step := r.Current(); step != nil && step.Approval != nil && step.Approval.Needed() > len(r.Approvals) {
-		needed = counted(step.Approval.Needed()-len(r.Approvals), noun)
+		needed = Counted(step.Approval.Needed()-len(r.Approvals), noun)
 	}
 	return join(subject+" needs "+needed+".", given)
 }
@@ -192,7 +192,7 @@ func describeProgress(r *model.Rollout, h Hindrances, list metrics) string {
 	if step.Hold != nil && !step.Hold.Forever() {
 		text += " after a hold of " + formatDuration(step.Hold.For.Of())
 		if r.Step+1 < end {
-			text += " and " + counted(end-r.Step-1, "further step")
+			text += " and " + Counted(end-r.Step-1, "further step")
 		}
 	}
 	switch {

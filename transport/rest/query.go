@@ -16,9 +16,13 @@ var writeParameters = []string{"environment", "minRevision", "dryRun", "defaults
 
 // checkWriteQuery rejects unknown query parameters of a write. Reads ignore them, because some clients add one to bypass caches.
 func checkWriteQuery(r *http.Request) error {
+	known := writeParameters
+	if r.URL.Path == "/api/v1/rollouts" || r.URL.Path == "/api/v1/rollouts/from-template" { // a write to a flag must not ignore ?enable
+		known = append(slices.Clip(known), "enable")
+	}
 	for name := range r.URL.Query() {
-		if !slices.Contains(writeParameters, name) {
-			return Malformed("?"+name, "unknown query parameter; remove it, or use one of "+strings.Join(writeParameters, ", "))
+		if !slices.Contains(known, name) {
+			return Malformed("?"+name, "unknown query parameter; remove it, or use one of "+strings.Join(known, ", "))
 		}
 	}
 	return nil

@@ -88,6 +88,10 @@ func TestREST_WritesAcceptDocumentedParameters(t *testing.T) {
 		}
 	}
 	for name := range described {
-		require.NotContains(t, apitest.Do(t, http.MethodPost, url+"/api/v1/config/feature-flags?"+name+"=x", "{}").Body, "unknown query parameter", name)
+		path := "/api/v1/config/feature-flags"
+		if name == "enable" { // only the start of a rollout takes it
+			path = "/api/v1/rollouts"
+		}
+		require.NotContains(t, apitest.Do(t, http.MethodPost, url+path+"?"+name+"=x", "{}").Body, "unknown query parameter", name)
 	}
 }

@@ -181,5 +181,5 @@ func (s rolloutService) Start(ctx context.Context, r *hoistv1.StartRolloutReques
 		}
 		in.Value = &value
 	}
-	return s.ops.StartFromTemplate(ctx, req, req.Caller.Scope(r.GetEnvironment()), in, r.GetSupersede())
+	return s.ops.StartFromTemplate(ctx, req, req.Caller.Scope(r.GetEnvironment()), in, operations.StartOptions{Supersede: r.GetSupersede(), Enable: r.GetEnable()})
 }

@@ -23,7 +23,7 @@ func EncodeRollout(env *fsm.Environment, r *model.Rollout, detail bool) (*hoistv
 		Phase: string(r.Phase), Reason: string(r.Reason), Cause: fsm.Reword(r.Cause), NeedsHuman: r.NeedsHuman(), Attempt: int32(r.Attempt),
 		Step: int32(r.Step), Weight: percent(r.Weight), Rings: r.Rings, CreatedAt: millis(r.CreatedAt), Since: millis(r.Since),
 		HoldEnd: optionalMillis(r.HoldEnd), EndedAt: optionalMillis(r.EndedAt), By: EncodeActor(r.By), Stalled: r.Stalled, Revision: r.Revision,
-		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: encodeSteps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
+		Seq: r.Seq, PlanHash: r.PlanHash(), Steps: EncodeSteps(r.Steps()), Freeze: EncodeFreeze(env.FrozenFor(r.Flag)),
 		Gates: encodeGates(r.Gates), Value: encodeOptional(r.Plan().Target.Value), Template: r.Template,
 		Metrics: encodeCurrentMetrics(r), EndEvent: encodeEndEvent(r),
 	}
@@ -129,8 +129,8 @@ func optionalMillis(ms int64) *timestamppb.Timestamp {
 	return timestamppb.New(time.UnixMilli(ms))
 }
 
-// encodeSteps returns each step's description and weight. A step that sets no weight keeps the previous one.
-func encodeSteps(list []model.Step) (out []*hoistv1.RolloutStep) {
+// EncodeSteps returns each step's description and weight. A step that sets no weight keeps the previous one.
+func EncodeSteps(list []model.Step) (out []*hoistv1.RolloutStep) {
 	weight := model.Percent(0)
 	for i := range list {
 		if s := &list[i]; s.SetWeight != nil {

@@ -17,7 +17,7 @@ func EncodeTemplate(r *fsm.TemplateRecord) (*hoistv1.Template, error) {
 	}
 	m := &hoistv1.Template{Key: t.Key, Description: t.Description, Default: t.Default, Plan: fields.GetFields()["plan"].GetStructValue(),
 		Steps: StepTexts(t.Plan), Revision: r.Revision, UpdatedAt: millis(r.UpdatedAt), UpdatedBy: EncodeActor(r.UpdatedBy),
-		ExpandedSteps: encodeSteps(t.Plan.ExpandedSteps())}
+		ExpandedSteps: EncodeSteps(t.Plan.ExpandedSteps())}
 	for _, metric := range t.Plan.Metrics() {
 		m.Metrics = append(m.Metrics, metric.Name)
 	}

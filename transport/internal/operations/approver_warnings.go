@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -34,13 +35,13 @@ func (s *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []strin
 	if missing == 0 {
 		return nil
 	}
-	users := "known user(s)"
+	users := sentence.Counted(required-missing, "known user")
 	if c != nil {
 		users += " other than the author"
 	}
 	if item != "" {
 		item = " for " + item
 	}
-	return []string{fmt.Sprintf("too few approvers: %s requires %d approval(s)%s, and %d %s may approve; add approvers or change the policy "+
-		"(SSO users are known only after their first sign-in)", env.Key(), required, item, required-missing, users)}
+	return []string{fmt.Sprintf("too few approvers: %s requires %s%s, and %s may approve; add approvers or change the policy "+
+		"(SSO users are known only after their first sign-in)", env.Key(), sentence.Counted(required, "approval"), item, users)}
 }

@@ -116,9 +116,11 @@ func releasedChanges(before, after *fsm.Environment, now int64) (warnings []stri
 
 // mayLaunch reports whether the command can give a rollout or an experiment control of a flag.
 func mayLaunch(cmd fsm.Command) bool {
-	switch cmd.(type) {
+	switch c := cmd.(type) {
 	case fsm.StartRollout, fsm.TransitionRollout, fsm.TransitionExperiment, fsm.TransitionChange:
 		return true
+	case fsm.Batch: // launches come last
+		return len(c.Commands) > 0 && mayLaunch(c.Commands[len(c.Commands)-1])
 	}
 	return false
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/wire"
 )
@@ -21,14 +22,17 @@ func addPlan(m *hoistv1.ChangedItem, env *fsm.Environment, c *fsm.Change, comman
 			m.Key = r.ID
 		}
 		m.After, m.Lines = planJSON(command.Plan), append(m.Lines, rolloutPlanLines(command.Plan)...)
+		m.Steps = wire.EncodeSteps(command.Plan.ExpandedSteps())
 	case fsm.PutTemplate:
 		m.After, m.Lines = command.Template.Record(), append(m.Lines, planSettingLines(command.Template.Plan)...)
+		m.Steps = wire.EncodeSteps(command.Template.Plan.ExpandedSteps())
 	case fsm.TransitionRollout:
 		if r, ok := env.Rollout(command.ID); ok {
 			if c.Open() {
-				m.Lines = append(m.Lines, fmt.Sprintf("currently %s at step %d with weight %s", r.Phase, r.Step, r.Weight))
+				m.Lines = append(m.Lines, "currently: "+sentence.Rollout(r, sentence.Hindrances{}))
 			}
 			m.After, m.Lines = planJSON(r.Plan()), append(m.Lines, rolloutPlanLines(r.Plan())...)
+			m.Steps = wire.EncodeSteps(r.Steps())
 		}
 	case fsm.TransitionExperiment:
 		if x, ok := env.Experiment(command.Key); ok && (command.Move == model.ExperimentStart || command.Move == model.ExperimentResume) {

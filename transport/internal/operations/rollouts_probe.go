@@ -3,6 +3,7 @@ package operations
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ const probeTimeout = 5 * time.Second
 //
 // The queries use the server's credentials, so they run only for a caller who could start this very plan now, and who would then see the
 // same results in the rollout. Being allowed to open a change request is not enough.
-func (s Rollouts) addProbes(ctx context.Context, req Request, c fsm.StartRollout, out *hoistv1.StartRolloutResponse) {
+func (s Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, out *hoistv1.StartRolloutResponse) {
 	names, metrics, uncounted := queriedMetrics(c.Plan)
 	for _, name := range uncounted {
 		out.Warnings = append(out.Warnings, "metric "+name+" was not measured: hoist counts it only while the rollout runs")
@@ -30,7 +31,7 @@ func (s Rollouts) addProbes(ctx context.Context, req Request, c fsm.StartRollout
 	if !ok || len(metrics) == 0 {
 		return
 	}
-	r, err := s.trialRollout(ctx, req, c)
+	r, err := s.trialRollout(ctx, req, c, metrics)
 	if err != nil {
 		out.Warnings = append(out.Warnings, "no query was run, because you could not start this plan directly: "+apierror.From(err).Detail)
 		return
@@ -77,8 +78,16 @@ func queriedMetrics(p *model.Plan) (names []string, metrics []*model.Metric, unc
 }
 
 // trialRollout returns the rollout that c would start, at its first weight. It fails if the caller could not run c as a direct write.
-func (s Rollouts) trialRollout(ctx context.Context, req Request, c fsm.StartRollout) (*model.Rollout, error) {
-	receipt, err := s.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c, &checkedWrite{})
+//
+// The exception is a start that needs approval only because it enables a protected flag. Its queries may go to named sources, which the
+// caller could query through a rollout of any enabled flag.
+func (s Rollouts) trialRollout(ctx context.Context, req Request, c rolloutStart, metrics []*model.Metric) (*model.Rollout, error) {
+	receipt, err := s.simulate(ctx, fsm.Proposal{RequestID: "probe", Actor: req.Caller.Actor}, c.command(), &checkedWrite{})
+	if known, ok := errors.AsType[*model.Error](err); ok && known.Kind == model.KindProtected && c.enabled != nil && !slices.ContainsFunc(metrics, hasOwnAddress) {
+		if g, _ := s.store.State().Governance(c.Tenant, c.Environment); g.Rollouts == model.RolloutsDirect {
+			receipt, err = fsm.Receipt{Changed: true, Revision: c.since + 1}, nil // the dry run of the request has validated c
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +95,9 @@ func (s Rollouts) trialRollout(ctx context.Context, req Request, c fsm.StartRoll
 		return nil, &model.Error{Kind: model.KindState, Detail: "the target is already served"}
 	}
 	place, stable := cmp.Or(c.Plan.Seat, model.TargetDefault), model.ConfigStable
-	if env, ok := s.store.State().Environment(c.Tenant, c.Environment); ok {
+	if c.enabled != nil {
+		stable = c.enabled.Off
+	} else if env, ok := s.store.State().Environment(c.Tenant, c.Environment); ok {
 		if record, ok := env.Flag(c.Plan.Flag); ok {
 			if serve := model.ServeAt(record.Flag(), place); serve != nil {
 				stable = serve.Variant
@@ -99,4 +110,9 @@ func (s Rollouts) trialRollout(ctx context.Context, req Request, c fsm.StartRoll
 		r.Weight = *r.Steps()[at].SetWeight
 	}
 	return r, nil
+}
+
+// hasOwnAddress reports whether the metric queries an address from the plan, instead of a named source.
+func hasOwnAddress(m *model.Metric) bool {
+	return !strings.HasPrefix(m.Provider().Address, model.SourceScheme+"://")
 }

@@ -35,12 +35,64 @@ func (s Rollouts) Start(ctx context.Context, req Request, r *hoistv1.StartRollou
 	if err := s.checkTenant(c.Tenant, plan); err != nil {
 		return nil, err
 	}
-	receipt, err := s.write(ctx, req, fixedCommand(c))
+	start := rolloutStart{StartRollout: c}
+	builder := fixedCommand(c)
+	if r.GetEnable() {
+		builder = computedCommand(func(state *fsm.State) (fsm.Command, error) { return start.enabling(state, req.Caller) })
+	}
+	receipt, err := s.write(ctx, req, builder)
 	if err != nil {
 		return nil, err
 	}
-	return s.startResponse(ctx, req, c, plan.Name, warnings, receipt)
+	return s.startResponse(ctx, req, start, plan.Name, warnings, receipt)
 }
+
+// rolloutStart is the start of a rollout, with the write that enables its flag first, if any.
+type rolloutStart struct {
+	fsm.StartRollout
+	enabled *evaluator.Flag // the flag as it is written; nil if it is not
+	since   uint64          // the revision at which the flag was read
+}
+
+// enabling returns the command that starts the rollout, and first enables the flag if it is disabled. The default then serves the off
+// variant, which all users had. The state machine reports a flag that is missing, archived or a config.
+func (c *rolloutStart) enabling(state *fsm.State, caller auth.Caller) (fsm.Command, error) {
+	if err := caller.May(auth.Permission{Verb: c.Verb()}, c.Environment); err != nil { // errors reveal the flag
+		return nil, err
+	}
+	env, err := source.FindEnvironment(state, c.Scope)
+	if err != nil {
+		return nil, err
+	}
+	record, ok := env.Flag(c.Plan.Flag)
+	if !ok {
+		return c.command(), nil
+	}
+	flag := record.Flag()
+	switch {
+	case flag.Enabled || flag.Archived || flag.Kind == evaluator.KindConfig:
+		return c.command(), nil
+	case cmp.Or(c.Plan.Seat, model.TargetDefault) != model.TargetDefault:
+		return nil, FieldProblem("/enable", "rollout.enable", "requires a plan that controls the default; enable the flag first to roll out a rule")
+	case flag.Off == "":
+		return nil, FieldProblem("/enable", "rollout.enable", "the flag has no off variant for the users outside the rollout; set one first")
+	case flag.Off == c.Plan.Target.Variant:
+		return nil, FieldProblem("/enable", "rollout.enable", "all users already get this variant, because it is the off variant; roll out another one")
+	}
+	flag.Enabled, flag.Default = true, &evaluator.Serve{Variant: flag.Off}
+	c.enabled, c.since = flag, state.Index()
+	return c.command(), nil
+}
+
+func (c rolloutStart) command() fsm.Command {
+	if c.enabled == nil {
+		return c.StartRollout
+	}
+	return fsm.Batch{Scope: c.Scope, Since: c.since, Commands: []fsm.Command{fsm.PutFlag{Scope: c.Scope, Flag: c.enabled}, c.StartRollout}}
+}
+
+// StartOptions are the options of a start from a template. See hoistv1.StartRolloutRequest.
+type StartOptions struct{ Supersede, Enable bool }
 
 // TemplateStart selects a template and what to roll out with it.
 type TemplateStart struct {
@@ -54,14 +106,14 @@ type TemplateStart struct {
 }
 
 // StartFromTemplate builds the plan from the stored template. The state machine decides whether the template's approval covers that plan.
-func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope model.Scope, in TemplateStart, supersede bool) (*hoistv1.StartRolloutResponse, error) {
+func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope model.Scope, in TemplateStart, opts StartOptions) (*hoistv1.StartRolloutResponse, error) {
 	if err := req.Caller.May(auth.Permission{Verb: fsm.StartRollout{}.Verb()}, scope.Environment); err != nil { // errors reveal the templates
 		return nil, err
 	}
 	if problems := model.CheckKey("/flag", in.Flag); len(problems) > 0 {
 		return nil, problems
 	}
-	c, warnings := fsm.StartRollout{Scope: scope, Supersede: supersede}, []string(nil)
+	c, warnings := rolloutStart{StartRollout: fsm.StartRollout{Scope: scope, Supersede: opts.Supersede}}, []string(nil)
 	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		env, err := source.FindEnvironment(state, scope)
 		if err != nil {
@@ -76,7 +128,10 @@ func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope mode
 		}
 		c.Template = t.Key
 		warnings, err = s.checkPlan(scope.Tenant, c.Plan) // the server's settings may have changed since the template was written
-		return c, err
+		if err != nil || !opts.Enable {
+			return c.command(), err
+		}
+		return c.enabling(state, req.Caller)
 	}))
 	if err != nil {
 		return nil, err
@@ -85,7 +140,7 @@ func (s Rollouts) StartFromTemplate(ctx context.Context, req Request, scope mode
 }
 
 // startResponse completes the response to a successful start of the named plan. c has no plan if a start from a template was replayed.
-func (s Rollouts) startResponse(ctx context.Context, req Request, c fsm.StartRollout, name string, warnings []string, receipt *hoistv1.Receipt) (*hoistv1.StartRolloutResponse, error) {
+func (s Rollouts) startResponse(ctx context.Context, req Request, c rolloutStart, name string, warnings []string, receipt *hoistv1.Receipt) (*hoistv1.StartRolloutResponse, error) {
 	out := &hoistv1.StartRolloutResponse{Warnings: warnings, Receipt: receipt}
 	if p, ok := s.plans.(deadlinePlans); ok && c.Plan != nil {
 		if env, found := s.store.State().Environment(c.Tenant, c.Environment); found {

@@ -33,12 +33,12 @@ func (s rolloutAPI) routes() []rest.Route {
 
 // create returns 201 with the rollout, or 200 without one if the candidate is already served.
 func (s rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	supersede, err := rest.Bool(r.HTTP, "supersede")
+	opts, err := startOptions(r)
 	if err != nil {
 		return nil, err
 	}
 	out, err := s.ops.Start(ctx, newRequest(r), &hoistv1.StartRolloutRequest{Environment: r.HTTP.URL.Query().Get("environment"), Plan: string(r.Body),
-		Supersede: supersede})
+		Supersede: opts.Supersede, Enable: opts.Enable})
 	if err != nil {
 		return nil, operations.AsInvalid(err)
 	}
@@ -47,7 +47,7 @@ func (s rolloutAPI) create(ctx context.Context, r *rest.Call) (*rest.Reply, erro
 
 // createFromTemplate is like create, with the plan of a template.
 func (s rolloutAPI) createFromTemplate(ctx context.Context, r *rest.Call) (*rest.Reply, error) {
-	supersede, err := rest.Bool(r.HTTP, "supersede")
+	opts, err := startOptions(r)
 	if err != nil {
 		return nil, err
 	}
@@ -55,11 +55,18 @@ func (s rolloutAPI) createFromTemplate(ctx context.Context, r *rest.Call) (*rest
 	if err := rest.DecodeObject(r.Body, &in); err != nil {
 		return nil, err
 	}
-	out, err := s.ops.StartFromTemplate(ctx, newRequest(r), r.Scope, in, supersede)
+	out, err := s.ops.StartFromTemplate(ctx, newRequest(r), r.Scope, in, opts)
 	if err != nil {
 		return nil, err
 	}
 	return startReply(out)
+}
+
+func startOptions(r *rest.Call) (opts operations.StartOptions, err error) {
+	if opts.Supersede, err = rest.Bool(r.HTTP, "supersede"); err == nil {
+		opts.Enable, err = rest.Bool(r.HTTP, "enable")
+	}
+	return opts, err
 }
 
 func startReply(out *hoistv1.StartRolloutResponse) (*rest.Reply, error) {

@@ -426,7 +426,9 @@ type ChangedItem struct {
 	// JSON of the declaration before; empty: absent.
 	Before []byte `protobuf:"bytes,5,opt,name=before,proto3" json:"before,omitempty"`
 	// JSON of the declaration after; empty: absent.
-	After         []byte `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`
+	After []byte `protobuf:"bytes,6,opt,name=after,proto3" json:"after,omitempty"`
+	// For a rollout or a template: the expanded steps of its plan.
+	Steps         []*RolloutStep `protobuf:"bytes,7,rep,name=steps,proto3" json:"steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -499,6 +501,13 @@ func (x *ChangedItem) GetBefore() []byte {
 func (x *ChangedItem) GetAfter() []byte {
 	if x != nil {
 		return x.After
+	}
+	return nil
+}
+
+func (x *ChangedItem) GetSteps() []*RolloutStep {
+	if x != nil {
+		return x.Steps
 	}
 	return nil
 }
@@ -1057,7 +1066,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\"\xf9\a\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xf9\a\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1096,14 +1105,15 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x06status\x18\x04 \x01(\tR\x06status\"=\n" +
 	"\rChangeBlocker\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"\x8f\x01\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\"\xbc\x01\n" +
 	"\vChangedItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x16\n" +
 	"\x06change\x18\x03 \x01(\tR\x06change\x12\x14\n" +
 	"\x05lines\x18\x04 \x03(\tR\x05lines\x12\x16\n" +
 	"\x06before\x18\x05 \x01(\fR\x06before\x12\x14\n" +
-	"\x05after\x18\x06 \x01(\fR\x05after\"\x8f\x01\n" +
+	"\x05after\x18\x06 \x01(\fR\x05after\x12+\n" +
+	"\x05steps\x18\a \x03(\v2\x15.hoist.v1.RolloutStepR\x05steps\"\x8f\x01\n" +
 	"\x0eChangeApproval\x12\x1f\n" +
 	"\x02by\x18\x01 \x01(\v2\x0f.hoist.v1.ActorR\x02by\x12*\n" +
 	"\x02at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x18\n" +
@@ -1177,10 +1187,11 @@ var file_hoist_v1_change_proto_goTypes = []any{
 	(*Actor)(nil),                 // 12: hoist.v1.Actor
 	(*timestamppb.Timestamp)(nil), // 13: google.protobuf.Timestamp
 	(*Effect)(nil),                // 14: hoist.v1.Effect
-	(*ReadOptions)(nil),           // 15: hoist.v1.ReadOptions
-	(*Position)(nil),              // 16: hoist.v1.Position
-	(*WriteOptions)(nil),          // 17: hoist.v1.WriteOptions
-	(*Receipt)(nil),               // 18: hoist.v1.Receipt
+	(*RolloutStep)(nil),           // 15: hoist.v1.RolloutStep
+	(*ReadOptions)(nil),           // 16: hoist.v1.ReadOptions
+	(*Position)(nil),              // 17: hoist.v1.Position
+	(*WriteOptions)(nil),          // 18: hoist.v1.WriteOptions
+	(*Receipt)(nil),               // 19: hoist.v1.Receipt
 }
 var file_hoist_v1_change_proto_depIdxs = []int32{
 	12, // 0: hoist.v1.Change.author:type_name -> hoist.v1.Actor
@@ -1193,31 +1204,32 @@ var file_hoist_v1_change_proto_depIdxs = []int32{
 	2,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
 	1,  // 8: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
 	14, // 9: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	12, // 10: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	13, // 11: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	13, // 12: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	12, // 13: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	15, // 14: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 15: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	16, // 16: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	15, // 17: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 18: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	16, // 19: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	13, // 20: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	17, // 21: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 22: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	18, // 23: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	6,  // 24: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	8,  // 25: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	10, // 26: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	7,  // 27: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	9,  // 28: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	11, // 29: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	27, // [27:30] is the sub-list for method output_type
-	24, // [24:27] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	15, // 10: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	12, // 11: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	13, // 12: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	13, // 13: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	12, // 14: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	16, // 15: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 16: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	17, // 17: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	16, // 18: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 19: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	17, // 20: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	13, // 21: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	18, // 22: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 23: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	19, // 24: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	6,  // 25: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	8,  // 26: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	10, // 27: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	7,  // 28: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	9,  // 29: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	11, // 30: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	28, // [28:31] is the sub-list for method output_type
+	25, // [25:28] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }
@@ -1226,6 +1238,7 @@ func file_hoist_v1_change_proto_init() {
 		return
 	}
 	file_hoist_v1_common_proto_init()
+	file_hoist_v1_rollout_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -164,9 +164,12 @@ type WriteOptions struct {
 	DryRun bool `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Opens a change request with this title instead of applying the write (see ChangeService).
 	ChangeTitle string `protobuf:"bytes,12,opt,name=change_title,json=changeTitle,proto3" json:"change_title,omitempty"`
-	// Replaces the content of this pending change request instead of applying the write. Its
-	// approvals are discarded.
+	// Adds the write to this open change request instead of applying it. It replaces an earlier write
+	// of the same kind to the same object. The request's approvals are discarded.
 	ChangeId string `protobuf:"bytes,13,opt,name=change_id,json=changeId,proto3" json:"change_id,omitempty"`
+	// With change_id: the write replaces the whole content of the request. This also repairs a request
+	// that conflicts with a later write.
+	ReplaceChange bool `protobuf:"varint,14,opt,name=replace_change,json=replaceChange,proto3" json:"replace_change,omitempty"`
 	// Guards the write for this duration, such as 15m (see GuardService). "off" overrides the default of the policy. A change request or
 	// promotion stores the option, and its guard starts when it is applied.
 	Guard string `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
@@ -246,6 +249,13 @@ func (x *WriteOptions) GetChangeId() string {
 		return x.ChangeId
 	}
 	return ""
+}
+
+func (x *WriteOptions) GetReplaceChange() bool {
+	if x != nil {
+		return x.ReplaceChange
+	}
+	return false
 }
 
 func (x *WriteOptions) GetGuard() string {
@@ -991,7 +1001,7 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\vReadOptions\x12!\n" +
 	"\fmin_revision\x18\x01 \x01(\x04R\vminRevision\x12\x14\n" +
 	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x127\n" +
-	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xa5\x02\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x15.hoist.v1.ConsistencyR\vconsistency\"\xcc\x02\n" +
 	"\fWriteOptions\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\tR\trequestId\x120\n" +
@@ -999,7 +1009,8 @@ const file_hoist_v1_common_proto_rawDesc = "" +
 	"\acomment\x18\x03 \x01(\tR\acomment\x12\x17\n" +
 	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12!\n" +
 	"\fchange_title\x18\f \x01(\tR\vchangeTitle\x12\x1b\n" +
-	"\tchange_id\x18\r \x01(\tR\bchangeId\x12\x14\n" +
+	"\tchange_id\x18\r \x01(\tR\bchangeId\x12%\n" +
+	"\x0ereplace_change\x18\x0e \x01(\bR\rreplaceChange\x12\x14\n" +
 	"\x05guard\x18\x1e \x01(\tR\x05guard\x12%\n" +
 	"\x0eguard_template\x18\x1f \x01(\tR\rguardTemplateB\x14\n" +
 	"\x12_expected_revision\"S\n" +

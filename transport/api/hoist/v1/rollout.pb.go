@@ -1977,9 +1977,12 @@ type StartRolloutRequest struct {
 	// The plan in YAML or JSON. Excludes from_template.
 	Plan string `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`
 	// Replace a live rollout that controls the same default or rule.
-	Supersede     bool           `protobuf:"varint,3,opt,name=supersede,proto3" json:"supersede,omitempty"`
-	FromTemplate  *TemplateStart `protobuf:"bytes,4,opt,name=from_template,json=fromTemplate,proto3" json:"from_template,omitempty"`
-	Write         *WriteOptions  `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
+	Supersede    bool           `protobuf:"varint,3,opt,name=supersede,proto3" json:"supersede,omitempty"`
+	FromTemplate *TemplateStart `protobuf:"bytes,4,opt,name=from_template,json=fromTemplate,proto3" json:"from_template,omitempty"`
+	// If the flag is disabled, the same write enables it and sets its default to the off variant, so
+	// that the default serves the candidate only through the rollout. The plan must control the default.
+	Enable        bool          `protobuf:"varint,5,opt,name=enable,proto3" json:"enable,omitempty"`
+	Write         *WriteOptions `protobuf:"bytes,15,opt,name=write,proto3" json:"write,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2040,6 +2043,13 @@ func (x *StartRolloutRequest) GetFromTemplate() *TemplateStart {
 		return x.FromTemplate
 	}
 	return nil
+}
+
+func (x *StartRolloutRequest) GetEnable() bool {
+	if x != nil {
+		return x.Enable
+	}
+	return false
 }
 
 func (x *StartRolloutRequest) GetWrite() *WriteOptions {
@@ -3499,12 +3509,13 @@ const file_hoist_v1_rollout_proto_rawDesc = "" +
 	"\x11GetBudgetResponse\x12(\n" +
 	"\x06budget\x18\x01 \x01(\v2\x10.hoist.v1.BudgetR\x06budget\x12*\n" +
 	"\afreezes\x18\x02 \x03(\v2\x10.hoist.v1.FreezeR\afreezes\x12.\n" +
-	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xd5\x01\n" +
+	"\bposition\x18\x0f \x01(\v2\x12.hoist.v1.PositionR\bposition\"\xed\x01\n" +
 	"\x13StartRolloutRequest\x12 \n" +
 	"\venvironment\x18\x01 \x01(\tR\venvironment\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\tR\x04plan\x12\x1c\n" +
 	"\tsupersede\x18\x03 \x01(\bR\tsupersede\x12<\n" +
-	"\rfrom_template\x18\x04 \x01(\v2\x17.hoist.v1.TemplateStartR\ffromTemplate\x12,\n" +
+	"\rfrom_template\x18\x04 \x01(\v2\x17.hoist.v1.TemplateStartR\ffromTemplate\x12\x16\n" +
+	"\x06enable\x18\x05 \x01(\bR\x06enable\x12,\n" +
 	"\x05write\x18\x0f \x01(\v2\x16.hoist.v1.WriteOptionsR\x05write\"\xa3\x02\n" +
 	"\rTemplateStart\x12\x1a\n" +
 	"\btemplate\x18\x01 \x01(\tR\btemplate\x12\x12\n" +

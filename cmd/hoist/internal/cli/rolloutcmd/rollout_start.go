@@ -43,7 +43,7 @@ func rolloutStartCommand(a *command.App) *cobra.Command {
 	var w waitOptions
 	var write *command.Writing
 	var file string
-	var supersede bool
+	var supersede, enable bool
 	var from templateOptions
 	c := &cobra.Command{
 		Use: "start -f PLAN", Annotations: command.Subject("PLAN", "file"), Short: "Start a rollout from a template or a plan file; with --wait, wait until it ends",
@@ -82,7 +82,7 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 			if w.wait && write.Change+write.EditChange != "" {
 				return failure.Usage(cmd, "--wait cannot be combined with a change request; after it is applied, run hoist rollout status ID --wait")
 			}
-			request := &hoistv1.StartRolloutRequest{Supersede: supersede}
+			request := &hoistv1.StartRolloutRequest{Supersede: supersede, Enable: enable}
 			if file != "" {
 				plan, environment, err := readPlan(file)
 				if err != nil {
@@ -114,6 +114,7 @@ A small plan. The flag must be enabled and serve a single variant by default, wh
 	f := c.Flags()
 	f.StringVarP(&file, "file", "f", "", "plan file, YAML or JSON")
 	f.BoolVar(&supersede, "supersede", false, "replace the rollout that controls the same rule or default")
+	f.BoolVar(&enable, "enable", false, "enable a disabled flag in the same write, with its off variant as the default")
 	from.addFlags(c)
 	write = command.WriteFlags(c, fsm.StartRollout{})
 	command.AddWaitFor(c, write)

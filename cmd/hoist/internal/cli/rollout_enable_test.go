@@ -1,0 +1,95 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
+)
+
+const tenPercentPlan = "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"
+
+// usersServedOn returns how many of 40 users get the variant on of the flag beta.
+func usersServedOn(t *testing.T) (count int) {
+	t.Helper()
+	for i := range 40 {
+		if strings.Contains(mustRun(t, "eval", "beta", "-c", fmt.Sprint("targetingKey=user-", i)), "true   on") {
+			count++
+		}
+	}
+	return count
+}
+
+// The default of the disabled flag is the candidate, so enabling it in a separate write would serve the candidate to all users.
+func TestRolloutStart_Enable(t *testing.T) {
+	t.Parallel()
+	dev(t)
+	mustRun(t, "flag", "create", "beta", "--default", "on")
+	start := []string{"rollout", "start", "-f", planFile(t, tenPercentPlan)}
+	mustFail(t, failure.ExitFailed, "the flag is disabled", start...)
+	start = append(start, "--enable")
+
+	mustRun(t, "env", "freeze", "--reason", "incident 7")
+	mustFail(t, failure.ExitConflict, "incident 7", start...)
+	mustRun(t, "env", "unfreeze")
+	mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
+	mustFail(t, failure.ExitFailed, "killed", start...)
+	require.Zero(t, usersServedOn(t))
+	mustRun(t, "flag", "unkill", "beta")
+	require.Zero(t, usersServedOn(t), "a rejected start does not enable the flag")
+
+	got := hoist(t, start...)
+	require.Zero(t, got.Code, got.Stderr)
+	require.Contains(t, got.Stderr, "from 0 % to 10 %")
+	require.Less(t, usersServedOn(t), 20)
+	mustRun(t, "rollout", "abort", strings.Fields(got.Stdout)[1])
+	require.Zero(t, usersServedOn(t))
+	require.Regexp(t, `"enabled":\s*true[^$]*"default":\s*{\s*"variant":\s*"off"`, mustRun(t, "flag", "get", "beta", "-o", "json"))
+
+	mustRun(t, "flag", "disable", "beta")
+	mustRun(t, "template", "put", "slow", "--default", "-f", file(t, "slow.yaml", tenPercentPlan))
+	start = []string{"rollout", "start", "--flag", "beta", "--enable", "--variant"}
+	mustFail(t, failure.ExitFailed, "it is the off variant", append(start, "off")...)
+	mustFail(t, failure.ExitFailed, "controls the default", append(start, "on", "--controls", "rule:staff")...)
+}
+
+func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
+	t.Parallel()
+	for _, policy := range []string{"direct", "templates", "approval"} {
+		t.Run(policy, func(t *testing.T) {
+			t.Parallel()
+			url, requests := errorRates(t)
+			dev(t, "--metrics-file", file(t, "metrics.yaml", "rates: {url: '"+url+"'}"))
+			mustRun(t, "flag", "create", "beta", "--default", "on")
+			byAddress := strings.Replace(templatePlanText(url), "setWeight: 50", "setWeight: 10", 1)
+			mustRun(t, "template", "put", "address", "-f", file(t, "plan.yaml", byAddress))
+			mustRun(t, "template", "put", "named", "--default", "-f", file(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
+			mustRun(t, "env", "policy", "--protected", "--approvals", "1", "--rollouts", policy)
+			start := []string{"rollout", "start", "--flag", "beta", "--variant", "on", "--enable"}
+
+			require.Contains(t, hoist(t, append(start, "--dry-run", "--change", "test", "--template", "address")...).Stderr, "no query was run")
+			require.Zero(t, requests.Load())
+			mustRun(t, append(start, "--dry-run", "--change", "test")...)
+			require.Equal(t, policy == "direct", requests.Load() == 1, "a named source is queried unless the plan needs approval")
+
+			id := openRequest(t, start...)
+			require.Contains(t, mustRun(t, "change", "get", id), "from 0 % to 10 %")
+			mustRun(t, "change", "approve", id, "--token", second(t, "bob", "approver"))
+			require.Zero(t, usersServedOn(t))
+
+			mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
+			mustFail(t, failure.ExitFailed, "killed", "change", "apply", id)
+			unkill := openRequest(t, "flag", "unkill", "beta")
+			mustRun(t, "change", "approve", unkill, "--token", second(t, "eve", "approver"))
+			mustRun(t, "change", "apply", unkill)
+			require.Zero(t, usersServedOn(t))
+
+			mustRun(t, "change", "apply", id)
+			require.Contains(t, mustRun(t, "flag", "list"), "off + rollout/")
+			require.Less(t, usersServedOn(t), 20)
+		})
+	}
+}

@@ -4,20 +4,22 @@ Its lines are the format name, the SHA-256 of the rest, a JSON header, and one r
 """
 
 import hashlib
+import io
 import json
 import math
 import os
+import re
 import sys
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import TypeVar
 
 from ._background import Stop
-from ._evaluator import SCHEMA_VERSION, Flag, Segment, Snapshot
+from ._evaluator import SCHEMA_VERSION, Draft, Flag, Segment, Snapshot
+from ._identity import VERSION
 from ._json import Fields, each, get, parse
-from ._live import Live, State
+from ._live import Live, State, log
+from ._pacing import chunks, paced
 
 if sys.platform != "win32":
     import fcntl
@@ -26,8 +28,9 @@ _FORMAT = b"hoist python cache 1\n"
 _SAVE_EVERY = 1.0  # minimum seconds between saves
 _REFRESH_EVERY = 60.0  # seconds between saves if only the age has changed
 _CLOCK_SLACK = 5.0  # seconds that a file's time may be in the future before its age counts as unknown
-
-Item = TypeVar("Item", Flag, Segment)
+_CHECK_WAIT = 4.0  # seconds that the final save waits for the check of a large change
+_BATCH = 256 << 10  # bytes per write
+_KEY = re.compile(rb'\{"key": ?"([^"\\]*)"')  # canonical JSON begins with the key
 
 
 class Cache:
@@ -37,7 +40,7 @@ class Cache:
         self._live, self.path = live, Path(path).expanduser().absolute()
         # Without an explicit environment, the token selects the environment, so the file is bound to the token.
         self._owner = [tenant, environment, "" if environment else hashlib.sha256(token.encode()).hexdigest()[:16]]
-        self._saved = live.state
+        self._saved = live.checked
         self.renewed = False  # the first save after a server's response has finished
 
     def restore(self) -> bool:
@@ -49,12 +52,12 @@ class Cache:
         except (OSError, ValueError) as error:
             self._live.warn("cache read", f"the cache file {self.path} is not used: {error}")
             return False
-        self._live.publish(self._saved)
+        self._live.restore(self._saved)
         return True
 
     def run(self, stopped: Stop) -> None:
         """Save at the first response, then every second, and when stopped. Saving uses at most a tenth of the elapsed time."""
-        while not self._live.wait(lambda: self._live.state.synced or stopped.is_set(), _SAVE_EVERY):
+        while not self._live.wait(lambda: self._live.checked.synced or stopped.is_set(), _SAVE_EVERY):
             self._save(_REFRESH_EVERY)
         if not stopped.is_set():
             self._save(_REFRESH_EVERY)
@@ -65,44 +68,62 @@ class Cache:
             began = time.monotonic()
             self._save(_REFRESH_EVERY)
             pause = max(_SAVE_EVERY, 10 * (time.monotonic() - began))
-        if not stopped.forked:
-            self._save(0)
+        if stopped.forked:
+            return
+        live = self._live
+        if live.received.synced and not live.wait(lambda: live.checked.serial >= live.received.serial, _CHECK_WAIT):
+            log.warning("the cache file %s is not renewed: the last change was too large to check before closing", self.path)
+        self._save(0)
 
-    def _read(self) -> tuple[Fields, bytes]:
+    def _read(self) -> tuple[Fields, Iterator[bytes]]:
+        """Return the header and the records."""
         data = self.path.read_bytes()
-        if not data.startswith(_FORMAT):
+        lines = io.BytesIO(data)
+        if lines.readline() != _FORMAT:
             raise ValueError("this SDK did not write it, or an editor changed it; it is replaced once a server responds")
-        digest, _, body = data[len(_FORMAT) :].partition(b"\n")
-        if digest != hashlib.sha256(body).hexdigest().encode():
+        stored, digest = lines.readline(), hashlib.sha256()
+        for chunk in paced(chunks(data, lines.tell())):
+            digest.update(chunk)
+        if stored != digest.hexdigest().encode() + b"\n":
             raise ValueError("it is truncated or corrupt; it is replaced once a server responds")
-        line, _, records = body.partition(b"\n")
-        head = parse(line)
+        head = parse(lines.readline())
         if head.get("owner") != self._owner:
             raise ValueError("it belongs to another environment or token; set environment, and use one file per environment")
-        return head, records
+        return head, (line.removesuffix(b"\n") for line in lines)
 
     def _load(self) -> State:
-        head, body = self._read()
-        records, count = body.splitlines(), get(head, "flags", int)
-        flags, segments = _compile(Flag, records[:count]), _compile(Segment, records[count:])
-        edits = get(head, "edits", dict)
-        segments = {key: segment.edited(get(edits, key, dict)) for key, segment in segments.items()}
-        unreadable = frozenset(each(head, "unreadable", str))
-        snapshot = Snapshot(get(head, "epoch", str), get(head, "changed", int), flags, segments, unreadable, get(head, "changedAt", int))
-        resumable = head.get("form") == SCHEMA_VERSION and len(flags) + len(segments) == len(records) and not unreadable
-        return State(snapshot, get(head, "revision", int), time.monotonic() - _age(head), resumable)
+        head, bodies = self._read()
+        count, edits, unreadable = get(head, "flags", int), get(head, "edits", dict), each(head, "unreadable", str)
+        resumable = head.get("form") == SCHEMA_VERSION and not unreadable
+        draft = Draft(Snapshot(), checked=head.get("form") == SCHEMA_VERSION and head.get("checkedBy") == VERSION)
+        for index, body in enumerate(paced(bodies)):
+            try:
+                if index < count:
+                    draft.put(Flag, found[1].decode() if (found := _KEY.match(body)) else get(parse(body), "key", str), body)
+                else:
+                    segment = Segment(body)
+                    draft.put_compiled(segment.edited(get(edits, segment.key, dict)))
+            except ValueError:  # written by a newer release; a server will send a version that this release reads
+                resumable = False
+        for name in unreadable:
+            draft.put_unreadable(name)
+        snapshot = draft.finish(get(head, "epoch", str), get(head, "changed", int), get(head, "changedAt", int))
+        for _ in paced(snapshot.prepare()):
+            pass
+        return State(snapshot, get(head, "revision", int), time.monotonic() - _age(head), resumable and not snapshot.unreadable, serial=1)
 
     def _save(self, refresh_after: float) -> None:
-        state = self._live.state
-        if state.snapshot is self._saved.snapshot and state.known_at <= self._saved.known_at + refresh_after:
+        state, saved = self._live.checked, self._saved
+        if not state.snapshot.epoch or (state.snapshot is saved.snapshot and state.known_at <= saved.known_at + refresh_after):
             return
+        process = os.getpid()
         try:
             self.path.parent.mkdir(parents=True, exist_ok=True)
             with open(f"{self.path}.lock", "wb", buffering=0, opener=_private) as lock:
                 if sys.platform != "win32":
                     fcntl.lockf(lock, fcntl.LOCK_EX)  # not flock, which a child would inherit and never release
                 if not self._holds_newer_than(state):
-                    self._write(state)
+                    self._write(state, process)
         except OSError as error:
             self._live.warn("cache write", f"the cache file {self.path} cannot be written: {error}")
         else:
@@ -118,29 +139,49 @@ class Cache:
         except (OSError, ValueError):
             return False
 
-    def _write(self, state: State) -> None:
+    def _write(self, state: State, process: int) -> None:
         snapshot = state.snapshot
+        flags = [readable.body for record in paced(snapshot.flags.values()) if (readable := record.latest())]
+        segments = [segment for record in paced(snapshot.segments.values()) if (segment := record.load())]
         head = {
             "owner": self._owner,
             "form": SCHEMA_VERSION,
+            "checkedBy": VERSION,  # this release can load the records without checking them again
             "epoch": snapshot.epoch,
             "revision": state.revision,
             "changed": snapshot.revision,
             "changedAt": snapshot.changed_at,
             "knownAt": max(0.0, time.time() - state.age),
-            "flags": len(snapshot.flags),
-            "edits": {key: segment.edits for key, segment in snapshot.segments.items() if segment.edits},
+            "flags": len(flags),
+            "edits": {segment.key: segment.edits for segment in segments if segment.edits},
             "unreadable": sorted(snapshot.unreadable),
         }
-        items: list[Flag | Segment] = [*snapshot.flags.values(), *snapshot.segments.values()]
-        body = b"\n".join([json.dumps(head).encode(), *(item.record for item in items)])
-        rest = memoryview(_FORMAT + hashlib.sha256(body).hexdigest().encode() + b"\n" + body)
+        lines, digest = [json.dumps(head).encode(), *flags, *(segment.record for segment in segments)], hashlib.sha256()
+        for chunk in paced(_joined(lines)):
+            digest.update(chunk)
+        if os.getpid() != process:  # with gevent, a child of a fork continues here, without the lock
+            return
         # Unbuffered, because a forked child could flush the buffer a second time.
         with open(f"{self.path}.new", "wb", buffering=0, opener=_private) as file:
-            while rest:
-                rest = rest[file.write(rest) :]
+            for rest in paced(_joined([_FORMAT + digest.hexdigest().encode(), *lines])):
+                while rest and os.getpid() == process:  # a child would share the file offset
+                    rest = rest[file.write(rest) :]
             os.fsync(file.fileno())
-        os.replace(file.name, self.path)
+        if os.getpid() == process:
+            os.replace(file.name, self.path)
+
+
+def _joined(lines: Iterable[bytes]) -> Iterator[memoryview]:
+    """Yield the lines, separated by newlines, in chunks."""
+    batch: list[bytes] = []
+    size = 0
+    for line in lines:
+        if size >= _BATCH:
+            yield from chunks(b"\n".join(batch))
+            batch, size = [b""], 0
+        batch.append(line)
+        size += len(line)
+    yield from chunks(b"\n".join(batch))
 
 
 def _private(path: str, flags: int) -> int:
@@ -150,12 +191,3 @@ def _private(path: str, flags: int) -> int:
 def _age(head: Fields) -> float:
     age = time.time() - get(head, "knownAt", float)
     return math.inf if age < -_CLOCK_SLACK else max(0.0, age)
-
-
-def _compile(kind: Callable[[bytes], Item], records: list[bytes]) -> dict[str, Item]:
-    items = {}
-    for record in records:
-        with suppress(ValueError):  # written by a newer release; a server will send a version that this release reads
-            item = kind(record)
-            items[item.key] = item
-    return items

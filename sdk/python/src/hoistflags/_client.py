@@ -25,6 +25,8 @@ from ._identity import identify
 from ._json import Fields
 from ._live import Event, Live, Status, log
 from ._offline import read_offline_file
+from ._pacing import paced
+from ._publisher import Publisher
 from ._reporter import Reporter
 from ._start import Start
 from ._status import Session
@@ -57,12 +59,14 @@ class _Threads:
     """The background threads of one client in one process. A forked child creates its own, so it shares no lock and resends no event."""
 
     def __init__(self, live: Live, source: _Source, session: Session | None) -> None:
-        self.follower = Follower(live, source.servers, session)
+        self._publisher = Publisher(live)
+        self.follower = Follower(live, self._publisher, source.servers, session)
         self.reporter = Reporter(
             live, self.follower, Usage(session, source.sample_contexts) if session else None, source.exposure_attributes
         )
         self._live, self._stopped = live, Stop()
         spawn("follower", self.follower.run)
+        spawn("compiler", self._publisher.run)
         self._writers = [spawn("reporter", partial(self.reporter.run, self._stopped))]
         if source.cache:
             self._writers.append(spawn("cache", partial(source.cache.run, self._stopped)))
@@ -77,6 +81,7 @@ class _Threads:
             thread.join(deadline - time.monotonic())
             if thread.is_alive():
                 log.warning("%s did not finish within %d s; the last events or changes may not be saved", thread.name, _CLOSE_WAIT)
+        self._publisher.stop()  # last, because the final save waits for its check
 
 
 class Client(Getters):
@@ -149,7 +154,7 @@ class Client(Getters):
         token, tenant, environment = _header("token", token), _header("tenant", tenant), _header("environment", environment)
         live = Live(stale_after)
         if offline_file is not None:
-            live.publish(read_offline_file(offline_file, environment))
+            live.restore(read_offline_file(offline_file, environment))
             self._setup(live, None, when_stale, hooks)
             return
         headers = {"Authorization": token and f"Bearer {token}", "X-Tenant-ID": tenant, "X-Hoist-Environment": environment}
@@ -176,8 +181,14 @@ class Client(Getters):
 
     @property
     def unreadable(self) -> list[str]:
-        """The flags that only a newer release can read. Their last known state is served, or the default."""
-        return sorted(self._live.state.snapshot.unreadable)
+        """The flags that only a newer release can read. Their last known state is served, or the default.
+
+        Right after a large change, this waits until all its flags are checked.
+        """
+        snapshot = self._live.whole.snapshot
+        for _ in paced(snapshot.check()):
+            pass
+        return sorted(snapshot.unreadable)
 
     def wait_ready(self, timeout: float = 10) -> None:
         """Wait for a server's flags, or fall back to the cache file; see cache_wait. After NotReadyError the client keeps trying."""
@@ -334,6 +345,7 @@ class Client(Getters):
     def _continue_in_child(self) -> None:
         """Restart in a forked child immediately. With a lazy restart, an idle worker's first evaluation could miss a kill."""
         self._live.watchers.clear()  # they belong to the parent's threads and event loops
+        self._live.received = replace(self._live.received, connected=False)
         self._live.publish(replace(self._live.state, connected=False))
         self._start()
 

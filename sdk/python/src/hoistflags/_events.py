@@ -7,7 +7,9 @@ from contextlib import suppress
 from functools import partial
 
 from ._background import spawn
-from ._live import Event, Live, log
+from ._live import Event, Live, State, log
+
+_FEW_DEFINITIONS = 500  # an event loop compares this many itself
 
 
 class Observer:
@@ -20,9 +22,9 @@ class Observer:
         self._outage = ""
         self._warnings: dict[tuple[str, ...], Event] = {}
 
-    def poll(self) -> list[Event]:
-        """Return the events since the previous call."""
-        state = self.live.state
+    def poll(self, state: State | None = None) -> list[Event]:
+        """Return the events between the previous call and a state, by default the served one."""
+        state = state or self.live.state
         now = state.snapshot
         heard, self._warnings = self._warnings, self.live.warnings.copy()
         events = [event for name, event in self._warnings.items() if heard.get(name) is not event]
@@ -41,6 +43,11 @@ class Observer:
             events.append(Event("ERROR", now.revision, error=state.outage))
         self._outage = state.outage
         return events
+
+    def is_slow(self, state: State) -> bool:
+        """Return whether poll would have to compare many definitions."""
+        now = state.snapshot
+        return bool(self._snapshot.epoch) and now is not self._snapshot and max(now.size, self._snapshot.size) > _FEW_DEFINITIONS
 
     def max_wait(self) -> float:
         """Return the longest time to wait, in seconds. Nothing wakes a listener when the data becomes stale."""
@@ -90,7 +97,8 @@ async def stream(observer: Observer) -> AsyncGenerator[Event, None]:
 
     with observer.live.watched(wake):
         while not observer.live.closed:
-            for event in observer.poll():
+            state = observer.live.state
+            for event in await asyncio.to_thread(observer.poll, state) if observer.is_slow(state) else observer.poll(state):
                 yield event
             timer = loop.call_later(observer.max_wait(), woken.set)
             try:

@@ -14,6 +14,8 @@ from ._connect import Server, ServerError, Stream, describe
 from ._evaluator import SCHEMA_VERSION
 from ._json import Fields, get, whole
 from ._live import Live, State, log
+from ._pacing import paced
+from ._publisher import Publisher
 from ._status import Confirmer, Session
 
 # All in seconds.
@@ -32,12 +34,13 @@ def backoff(failures: int) -> float:
 class Follower:
     """Publishes only states that a server served. Within one history, the published revision never decreases."""
 
-    def __init__(self, live: Live, servers: list[Server], session: Session | None) -> None:
+    def __init__(self, live: Live, publisher: Publisher, servers: list[Server], session: Session | None) -> None:
         self._live, self._session = live, session  # there is no session if reporting is turned off
+        self._publisher = publisher
         self._servers = chance.sample(servers, len(servers))  # a random order spreads clients over the cluster
-        self._assembly = Assembly(live.state)
+        self._assembly = Assembly(live)
         self._wake = threading.Event()  # interrupts the backoff
-        self._requests = live.state.confirmed  # the number of request_confirmation calls
+        self._requests = live.received.confirmed  # the number of request_confirmation calls
         self._covered = self._requests  # the number of those calls that preceded the open stream
         self._confirmed: Stream | None = None  # the open stream, once it has delivered a progress mark
         self._superseded: Stream | None = None  # a stream that request_confirmation interrupted
@@ -72,14 +75,14 @@ class Follower:
                 pause = 0 if untried else backoff(self._failures)  # try every address before the cache wait ends
                 self._lost(self._diagnose(error))
             if not self._stopped.is_set():  # when stopping, keep the server that worked for the final reports
-                if not polled or self._failures or self._live.state.age > SILENCE:  # a poll ends without a reason to leave its server
+                if not polled or self._failures or self._live.received.age > SILENCE:  # a poll ends without a reason to leave its server
                     self._servers = self._servers[1:] + self._servers[:1]
                 self._wake.wait(pause)
 
     def stop(self) -> None:
         """Make run return."""
         with self._publishing:
-            self._publish(replace(self._live.state, connected=False))
+            self._publish(replace(self._live.received, connected=False))
             self._stopped.set()
         self._wake.set()
         if self._stream:
@@ -106,8 +109,8 @@ class Follower:
 
     def _follow(self) -> float:
         """Read one stream until the client should switch servers, and return the delay before reconnecting."""
-        served, began = self._live.state, time.monotonic()
-        self._assembly, self._first_mark, poll = Assembly(served), math.inf, self._polling
+        served, began = self._live.received, time.monotonic()
+        self._assembly, self._first_mark, poll = Assembly(self._live), math.inf, self._polling
         with self._publishing:
             self._covered, self._confirmed, self._superseded = self._requests, None, None
             self._wake.clear()
@@ -121,14 +124,14 @@ class Follower:
             request["sameToken"] = True
         if poll:
             request["poll"] = True
-        hurried = not poll or self._live.state.connected or self._failures < len(self._servers) - 1
+        hurried = not poll or self._live.received.connected or self._failures < len(self._servers) - 1
         self._stream = Stream(self.upstream(), "SyncService/Follow", request, FIRST_ANSWER if hurried else SILENCE)
-        confirmer = self._session and Confirmer(self._session, self.upstream())
+        confirmer = self._session and Confirmer(self._live, self._session, self.upstream())
         messages = self._stream.messages(lambda: SILENCE if poll or self._first_mark < math.inf else FIRST_ANSWER)
-        with closing(self._stream), closing(messages) as frames, closing(confirmer) if confirmer else nullcontext():
+        with closing(self._stream), closing(messages), closing(confirmer) if confirmer else nullcontext():
             if self._stopped.is_set():  # stop was called while there was no stream to interrupt
                 return 0
-            for frame in frames:
+            for frame in paced(messages):
                 if "progress" in frame:
                     self._first_mark = min(self._first_mark, time.monotonic())
                 if "goAway" in frame:
@@ -140,8 +143,8 @@ class Follower:
                     self._session.negotiate(frame)  # before the frame is served, so that an early close sends the right final report
                 served_now = self._take(frame, began if poll else time.monotonic())  # a poll may have waited in a buffer
                 if confirmer:
-                    confirmer.observe(frame, served_now, self._live.state.revision)
-                if len(self._servers) > 1 and time.monotonic() - began > LONGEST_PAUSE and self._live.state.age > SILENCE:
+                    confirmer.observe(frame, served_now, self._live.received.revision)
+                if len(self._servers) > 1 and time.monotonic() - began > LONGEST_PAUSE and self._live.received.age > SILENCE:
                     return backoff(0)  # the server responds but has lost its leader; another may be more current
         raise ConnectionError("the stream ended without a go-away")
 
@@ -161,7 +164,7 @@ class Follower:
 
     def _take(self, frame: Fields, sent_at: float) -> bool:
         """Apply a frame that the server sent at the given time, and return whether its result is served."""
-        assembly, served = self._assembly, self._live.state
+        assembly, served = self._assembly, self._live.received
         known_at = served.known_at
         if "reset" in frame:
             assembly.take_reset()
@@ -198,7 +201,7 @@ class Follower:
         return True
 
     def _serve(self, state: State) -> None:
-        before = self._live.state
+        before = self._live.received
         self._publish(state)
         self._failures = 0
         self._logged.clear()
@@ -211,7 +214,7 @@ class Follower:
         message = f"subscription to {self.upstream().address} failed: {describe(error)}"
         # Log and emit once per outage, and once more if a server rejects the client, which needs an operator's attention.
         kind = error.code if isinstance(error, ServerError) and error.code != "unavailable" else ""
-        known, state = kind in self._logged, self._live.state
+        known, state = kind in self._logged, self._live.received
         log.log(logging.DEBUG if known else logging.WARNING, "%s; serving the last known flags and retrying", message)
         self._logged.add(kind)
         self._failures += 1
@@ -225,4 +228,4 @@ class Follower:
     def _publish(self, state: State) -> None:
         with self._publishing:
             if not self._stopped.is_set():
-                self._live.publish(state)
+                self._publisher.accept(state)

@@ -102,6 +102,11 @@ def _for_client(flag: Flag, result: Result) -> dict[str, Any]:
     return {"key": flag.key, **value, "reason": reason, "variant": result.variant or "default", "metadata": {**flag.metadata, **label}}
 
 
+def _is_known(state: State, key: object, result: Result) -> bool:
+    """Return whether usage reports count an evaluation under its flag, rather than as an unknown key."""
+    return isinstance(key, str) and key in state.snapshot.flags and result is not _UNREADABLE
+
+
 def _convert(value: object, kind: type) -> object:
     """Return a flag's value as the requested type, or None on a type mismatch."""
     if type(value) is kind:
@@ -170,10 +175,11 @@ class Getters:
         snapshot = state.snapshot
         if not snapshot.epoch or (self._when_stale and state.age > self._live.stale_after):
             return None
-        visible = [snapshot.flags[key] for key in sorted(key for key, flag in snapshot.flags.items() if flag.client_visible)]
+        self._live.bootstraps = True
         try:
             if problem := context_problem(about):
                 raise ValueError(problem)
+            visible = [flag for flag in snapshot.load(sorted(snapshot.visible)) if flag.client_visible]
             results = [(flag, flag.constant or Evaluation(snapshot, about).flag(flag)) for flag in visible]
         except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
             self._live.warn("client_flags", f"client_flags returns None: {error}")
@@ -193,7 +199,8 @@ class Getters:
     def _details(self, kind: type[K], key: str, default: T, context: ContextLike | None) -> Details[K | T]:
         state, about = self._live.state, context_of(context)
         result, age = self._evaluate_safely(state, kind, key, about), state.age
-        flag = state.snapshot.flags.get(key) if isinstance(key, str) and not result.error_code else None
+        record = state.snapshot.flags.get(key) if isinstance(key, str) and not result.error_code else None
+        flag = record and (record.compiled or record.load())
         details: Details[K | T] = Details(
             key=key,
             value=result.value if isinstance(result.value, kind) else default,
@@ -221,9 +228,9 @@ class Getters:
         except Exception as error:  # noqa: BLE001 - a context can be any mapping, and run any code
             result = _error("INVALID_CONTEXT", f"the context could not be read: {error!r}") if isinstance(key, str) else _NOT_FOUND
         if (reporter := self._reporter) and reporter.counter and result is not _NOT_READY:
-            known = isinstance(key, str) and key in state.snapshot.flags
+            known = result.variant or _is_known(state, key, result)
             reporter.counter.count(key, result.variant if known else None, context)
-        if not result.error_code or result is _UNREADABLE:  # an unreadable flag was reported when it arrived
+        if not result.error_code or result is _UNREADABLE:  # an unreadable flag is reported when it is checked
             return result
         if result is not _NOT_READY and result is not self._when_stale:
             name = key[:200] if isinstance(key, str) else f"<{type(key).__name__}>"
@@ -238,9 +245,12 @@ class Getters:
             return _NOT_READY
         if self._when_stale and state.age > self._live.stale_after:  # read the clock only if when_stale needs it
             return self._when_stale
-        flag, reporter = snapshot.flags.get(key), self._reporter
+        record, reporter = snapshot.flags.get(key), self._reporter
+        if record is None:
+            return _NOT_FOUND
+        flag = record.compiled or record.load()
         if flag is None or flag.archived:
-            return _UNREADABLE if key in snapshot.unreadable else _NOT_FOUND
+            return _NOT_FOUND if flag and record.readable is not False else _UNREADABLE
         if problem := context_problem(context):
             return _error("INVALID_CONTEXT", problem)
         evaluation = None

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from ._connect import describe
-from ._evaluator import Snapshot
+from ._evaluator import Flag, Record, Snapshot
 
 log = logging.getLogger("hoistflags")
 
@@ -61,6 +61,7 @@ class State:
     unreachable: Literal["", "refused", "failed"] = ""  # set if every address failed before the first sync
     confirmed: int = 0  # how many calls of wait_current preceded the stream that delivered the last mark
     reset_at: float = -math.inf  # when a server last replaced the state with that of another history, by time.monotonic
+    serial: int = 0  # orders the states of one client, also across histories
 
     @property
     def age(self) -> float:
@@ -69,10 +70,19 @@ class State:
 
 
 class Live:
-    """Holds the current State. It has no lock, so evaluations never block and a fork cannot leave it locked."""
+    """Holds the current State. It has no lock, so evaluations never block and a fork cannot leave it locked.
+
+    The four states differ only after a large change; see _publisher.py.
+    """
 
     def __init__(self, stale_after: float) -> None:
-        self.state = State()
+        self.received = State()  # the newest state; streams resume from it
+        self.whole = self.received  # the newest state that can be served without a long compilation
+        self.state = self.whole  # what getters serve: the definitions of `whole`, and the kills that were received since
+        self.checked = self.whole  # the newest state whose unreadable definitions are all known; it is confirmed and cached
+        self.kills: dict[str, tuple[int, Record[Flag]]] = {}  # the kills that overtook, by key, each with the serial of its state
+        self.bootstraps = False  # the application has called client_flags, so it uses every client-visible flag
+        self._unreadable: frozenset[str] = frozenset()  # as of the last publish
         self.stale_after = stale_after
         self.closed = False
         self.starting = False  # READY is withheld, although getters may use the cache file; see _start.py
@@ -86,10 +96,18 @@ class Live:
         epoch, age = state.snapshot.epoch, state.age
         return Status(bool(epoch) and not self.starting, epoch, state.revision, age, age > self.stale_after, state.connected, state.error)
 
+    def restore(self, state: State) -> None:
+        """Serve a state that does not come from a stream. Its snapshot must be prepared."""
+        self.received = self.whole = state
+        if state.snapshot.checked:
+            self.checked = state
+        self.publish(state)
+
     def publish(self, state: State) -> None:
         """Replace the served state. Callers must not publish concurrently."""
-        before, self.state = self.state, state
-        if names := sorted(state.snapshot.unreadable - before.snapshot.unreadable):
+        self.state = state
+        before, self._unreadable = self._unreadable, state.snapshot.unreadable
+        if names := sorted(self._unreadable - before):
             message = f"cannot read {describe(', '.join(names))}: the last known state is served, or your default; upgrade hoistflags"
             self.warn("unreadable", message, *names)
         self.wake()

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from ._evaluator import Flag, Segment, Snapshot
+from ._evaluator import Draft, Flag, Segment, Snapshot
 from ._evaluator.instants import read_instant
 from ._json import Fields, each, get, parse
 from ._live import State
@@ -36,7 +36,12 @@ def _decode(data: bytes, environment: str) -> State:
     if environment and environment != (found := content.get("environment")):
         raise ValueError(f"it holds environment {found!r}, not {environment!r}")
     revision = get(content, "revision", int)
-    snapshot = Snapshot("offline", revision, _compile(content, "flags", Flag), _compile(content, "segments", Segment))
+    draft = Draft(Snapshot())
+    for flag in _compile(content, "flags", Flag).values():
+        draft.put_compiled(flag)
+    for segment in _compile(content, "segments", Segment).values():
+        draft.put_compiled(segment)
+    snapshot = draft.finish("offline", revision)
     age = max(0.0, time.time() - exported_at[0])
     return State(snapshot, revision, known_at=time.monotonic() - age, error="the client is offline")
 

@@ -11,13 +11,11 @@ from typing import Literal, NamedTuple
 from ._attributes import keep_declared, read_attributes
 from ._background import Stop, chance
 from ._connect import FAILURES, ServerError, describe
-from ._evaluator import TARGETING_KEY, Context, Flag, Result, Selector, Snapshot, key_text, utf8
+from ._evaluator import EXPERIMENT, TARGETING_KEY, Context, Flag, Result, Selector, Snapshot, key_text, utf8
 from ._follower import Follower
 from ._json import Fields, each, get
 from ._live import Live, log
 from ._usage import Usage
-
-EXPERIMENT = "experiment/"  # the label prefix of results that an experiment decided
 
 _SEND_EVERY = 1.0  # seconds, like all times here
 _SEND_WAIT = 10.0
@@ -69,7 +67,7 @@ class Reporter:
         """Queue an outcome. Of the context, only the targeting key and the attributes that experiments split by are sent."""
         snapshot, (known, selectors) = self._live.state.snapshot, self._units
         if known is not snapshot:
-            splits = (split for flag in snapshot.flags.values() for split in flag.splits())
+            splits = (split for flag in snapshot.load(snapshot.experiments) for split in flag.splits())
             selectors = [Selector(TARGETING_KEY), *{split.by for split in splits if split.label.startswith(EXPERIMENT)}]
             self._units = snapshot, selectors
         self._put("outcomes", {"event": utf8(event).decode(), "value": value, "id": secrets.token_hex(16)}, _ids(selectors, context))

@@ -1,5 +1,6 @@
 """Reports the served revision at the start of each stream and on request. It does not wait for usage reports, which may be slow."""
 
+import math
 import secrets
 import threading
 
@@ -34,10 +35,10 @@ class Session:
             self.accepts_reports, self.accepts_contexts = get(mark, "acceptsReports", bool), get(mark, "acceptsContexts", bool)
 
     def status(self) -> Fields:
-        """Return the current ClientStatus."""
+        """Return the current ClientStatus. Its position is the newest one at which all unreadable definitions are known."""
         with self._lock:
             self._sequence += 1
-            sequence, state, closing = self._sequence, self._live.state, self.closing
+            sequence, state, closing = self._sequence, self._live.checked, self.closing
         last = state.snapshot
         return {
             "client": self.client,
@@ -55,8 +56,8 @@ class Session:
 class Confirmer:
     """Sends the status reports of one stream from its own thread, so that a server that hangs does not delay those of the next stream."""
 
-    def __init__(self, session: Session, server: Server) -> None:
-        self._session, self._server = session, server
+    def __init__(self, live: Live, session: Session, server: Server) -> None:
+        self._live, self._session, self._server = live, session, server
         self._marked = False  # a progress mark of this stream was served
         self._wanted = 0  # the highest revision that the server asked for
         self._reported = 0  # the revision that was served when a report last became due
@@ -79,6 +80,7 @@ class Confirmer:
         """End the thread."""
         self._stopped.set()
         self._due.set()
+        self._live.wake()
 
     def _run(self) -> None:
         failures = 0
@@ -86,9 +88,14 @@ class Confirmer:
             if self._due.wait(chance.uniform(0, _FIRST_PAUSE * 2 ** (failures - 1)) if failures else None):
                 failures = 0
             self._due.clear()
+            self._await_check(self._live.received.serial)
             if self._stopped.is_set():
                 return
             failures = 0 if self._send() else (failures + 1) % _ATTEMPTS
+
+    def _await_check(self, serial: int) -> None:
+        """Wait until a status would include the state with this serial."""
+        self._live.wait(lambda: self._live.checked.serial >= serial or self._stopped.is_set(), math.inf)
 
     def _send(self) -> bool:
         """Send the status, and return False if a retry may help."""

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ._client import Client
-from ._evaluator import Context, Flag, Segment, Snapshot
+from ._evaluator import Context, Draft, Flag, Segment
 from ._getters import Exposure
 from ._live import Live, State
 
@@ -60,13 +60,12 @@ class Flags(Client):
             raise ValueError("the definition has no key")
         with self._changing:
             before = self._live.state.snapshot
-            after = Snapshot("test", before.revision + 1, before.flags.copy(), before.segments.copy())
-            after.flags.pop(remove, None)
-            if isinstance(put, Flag):
-                after.flags[put.key] = put
-            elif put:
-                after.segments[put.key] = put
-            self._live.publish(State(after, after.revision, known_at=math.inf, connected=True))
+            draft = Draft(before)
+            draft.remove(Flag, remove)
+            if put:
+                draft.put_compiled(put)
+            after = draft.finish("test", before.revision + 1)
+            self._live.restore(State(after, after.revision, known_at=math.inf, connected=True))
         return self
 
     def _track(self, event: str, context: Context, value: float) -> None:

@@ -8,8 +8,10 @@ from types import MappingProxyType
 from typing import Literal, TypeAlias
 
 from .._json import Fields, each, get, only, parse
+from .._pacing import paced
 from .clauses import Clause, references
 from .hashes import UNITS, salted, unit_start
+from .members import parse_segment
 from .values import TARGETING_KEY, Context, Scalar, selector
 
 SCHEMA_VERSION = 3
@@ -40,6 +42,7 @@ _RULE = {"id", "description", "if", "then"}
 _SERVE = {"variant", "split", "label"}
 _SPLIT = {"by", "salt", "hash", "missing", "weights", "ranges"}
 
+EXPERIMENT = "experiment/"  # the label prefix of results that an experiment decided
 NO_METADATA: Mapping[str, Scalar] = MappingProxyType({})
 
 
@@ -133,6 +136,7 @@ class Flag:
         "default",
         "enabled",
         "key",
+        "killed",
         "metadata",
         "prerequisites",
         "record",
@@ -149,6 +153,7 @@ class Flag:
         metadata = get(fields, "metadata", dict)
         self.metadata: Mapping[str, Scalar] = MappingProxyType(metadata) if metadata else NO_METADATA
         self.enabled = False  # whether it can satisfy a prerequisite: enabled and not killed
+        self.killed = False
         self.prerequisites: tuple[tuple[str, list[str]], ...] = ()
         self.unmet: Result | None = None  # served when a prerequisite is not met
         self.rules: tuple[tuple[tuple[Clause, ...], Result | Split], ...] = ()
@@ -166,7 +171,8 @@ class Flag:
         variants, off, default = _Variants(fields), get(fields, "off", str), get(fields, "default", dict)
         if not get(fields, "enabled", bool):
             return variants.result(off, "DISABLED")
-        self.enabled = default.get("label") != "kill"
+        self.killed = default.get("label") == "kill"
+        self.enabled = not self.killed
         self.prerequisites = tuple((get(p, "flag", str), each(p, "variants", str)) for p in each(fields, "prerequisites", dict))
         if self.prerequisites:
             self.unmet = variants.result(off, "PREREQUISITE_FAILED")
@@ -190,11 +196,10 @@ class Segment:
     __slots__ = ("by", "edits", "exclude", "include", "included", "key", "record", "references", "rules")
 
     def __init__(self, record: bytes) -> None:
-        fields = parse(record)
+        fields, self.include, self.exclude = parse_segment(record)
         only(fields, _SEGMENT)
         self.record, self.key = record, get(fields, "key", str)
         self.by = selector(get(fields, "by", str) or TARGETING_KEY)
-        self.include, self.exclude = frozenset(each(fields, "include", str)), frozenset(each(fields, "exclude", str))
         self.rules = tuple(map(_clauses, each(fields, "rules", dict)))
         self.references = tuple(references(clause for clauses in self.rules for clause in clauses))
         # The include list may have a million keys that change one at a time, so edits since the record are kept in an overlay.
@@ -209,7 +214,7 @@ class Segment:
         """Return a copy with keys added to the include list (True) or removed from it (False)."""
         after = copy(self)
         after.edits = self.edits.copy()
-        for key, wanted in listed.items():
+        for key, wanted in paced(listed.items()):
             after.included += wanted - self.includes(key)
             if wanted == (key in self.include):
                 after.edits.pop(key, None)

@@ -2,6 +2,7 @@
 
 from .clauses import Clause
 from .definitions import Flag, Result, Segment
+from .records import Record
 from .snapshot import Snapshot
 from .values import Context, as_list, key_text, type_name
 
@@ -38,7 +39,8 @@ class Evaluation:
         return all((result := self._other_flag(key, depth)) and result.variant in variants for key, variants in flag.prerequisites)
 
     def _other_flag(self, key: str, depth: int) -> Result | None:
-        flag = self._snapshot.flags.get(key)
+        record = self._snapshot.flags.get(key)
+        flag = (record.compiled or record.load()) if record else None
         if flag is None or not flag.enabled or flag.archived or depth >= _MAX_FLAG_DEPTH or not self._visit():
             return None
         result = self.flag(flag, depth + 1)
@@ -91,7 +93,8 @@ class Evaluation:
         # Clauses inside `some` see one list element, as the attribute `item`.
         return any(Evaluation(self._snapshot, {"item": item})._match(clause.clauses, depth, level) for item in items if item is not None)
 
-    def _is_member(self, segment: Segment | None, depth: int, level: int) -> bool:
+    def _is_member(self, record: Record[Segment] | None, depth: int, level: int) -> bool:
+        segment = (record.compiled or record.load()) if record else None
         if segment is None or level >= _MAX_SEGMENT_DEPTH or not self._visit():
             return False
         if key := key_text(value := segment.by.find(self._context)):

@@ -301,6 +301,10 @@ bench: build ## Run the benchmarks (BENCH=pattern, PKG=./folder), then the serve
 benchdocs: build ## Measure and write the tables of docs/reference/benchmarks.md (ONLY=ofrep,baselines,baselines/grpc,… for some of them)
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/reference/benchmarks.md -only '$(ONLY)'
 
+.PHONY: bench-pauses
+bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=node,edge ROWS=flags,start REPEAT=5 for a part
+	@cd bench && $(GO) run ./pauses -hoist $(abspath $(BIN)) -languages '$(LANGUAGES)' -rows '$(ROWS)' $(REPEAT:%=-rounds %)
+
 sizing: build ## Measure large installations and write the table of docs/operations/sizing.md
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/operations/sizing.md
 

@@ -43,6 +43,7 @@ func sections() []section {
 		{"reconnect", bench("reconnect")},
 		{"reconnectkilled", bench("reconnect", "--kill")},
 		{"kill", bench("growth", "--rows", "kill")},
+		{"pauses", pauses},
 		{"quota", bench("growth", "--rows", "quota")},
 		{"growth", bench("growth", "--rows", "apply,start,segment,evaluation,memory,environments")},
 	}
@@ -128,6 +129,12 @@ func bench(args ...string) func(string) (string, error) {
 		}
 		return "```sh\nhoist bench " + strings.Join(args, " ") + "\n```\n\n" + markdown(string(out)), nil
 	}
+}
+
+// pauses is the table of the command in ../pauses, under its make target.
+func pauses(hoist string) (string, error) {
+	out, err := exec.Command("go", "run", "./pauses", "-hoist", hoist).Output()
+	return "```sh\nmake bench-pauses\n```\n\n" + string(out), said(err)
 }
 
 // said adds what a failed command wrote.

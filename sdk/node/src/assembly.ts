@@ -1,6 +1,8 @@
 import { RecordKind, type Difference, type Progress, type Record, type SnapshotPart } from "./api/hoist/v1/sync_pb.js";
+import { Batch } from "./batch.js";
 import { Copy } from "./copy.js";
 import { SEGMENT } from "./evaluator/clause.js";
+import type { Steps } from "./evaluator/steps.js";
 
 /** A frame does not connect to the local state, so the next stream must begin with a snapshot. */
 export class Gap extends Error {}
@@ -10,8 +12,11 @@ export class Gap extends Error {}
  * than the served copy.
  */
 export class Assembly {
-  /** The buffered parts of an incomplete snapshot or diff. */
-  #parts: Record[][] = [];
+  /** The number of parts of an incomplete snapshot or diff, and their definitions. */
+  #parts = 0;
+  #batch = new Batch();
+  /** The pieces of a large body, which may split a UTF-8 character. */
+  #pieces: Record[] = [];
   /** The server cannot resume from the served state. Cleared when the result is published. */
   reset = false;
 
@@ -27,30 +32,28 @@ export class Assembly {
   }
 
   /** Buffers a snapshot part, and returns whether it was the last. Unreadable definitions keep their version from `served`. */
-  snapshot(part: SnapshotPart, served: Copy): boolean {
+  *snapshot(part: SnapshotPart, served: Copy): Steps<boolean> {
     if (part.epoch === "") throw new Error("a snapshot has no epoch");
-    if (part.index !== this.#parts.length) throw new Error(`received snapshot part ${part.index}, expected part ${this.#parts.length}`);
-    this.#parts.push(part.records);
+    if (part.index !== this.#parts) throw new Error(`received snapshot part ${part.index}, expected part ${this.#parts}`);
+    yield* this.#decode(part.records);
     if (!part.last) return false;
-    const copy = new Copy(part.epoch, Number(part.revision), Number(part.revision), Number(part.changedAt));
-    for (const [name, record] of this.#records()) {
-      const known = copy.update(name, record) ? undefined : served.get(name);
-      if (known) copy.put(name, known.record);
-    }
-    this.copy = copy;
+    const batch = this.#takeBatch();
+    this.copy = new Copy(part.epoch, Number(part.revision), Number(part.revision), Number(part.changedAt));
+    this.copy.apply(batch, served);
     return true;
   }
 
-  /** Buffers a part of a diff. After the last part, applies the diff and returns the changed names. */
-  difference(part: Difference): string[] | undefined {
+  /** Buffers a part of a diff. After the last part, applies the diff and returns the changed names, in the last step. */
+  *difference(part: Difference): Steps<string[] | undefined> {
     const { copy } = this;
     // An overlap is harmless, because records carry whole definitions. Changes in a gap would be lost permanently.
     if (!this.#continues(part.epoch) || part.from > copy.revision) {
       throw new Gap(`gap in the stream: received a diff from revision ${part.from} at revision ${copy.revision}`);
     }
-    this.#parts.push(part.upserts);
+    yield* this.#decode(part.upserts);
     if (part.more) return undefined;
-    const records = this.#records();
+    const batch = this.#takeBatch();
+    for (const removal of part.removals) yield* batch.add(nameOf(removal), null);
     if (part.to <= copy.revision) return [];
     // Check all edits first, so that a partly applied diff is never served.
     const edits = part.memberEdits.map((edit) => {
@@ -59,42 +62,48 @@ export class Assembly {
       return { segment, edit };
     });
     for (const { segment, edit } of edits) segment.edit(edit);
-    const changed = edits.map(({ segment }) => SEGMENT + segment.key);
-    for (const [name, record] of records) if (copy.update(name, record)) changed.push(name);
-    for (const name of part.removals.map(nameOf)) {
-      copy.unreadable.delete(name);
-      if (copy.remove(name)) changed.push(name);
-    }
-    copy.revision = copy.changed = Number(part.to);
+    const changed = edits.map(({ segment }) => SEGMENT + segment.key).concat(copy.apply(batch), copy.advance(Number(part.to)));
+    copy.changed = Number(part.to);
     copy.changedAt = Number(part.changedAt);
     return changed;
   }
 
-  /** Records that nothing else has changed up to the mark's revision. */
-  progress(mark: Progress): void {
-    if (!this.#continues(mark.epoch) || this.#parts.length > 0) throw new Gap("gap in the stream: unexpected progress mark");
-    this.copy.revision = Math.max(this.copy.revision, Number(mark.revision));
+  /** Records that nothing else has changed up to the mark's revision. Returns the names that no longer follow an early kill. */
+  progress(mark: Progress): string[] {
+    if (!this.#continues(mark.epoch) || this.#parts > 0) throw new Gap("gap in the stream: unexpected progress mark");
+    return this.copy.advance(Number(mark.revision));
   }
 
   #continues(epoch: string): boolean {
     return epoch !== "" && epoch === this.copy.epoch;
   }
 
-  /** Removes and decodes the buffered records. A large body arrives in pieces, which may split a UTF-8 character. */
-  #records(): Map<string, string | undefined> {
-    const all = this.#parts.splice(0).flat();
-    const records = new Map<string, string | undefined>();
-    const pieces: Uint8Array[] = [];
-    for (const [i, record] of all.entries()) {
-      const [name, next] = [nameOf(record), all[i + 1]];
-      pieces.push(record.body);
-      if (record.more && (!next || nameOf(next) !== name)) throw new Error(`the record ${JSON.stringify(name)} is truncated`);
+  /** Adds the records of one part to the batch. */
+  *#decode(records: Record[]): Steps {
+    this.#parts++;
+    const pieces = this.#pieces;
+    for (const record of records) {
+      const name = nameOf(record);
+      if (pieces[0] && nameOf(pieces[0]) !== name) throw truncated(pieces[0]);
+      if (record.more || pieces.length > 0) pieces.push(record);
       if (record.more) continue;
-      const body = Buffer.concat(pieces.splice(0)).toString();
-      records.set(name, record.form === 0 ? body : undefined);
+      const body = pieces.length > 0 ? Buffer.concat(pieces.splice(0).map(({ body }) => body)) : record.body;
+      const json = Buffer.from(body.buffer, body.byteOffset, body.length).toString();
+      yield* this.#batch.add(name, record.form === 0 ? json : new TypeError(`${JSON.stringify(name)}: unsupported schema version`));
     }
-    return records;
   }
+
+  #takeBatch(): Batch {
+    if (this.#pieces[0]) throw truncated(this.#pieces[0]);
+    const batch = this.#batch;
+    this.#batch = new Batch();
+    this.#parts = 0;
+    return batch;
+  }
+}
+
+function truncated(record: Record): Error {
+  return new Error(`the record ${JSON.stringify(nameOf(record))} is truncated`);
 }
 
 function nameOf({ kind, key }: { kind: RecordKind; key: string }): string {

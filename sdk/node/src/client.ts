@@ -4,6 +4,7 @@ import type { FlagDefinition, JsonObject } from "./evaluator/definition.js";
 import type { LabelledPrerequisite } from "./evaluator/evaluation.js";
 import { NO_METADATA, NOT_FOUND } from "./evaluator/flag.js";
 import { failure, messageOf, success, type Result } from "./evaluator/result.js";
+import { runToEnd } from "./evaluator/steps.js";
 import type { ClientEvent, EventKind } from "./events.js";
 import { Offline } from "./offline.js";
 import { checkOptions, isOffline, type Details, type OfflineOptions, type Options } from "./options.js";
@@ -141,7 +142,7 @@ export class Client {
       source.events.warn("clientFlags", `clientFlags returns nothing: ${messageOf(error)}`, { errorCode: "INVALID_CONTEXT" });
       return undefined;
     }
-    const visible = [...copy.flags.values()].filter((flag) => flag.clientVisible).sort((a, b) => (a.key < b.key ? -1 : 1));
+    const visible = copy.clientVisibleFlags().sort((a, b) => (a.key < b.key ? -1 : 1));
     const flags = visible.map((flag) => {
       const result = copy.evaluateFlag(flag, context);
       source.count(flag.key, result.variant ?? "", context);
@@ -175,9 +176,14 @@ export class Client {
     return { epoch: copy.epoch, revision: copy.revision, ageMs, stale, connected: error === undefined, error };
   }
 
-  /** The flags that only a newer release of this package can read, sorted. Their last known state is served, or your default. */
+  /**
+   * The flags that only a newer release of this package can read, sorted. Their last known state is served, or your default. Right after a
+   * large change, it first compiles the flags that the client has not checked yet.
+   */
   unreadable(): string[] {
-    return [...this.#source.copy.unreadable.keys()].sort();
+    const { copy } = this.#source;
+    runToEnd(copy.check());
+    return [...copy.unreadable.keys()].sort();
   }
 
   /** Sends events and usage now, for a process that is frozen between requests. Returns whether a server accepted the events. */
@@ -206,7 +212,7 @@ export class Client {
     const { copy } = source;
     if (copy.epoch === "") return NOT_READY;
     if (this.#whenStale && source.stale) return this.#whenStale; // read the clock only if whenStale needs it
-    const flag = copy.flags.get(key);
+    const flag = copy.flag(key);
     if (!flag) return copy.unreadable.has(key) ? UNREADABLE : NOT_FOUND;
     const prerequisites: LabelledPrerequisite[] | undefined = flag.references.length > 0 ? [] : undefined;
     let result = copy.evaluateFlag(flag, context, prerequisites);
@@ -232,7 +238,7 @@ export class Client {
     const { value = otherwise, variant, reason, ruleId, label, errorCode, errorMessage } = this.#evaluate(key, type, context);
     const { copy, ageMs, stale } = this.#source;
     const revision = copy.changed;
-    const metadata = copy.flags.get(key)?.metadata ?? NO_METADATA;
+    const metadata = copy.flag(key)?.metadata ?? NO_METADATA;
     return { key, value: value as T, variant, reason, ruleId, label, errorCode, errorMessage, revision, ageMs, stale, metadata };
   }
 }

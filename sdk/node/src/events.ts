@@ -62,6 +62,11 @@ export class Events {
     return () => void this.#subscriptions.delete(subscription);
   }
 
+  /** Returns whether an event of this kind would reach a listener. */
+  hasListener(kind: EventKind): boolean {
+    return [...this.#subscriptions].some((subscription) => subscription.kind === kind);
+  }
+
   /** Delivers an event to the current listeners. */
   emit(event: ClientEvent): void {
     if (event.kind !== "CHANGED" && event.kind !== "WARNING") {

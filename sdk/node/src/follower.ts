@@ -1,9 +1,11 @@
-import { SyncService } from "./api/hoist/v1/sync_pb.js";
+import { SyncService, type FollowResponse } from "./api/hoist/v1/sync_pb.js";
 import { SCHEMA_VERSION } from "./evaluator/definition.js";
 import { messageOf } from "./evaluator/result.js";
+import type { Steps } from "./evaluator/steps.js";
 import type { Events } from "./events.js";
 import type { Replica } from "./replica.js";
 import { connectionRefused, ServerError, type Server } from "./server.js";
+import { Backlog } from "./slices.js";
 import type { StatusReporter } from "./status.js";
 import { deferred, pause, settlesWithin } from "./timing.js";
 
@@ -15,6 +17,8 @@ const FIRST_FRAME_MS = 5000;
 const UNBUFFERED_LEAD_MS = 500;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
+/** How many frames are read ahead of a large change, in search of kills. */
+const MAX_BACKLOG = 256;
 /** Ends a stream because `waitCurrent` needs a new one. */
 const SUPERSEDED = new Error("the stream was superseded");
 
@@ -131,24 +135,22 @@ export class Follower {
     const reporting = this.status && { reportsUse: true, client: this.status.client };
     const request = { ...this.replica.begin(), ...reporting, form: SCHEMA_VERSION, memberEdits: true, poll };
     this.status?.begin();
+    const backlog = new Backlog((error) => stream.abort(error));
     try {
       for await (const { frame } of this.server.stream(SyncService.method.follow, request, stream.signal)) {
         if (frame.case === "progress") firstMarkAt ??= performance.now();
         if (frame.case === "goAway" && poll) this.#finishPoll(firstMarkAt);
         if (frame.case === "goAway") return Math.random() * Math.min(LONGEST_PAUSE_MS, Math.max(1, Number(frame.value.retryWithinMs)));
-        this.status?.negotiate(frame);
-        const served = this.replica.take(frame, poll ? began : performance.now()); // a poll may have waited in a buffer
-        this.status?.observe(frame, served);
-        if (served) {
-          this.#failures = 0;
-          this.#reported.clear();
-          if (frame.case === "progress") this.#confirm(() => stream.abort(SUPERSEDED));
-        }
         clearTimeout(alarm);
+        this.status?.negotiate(frame);
+        const steps = this.replica.take(frame, poll ? began : performance.now()); // a poll may have waited in a buffer
+        backlog.add(this.#handle(frame, steps, stream));
+        if (backlog.size > 0) this.replica.overtake();
+        if (backlog.size > MAX_BACKLOG) await backlog.done;
         alarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);
         // The server responds but has been without a leader for a long time. Another server may be more current.
         const cutOff = frame.case === "progress" && performance.now() - began > LONGEST_PAUSE_MS && this.replica.ageMs > SILENCE_MS;
-        if (cutOff && this.servers.length > 1) return backoff(0);
+        if (cutOff && backlog.size === 0 && this.servers.length > 1) return backoff(0);
       }
       throw new Error("the stream ended unexpectedly");
     } catch (error) {
@@ -156,7 +158,18 @@ export class Follower {
     } finally {
       clearTimeout(alarm);
       closed.removeEventListener("abort", stop);
+      await backlog.done; // the next stream resumes after the frames that have arrived
     }
+  }
+
+  /** Runs the replica's steps for a frame, and reports the result. */
+  *#handle(frame: FollowResponse["frame"], steps: Steps<boolean>, stream: AbortController): Steps {
+    const served = yield* steps;
+    this.status?.observe(frame, served);
+    if (!served) return;
+    this.#failures = 0;
+    this.#reported.clear();
+    if (frame.case === "progress") this.#confirm(() => stream.abort(SUPERSEDED));
   }
 
   /** Decides after a completed poll whether to return to streaming. One buffered poll may be due to a pause of this process. */

@@ -2,7 +2,10 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { FollowRequestSchema, FollowResponse } from "./api/hoist/v1/sync_pb.js";
 import { Assembly, Gap } from "./assembly.js";
 import { Copy } from "./copy.js";
+import type { Steps } from "./evaluator/steps.js";
 import type { Events } from "./events.js";
+import { KillFinder } from "./kills.js";
+import { runInSlices } from "./slices.js";
 
 /** The part of a replica that the cache file stores. */
 export interface Kept {
@@ -11,6 +14,13 @@ export interface Kept {
   /** Whether a stream can resume from the copy. Another release may have omitted definitions that this release reads. */
   complete: boolean;
 }
+
+/** A served state in which every unreadable definition is known. */
+export interface Position extends Pick<Copy, "epoch" | "revision" | "changed" | "changedAt"> {
+  readonly unreadable: ReadonlySet<string>;
+}
+
+const NO_POSITION: Position = { epoch: "", revision: 0, changed: 0, changedAt: 0, unreadable: new Set() };
 
 /** Decides from stream frames which copy to serve, tracks its age, and emits events. It does no I/O. */
 export class Replica implements Kept {
@@ -26,6 +36,16 @@ export class Replica implements Kept {
   synced = false;
   /** When a server last replaced the copy with that of another history. */
   resetAt = -Infinity;
+  /** The newest position that may be confirmed to a server. It lags behind the copy during `checking`. */
+  position = NO_POSITION;
+  /** Set while the flags of a large change are checked in the background, and resolves after that. */
+  checking: Promise<void> | undefined;
+  /** The CHANGED events that were emitted during `checking`, when not all references were known. */
+  #incompleteEvents: { changed: string[]; flags: string[] }[] = [];
+  #killFinder = new KillFinder();
+  /** The number of reset frames that have arrived but are not taken yet. */
+  #resetsAhead = 0;
+  #closed = false;
   /** When the copy was last confirmed current, by the monotonic clock. */
   #knownAt = -Infinity;
   #assembly = new Assembly(this.copy);
@@ -51,7 +71,7 @@ export class Replica implements Kept {
     this.copy = copy;
     this.complete = complete;
     this.#knownAt = performance.now() - ageMs;
-    this.#reportUnreadable();
+    this.#check();
     this.#announceAge();
   }
 
@@ -65,6 +85,8 @@ export class Replica implements Kept {
   begin(): MessageInitShape<typeof FollowRequestSchema> & { $typeName?: undefined } {
     const from = this.complete ? this.copy : new Copy();
     this.#assembly = new Assembly(from);
+    this.#killFinder = new KillFinder();
+    this.#resetsAhead = 0;
     const { epoch, revision, changed, changedAt } = this.copy;
     if (epoch === "") return {};
     return {
@@ -75,22 +97,45 @@ export class Replica implements Kept {
     };
   }
 
-  /** Handles a frame that the server sent at `sentAt`, and returns whether its result is served. Throws if the stream is unusable. */
-  take(frame: FollowResponse["frame"], sentAt = performance.now()): boolean {
+  /**
+   * Returns the steps that handle a frame that the server sent at `sentAt`. They return whether its result is served, and throw if the
+   * stream is unusable. Call it when the frame arrives, and run the steps after those of the previous frame.
+   */
+  take(frame: FollowResponse["frame"], sentAt: number): Steps<boolean> {
+    this.#killFinder.observe(frame);
+    if (frame.case === "reset") this.#resetsAhead++;
+    return this.#handle(frame, sentAt);
+  }
+
+  /** Serves the kills of the newest frame, whose steps have not finished. */
+  overtake(): void {
+    if (this.#resetsAhead > 0 || this.#assembly.reset) return; // the revisions of two histories are not comparable
+    const { copy } = this;
+    const kills = this.#killFinder.kills();
+    if (!kills?.flags.length || kills.epoch !== copy.epoch || kills.revision <= copy.newestRevision) return;
+    for (const flag of kills.flags) copy.killEarly(flag, kills.revision);
+    this.version++;
+    this.#emitChanged(
+      copy,
+      kills.flags.map((flag) => flag.key),
+    );
+  }
+
+  *#handle(frame: FollowResponse["frame"], sentAt: number): Steps<boolean> {
     try {
       switch (frame.case) {
         case "reset":
+          this.#resetsAhead--;
           this.#assembly.takeReset();
           return false;
         case "snapshot":
-          return this.#assembly.snapshot(frame.value, this.copy) && this.#publish([]);
+          return (yield* this.#assembly.snapshot(frame.value, this.copy)) && (yield* this.#publish([]));
         case "difference": {
-          const changed = this.#assembly.difference(frame.value);
-          return changed !== undefined && this.#publish(changed);
+          const changed = yield* this.#assembly.difference(frame.value);
+          return changed !== undefined && (yield* this.#publish(changed));
         }
         case "progress":
-          this.#assembly.progress(frame.value);
-          return this.#publish([], sentAt - Math.max(0, Number(frame.value.ageMs)));
+          return yield* this.#publish(this.#assembly.progress(frame.value), sentAt - Math.max(0, Number(frame.value.ageMs)));
         default:
           return false; // ignore frame types of later releases; the known types carry all required data
       }
@@ -103,6 +148,7 @@ export class Replica implements Kept {
   /** Marks the replica as closed. */
   close(): void {
     clearTimeout(this.#staleTimer);
+    this.#closed = true;
     this.error = new Error("the client is closed");
   }
 
@@ -117,14 +163,20 @@ export class Replica implements Kept {
    * reset, may belong to a cluster that was restored or rolled back, or may have missed that. Its next progress mark decides: the side
    * that was known to be current more recently wins.
    */
-  #publish(changed: string[], knownAt?: number): boolean {
+  *#publish(changed: string[], knownAt?: number): Steps<boolean> {
     const [before, next] = [this.copy, this.#assembly.copy];
-    if (next.epoch === before.epoch && !this.#assembly.reset) {
+    const sameHistory = next.epoch === before.epoch && !this.#assembly.reset;
+    if (sameHistory) {
       if (next.revision < before.revision) return false;
     } else if (knownAt === undefined) {
       return false;
     } else if (knownAt < this.#knownAt) {
       throw new Error(`it serves a history of the epoch ${next.epoch} and is less up to date than ${before.epoch}, which is served here`);
+    }
+    if (next !== before) {
+      changed = before.epoch === "" ? [] : yield* next.changedSince(before);
+      if (!sameHistory) this.position = NO_POSITION;
+      else if (next.revision < before.newestRevision) return false; // it would undo a kill, which may have overtaken the steps above
     }
     if (this.#assembly.reset) {
       this.events.log(`the server could not verify that revision ${before.revision} is from its history; it was replaced by a snapshot`);
@@ -139,11 +191,44 @@ export class Replica implements Kept {
     this.#knownAt = Math.max(this.#knownAt, knownAt ?? -Infinity);
     if (next !== before || changed.length > 0) this.version++;
     // Emit CHANGED first, so that a listener has received all missed changes by the time it gets READY.
-    const flags = before.epoch === "" ? [] : next.touchedBy(next === before ? changed : next.changedSince(before));
-    if (flags.length > 0) this.events.emit({ kind: "CHANGED", flags });
-    this.#reportUnreadable();
+    this.#emitChanged(before, changed);
+    this.#check();
     this.#announceAge();
     return true;
+  }
+
+  /** `references` may be the copy before the change, because only the references of the unchanged definitions matter. */
+  #emitChanged(references: Copy, changed: string[]): void {
+    if (changed.length === 0 || !this.events.hasListener("CHANGED")) return;
+    const flags = references.touchedBy(changed);
+    if (flags.length > 0) this.events.emit({ kind: "CHANGED", flags });
+    if (this.checking) this.#incompleteEvents.push({ changed, flags });
+  }
+
+  /** Advances the position, at once or after a check in the background. */
+  #check(): void {
+    if (this.checking) return;
+    if (!this.copy.checked) return void (this.checking = runInSlices(this.#checkInSteps()));
+    const { epoch, revision, changed, changedAt } = this.copy;
+    this.#reportUnreadable();
+    this.position = { epoch, revision, changed, changedAt, unreadable: this.#reportedUnreadable };
+  }
+
+  *#checkInSteps(): Steps {
+    const missed = new Set<string>();
+    while (!this.#closed && (!this.copy.checked || this.#incompleteEvents.length > 0)) {
+      const { copy } = this;
+      for (const steps = copy.check(); copy === this.copy && !this.#closed && !steps.next().done;) yield;
+      const event = this.copy.checked ? this.#incompleteEvents.shift() : undefined;
+      if (!event) continue;
+      const listed = new Set(event.flags);
+      for (const key of this.copy.touchedBy(event.changed)) if (!listed.has(key)) missed.add(key);
+      yield;
+    }
+    this.checking = undefined;
+    if (this.#closed) return;
+    if (missed.size > 0) this.events.emit({ kind: "CHANGED", flags: [...missed].sort() });
+    this.#check();
   }
 
   #reportUnreadable(): void {

@@ -78,18 +78,22 @@ export class Server {
     signal: AbortSignal,
   ): AsyncGenerator<MessageShape<O>> {
     const body = envelope(toBinary<I>(method.input, create<I>(method.input, request)));
-    let pending: Buffer = Buffer.alloc(0);
+    // Chunks are joined only when they complete a header or a message. Joining each one would take quadratic time.
+    let [chunks, size, needed] = [[] as Buffer[], 0, HEAD_BYTES];
     for await (const chunk of (await this.#post(method, "application/connect+proto", body, signal)) as AsyncIterable<Buffer>) {
-      pending = pending.length > 0 ? Buffer.concat([pending, chunk]) : chunk;
-      while (pending.length >= HEAD_BYTES) {
+      chunks.push(chunk);
+      if ((size += chunk.length) < needed) continue;
+      let pending = Buffer.concat(chunks);
+      while (pending.length >= (needed = HEAD_BYTES)) {
         const [flags, end] = [pending.readUInt8(), HEAD_BYTES + pending.readUInt32BE(1)];
         if ((flags & ~END_OF_STREAM) !== 0 || end > MAX_MESSAGE_BYTES) throw new Error("the response is not a hoist stream");
-        if (pending.length < end) break;
+        if (pending.length < (needed = end)) break;
         const message = pending.subarray(HEAD_BYTES, end);
         pending = pending.subarray(end);
         if (flags === END_OF_STREAM) throw parseError(message) ?? new Error("the server ended the stream");
         yield fromBinary<O>(method.output, message);
       }
+      [chunks, size] = [[pending], pending.length];
     }
   }
 

@@ -1,3 +1,4 @@
+import type { Cache } from "./cache.js";
 import type { Events } from "./events.js";
 import type { Follower } from "./follower.js";
 import type { Replica } from "./replica.js";
@@ -23,13 +24,14 @@ export class Start {
   }
 
   /** Completes the start. The first save comes before that, because a short-lived process may exit without `close`. */
-  async run(cacheWaitMs: number, save: () => Promise<void>, closing: Promise<void>): Promise<void> {
+  async run(cacheWaitMs: number, cache: Cache, save: () => Promise<void>, closing: Promise<void>): Promise<void> {
     const { replica, follower } = this;
     if (this.#restored && cacheWaitMs === 0) return this.fallBack("cacheWaitMs is 0");
     const decided = Promise.race([follower.synced, closing, ...(this.#restored ? [follower.connectionRefused] : [])]);
     if (!this.#restored) await decided;
     else if (!(await settlesWithin(cacheWaitMs, decided))) return this.fallBack(`no server responded within ${cacheWaitMs} ms`);
     if (!replica.synced) return this.fallBack(follower.allRefused ? "every address refused the connection" : "the client was closed");
+    if (cache.isDue(replica, false)) await replica.checking; // the save needs it, and the limit is for the disk
     const saved = save();
     await settlesWithin(FIRST_SAVE_WAIT_MS, saved);
     replica.completeStart();

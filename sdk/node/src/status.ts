@@ -65,9 +65,9 @@ export class StatusReporter {
     if (!this.#sending) void this.#send((this.#sending = new AbortController()).signal);
   }
 
-  /** Returns the current status. */
+  /** Returns the current status. Its position is the newest whose unreadable definitions are all known. */
   status(): ClientStatus {
-    const { epoch, revision, changed, changedAt, unreadable } = this.replica.copy;
+    const { epoch, revision, changed, changedAt, unreadable } = this.replica.position;
     return create(ClientStatusSchema, {
       client: this.client,
       sequence: ++this.#sequence,
@@ -75,7 +75,7 @@ export class StatusReporter {
       revision: BigInt(revision),
       lastChange: { epoch, revision: BigInt(changed), changedAt: BigInt(changedAt) },
       form: SCHEMA_VERSION,
-      unreadable: [...unreadable.keys()].sort().slice(0, MAX_UNREADABLE),
+      unreadable: [...unreadable].sort().slice(0, MAX_UNREADABLE),
       unreadableCount: unreadable.size,
       closing: this.#closed,
     });
@@ -96,6 +96,8 @@ export class StatusReporter {
   /** Sends until no report is due. It never rejects: the usage reports warn about a rejection. */
   async #send(signal: AbortSignal): Promise<void> {
     for (let failures = 0; this.#due;) {
+      while (this.replica.checking) await this.replica.checking;
+      if (signal.aborted) return;
       this.#due = false;
       const done = await this.report(this.status(), signal).then(
         ({ accepted }) => accepted,

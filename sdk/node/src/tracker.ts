@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { timestampNow, type Timestamp } from "@bufbuild/protobuf/wkt";
 import type { DeclaredAttributes, RecordEventsRequestSchema, RecordEventsResponse } from "./api/hoist/v1/event_pb.js";
+import { EXPERIMENT } from "./copy.js";
 import { isScalar, selector, type Context } from "./evaluator/context.js";
 import type { Flag } from "./evaluator/flag.js";
 import type { Result } from "./evaluator/result.js";
@@ -10,8 +11,6 @@ import type { Events } from "./events.js";
 import type { Replica } from "./replica.js";
 import { ServerError } from "./server.js";
 
-/** The label prefix of results that an experiment decided. */
-const EXPERIMENT = "experiment/";
 /** The limits of one request. */
 const BATCH_EVENTS = 1000;
 const BATCH_BYTES = 512 << 10;
@@ -61,7 +60,7 @@ export class Tracker {
   track(event: string, context: Context, value: number): void {
     const { copy, version } = this.replica;
     if (this.#units.version !== version) {
-      const splits = [...copy.flags.values()].flatMap((flag) => flag.splits(EXPERIMENT));
+      const splits = copy.experimentSplits();
       this.#units = { version, splits: new Map(splits.map((split) => [split.by, split])) };
     }
     const units: Record<string, string> = context.targetingKey ? { targetingKey: context.targetingKey } : {};

@@ -91,7 +91,7 @@ export class Upstream implements Source {
     if (usage) jobs.push(this.#reportUsage(usage));
     if (cache && start) {
       const save = () => cache.save(replica, closing.aborted);
-      jobs.push(start.run(cacheWaitMs, save, this.#whenClosing.promise).then(() => repeat(() => cache.pauseMs, closing, save)));
+      jobs.push(start.run(cacheWaitMs, cache, save, this.#whenClosing.promise).then(() => repeat(() => cache.pauseMs, closing, save)));
     }
     this.#done = Promise.all(jobs).then(() => {
       replica.close();
@@ -126,7 +126,7 @@ export class Upstream implements Source {
   count(key: string, variant: string, context: Context | undefined): void {
     const counter = this.#usage?.counter;
     if (!counter) return;
-    if (this.copy.flags.has(key)) counter.evaluated(key, variant, context);
+    if (this.copy.flag(key)) counter.evaluated(key, variant, context);
     else counter.unknown(key, context);
   }
 

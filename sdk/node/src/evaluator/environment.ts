@@ -4,7 +4,7 @@ import { reject, type FlagDefinition, type SegmentDefinition } from "./definitio
 import { Evaluation, type LabelledPrerequisite } from "./evaluation.js";
 import { Flag, NOT_FOUND } from "./flag.js";
 import { failure, messageOf, type Result } from "./result.js";
-import { Segment } from "./segment.js";
+import { Segment, type KeyLists } from "./segment.js";
 
 /**
  * The flags and segments of one environment. A name is the key of a flag, or `segment/` and the key of a segment.
@@ -18,6 +18,8 @@ export class Environment {
   readonly segments = new Map<string, Segment>();
   /** For each name, the names of the definitions that reference it. */
   private readonly referrers = new Map<string, Set<string>>();
+  /** The inverse of `referrers`. */
+  private readonly references = new Map<string, string[]>();
 
   /** Throws a TypeError that names the definition that cannot be read. */
   constructor(definitions: { flags?: FlagDefinition[]; segments?: SegmentDefinition[] } = {}) {
@@ -27,7 +29,7 @@ export class Environment {
 
   /** Evaluates a flag for a context. It never throws. */
   evaluate(key: string, context?: Context | null): Result {
-    const flag = this.flags.get(key);
+    const flag = this.flag(key);
     return flag ? this.evaluateFlag(flag, context) : NOT_FOUND;
   }
 
@@ -44,25 +46,23 @@ export class Environment {
 
   /** Adds or replaces a definition, given as JSON. One that cannot be read throws a TypeError and changes nothing. */
   put(name: string, record: string): void {
-    const item = compile(name, record);
-    this.remove(name);
-    if (item instanceof Flag) this.flags.set(item.key, item);
-    else this.segments.set(item.key, item);
-    for (const other of item.references) this.referrers.set(other, (this.referrers.get(other) ?? new Set<string>()).add(name));
+    this.store(name, compile(name, record));
   }
 
   /** Removes a definition, and returns whether it existed. */
   remove(name: string): boolean {
-    for (const other of this.get(name)?.references ?? []) {
-      const referrers = this.referrers.get(other);
-      if (referrers?.delete(name) && referrers.size === 0) this.referrers.delete(other);
-    }
+    this.link(name, []);
     return name.startsWith(SEGMENT) ? this.segments.delete(name.slice(SEGMENT.length)) : this.flags.delete(name);
+  }
+
+  /** The flag with that key. */
+  flag(key: string): Flag | undefined {
+    return this.flags.get(key);
   }
 
   /** The flag or segment of that name. */
   get(name: string): Flag | Segment | undefined {
-    return name.startsWith(SEGMENT) ? this.segments.get(name.slice(SEGMENT.length)) : this.flags.get(name);
+    return name.startsWith(SEGMENT) ? this.segments.get(name.slice(SEGMENT.length)) : this.flag(name);
   }
 
   /** The names of all flags and segments. */
@@ -77,12 +77,31 @@ export class Environment {
     for (const name of touched) this.referrers.get(name)?.forEach((referrer) => touched.add(referrer));
     return [...touched].filter((name) => !name.startsWith(SEGMENT)).sort();
   }
+
+  /** Adds or replaces a compiled definition. */
+  protected store(name: string, item: Flag | Segment): void {
+    if (item instanceof Flag) this.flags.set(item.key, item);
+    else this.segments.set(item.key, item);
+    this.link(name, item.references);
+  }
+
+  /** Replaces the names that a definition references. */
+  protected link(name: string, references: string[]): void {
+    for (const other of this.references.get(name) ?? []) {
+      const referrers = this.referrers.get(other);
+      if (referrers?.delete(name) && referrers.size === 0) this.referrers.delete(other);
+    }
+    if (references.length > 0) this.references.set(name, references);
+    else this.references.delete(name);
+    for (const other of references) this.referrers.set(other, (this.referrers.get(other) ?? new Set<string>()).add(name));
+  }
 }
 
-function compile(name: string, record: string): Flag | Segment {
+/** Compiles the JSON of a definition. Throws a TypeError that names the definition if it cannot be read. */
+export function compile(name: string, record: string, lists?: KeyLists): Flag | Segment {
   try {
     if (typeof name !== "string") reject("a definition needs a key");
-    const item = name.startsWith(SEGMENT) ? new Segment(record) : new Flag(record);
+    const item = name.startsWith(SEGMENT) ? new Segment(record, lists) : new Flag(record);
     return name === (item instanceof Flag ? "" : SEGMENT) + item.key ? item : reject("the definition has another key");
   } catch (cause) {
     throw new TypeError(`${JSON.stringify(name)}: ${messageOf(cause)}`, { cause });

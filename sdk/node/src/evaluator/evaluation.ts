@@ -17,7 +17,7 @@ export interface LabelledPrerequisite {
 
 /** The compiled flags and segments of an environment, by key. */
 interface Definitions {
-  readonly flags: ReadonlyMap<string, Flag>;
+  flag(key: string): Flag | undefined;
   readonly segments: ReadonlyMap<string, Segment>;
 }
 
@@ -38,7 +38,7 @@ export class Evaluation implements Scope {
   }
 
   otherFlag(key: string): Result | undefined {
-    const flag = this.environment.flags.get(key);
+    const flag = this.environment.flag(key);
     if (!flag?.enabled || this.flagDepth >= MAX_FLAG_DEPTH || ++this.visits > MAX_VISITS) return undefined;
     const { segmentDepth } = this;
     this.segmentDepth = 0;

@@ -2,6 +2,7 @@ import { condition, type Condition } from "./clause.js";
 import { keyText, selector, TARGETING_KEY, type Selector } from "./context.js";
 import { members, reject, type Clause, type SegmentDefinition } from "./definition.js";
 import type { Scope } from "./scope.js";
+import { runToEnd, type Steps } from "./steps.js";
 
 const check = members<SegmentDefinition>("a segment", "key", "name", "description", "annotations", "by", "include", "exclude", "rules");
 const checkRule = members<{ if: Clause[] }>("a rule", "if");
@@ -12,6 +13,16 @@ interface MemberEdit {
   append: string[];
 }
 
+/** The keys that were moved out of a segment's JSON before it was compiled. */
+export interface KeyLists {
+  /** The JSON with the keys. */
+  readonly record: string;
+  readonly include: Set<string>;
+  readonly exclude: Set<string>;
+}
+
+const KEYS_PER_STEP = 5000;
+
 /** A compiled segment. */
 export class Segment {
   readonly key: string;
@@ -21,28 +32,53 @@ export class Segment {
   private readonly include: Set<string>;
   private readonly exclude: Set<string>;
   private readonly rules: Condition[];
-  /** The definition without its include list. */
+  /** The definition without its keys. */
   private readonly frame: object;
   /** The cached JSON. An edit clears it, and `record` rebuilds it. */
   private json: string | undefined;
 
   /** Compiles the JSON of a definition, and throws where it cannot be read. */
-  constructor(record: string) {
+  constructor(record: string, lists?: KeyLists) {
     const definition = JSON.parse(record) as SegmentDefinition;
     check(definition);
-    this.json = record;
-    this.frame = { ...definition, include: undefined };
+    this.json = lists?.record ?? record;
+    this.frame = { ...definition, include: [], ...(definition.exclude && { exclude: [] }) };
     this.key = definition.key || reject("a segment needs a key");
     this.findKey = selector(definition.by || TARGETING_KEY);
-    this.include = new Set(definition.include);
-    this.exclude = new Set(definition.exclude);
+    this.include = lists?.include ?? new Set();
+    this.exclude = lists?.exclude ?? new Set();
+    for (const key of definition.include ?? []) this.include.add(key);
+    for (const key of definition.exclude ?? []) this.exclude.add(key);
     definition.rules?.forEach(checkRule);
     this.rules = (definition.rules ?? []).map((rule) => condition(rule.if, this.references));
   }
 
   /** The JSON of its definition. */
   get record(): string {
-    return (this.json ??= JSON.stringify({ ...this.frame, include: [...this.include] }));
+    return (this.json ??= runToEnd(this.encode()));
+  }
+
+  /** Returns whether it was compiled from this JSON, and not edited since. */
+  hasRecord(record: string): boolean {
+    return this.json === record;
+  }
+
+  /** Returns `record` in steps. Edits after this call do not affect the result. */
+  encode(): Steps<string> {
+    const { json, frame } = this;
+    const lists = json === undefined ? { include: [...this.include], exclude: [...this.exclude] } : {};
+    return (function* () {
+      let record = json ?? JSON.stringify(frame);
+      for (const [name, keys] of Object.entries<string[]>(lists as Record<string, string[]>)) {
+        const parts: string[] = [];
+        for (let i = 0; i < keys.length; i += KEYS_PER_STEP) {
+          if (i > 0) yield;
+          parts.push(JSON.stringify(keys.slice(i, i + KEYS_PER_STEP)).slice(1, -1));
+        }
+        record = record.replace(`"${name}":[]`, () => `"${name}":[${parts.join()}]`);
+      }
+      return record;
+    })();
   }
 
   /** How many keys the include list has after an edit that names each key once. */

@@ -1,0 +1,47 @@
+// Runs long work in slices, between which the event loop serves the application.
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Steps } from "./evaluator/steps.js";
+
+const SLICE_MS = 4;
+
+/** Runs the steps from the next turn of the event loop on, one slice per turn. */
+export async function runInSlices<T>(steps: Steps<T>): Promise<T> {
+  for (;;) {
+    await nextTurn();
+    const step = runSlice(steps);
+    if (step.done) return step.value;
+  }
+}
+
+function runSlice<T>(steps: Steps<T>): IteratorResult<void, T> {
+  const end = performance.now() + SLICE_MS;
+  for (;;) {
+    const step = steps.next();
+    if (step.done || performance.now() > end) return step;
+  }
+}
+
+/** Runs jobs in order. After a job has thrown, no further job runs. */
+export class Backlog {
+  /** Settles when no job is left, and rejects with the error of a job that ran in the background. */
+  done = Promise.resolve();
+  readonly #jobs: Steps[] = [];
+
+  constructor(private readonly onError: (error: unknown) => void) {}
+
+  /** The number of unfinished jobs. */
+  get size(): number {
+    return this.#jobs.length;
+  }
+
+  /** Adds a job. If no other job is waiting, its first slice runs in this call, which then throws its error. */
+  add(job: Steps): void {
+    if (this.#jobs.push(job) > 1) return;
+    const steps = this.#drain();
+    if (!runSlice(steps).done) (this.done = runInSlices(steps)).catch(this.onError);
+  }
+
+  *#drain(): Steps {
+    for (; this.#jobs.length > 0; this.#jobs.shift()) yield* this.#jobs[0]!;
+  }
+}

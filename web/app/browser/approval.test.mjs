@@ -75,7 +75,7 @@ test("rollout approval: from the policy dialog to an approved start", async (t) 
     await page.getByRole("article").waitFor();
     assert.equal(await page.getByRole("link", { name: /^Reviews/ }).locator(".count").count(), 0, "the author cannot approve");
     const title = await page.getByRole("heading", { level: 1 }).textContent();
-    await approve(/^Metric errors must stay below/, /25\s%, hold for 30\smin/);
+    await approve(/^Metric errors must stay below/, /^30\smin$/);
     assert.equal(await running(), true);
     await show(page, "at=activity&view=events");
     await page.getByRole("listitem").filter({ hasText: "Change request applied" }).getByRole("link", { name: title }).waitFor();

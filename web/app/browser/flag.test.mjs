@@ -84,7 +84,7 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   await page.goto(`${hoist.url}/ui/?env=dev&flag=cafe-menu&tab=settings`);
   await page.locator(".envs").getByText("loading…").first().waitFor({ state: "detached" });
   await button(page, "Archive").click();
-  await page.getByRole("list", { name: "Usage" }).getByText("in use: flag cafe-menu").waitFor();
+  await page.getByRole("list", { name: "Usage" }).getByText(/^dev: Flag cafe-menu is evaluated by .*code\.$/).waitFor();
   await field(page, "All environments").check();
   await confirm(page, "Archive");
   await page.getByText("Archived cafe-menu in dev, staging. Change request opened in production.").waitFor();

@@ -3,15 +3,8 @@ import { counted } from "./format";
 import { formatLimit, metricLimit } from "./measurements";
 import type { PlanMetric } from "./plan-metric";
 import { formatSeconds, parseSeconds } from "./rollout-steps";
-import { percent } from "./served";
 
 const readableDuration = (text: string) => (Number.isInteger(parseSeconds(text)) ? formatSeconds(parseSeconds(text)) : text);
-
-const describeStep = (step: string) =>
-  step
-    .replace(/^setWeight ([\d.]+)%$/, (_, weight: string) => percent(Number(weight)))
-    .replace(/^setRing /, "ring ")
-    .replace(/^hold (\d\S*)$/, (_, span: string) => `hold for ${readableDuration(span)}`);
 
 function describeCondition(m: PlanMetric): string {
   const conditions = [m.failureCondition && `fails if ${m.failureCondition}`, m.successCondition && `passes if ${m.successCondition}`].filter(Boolean);
@@ -47,12 +40,15 @@ function describeMetric(m: PlanMetric): string {
 
 /** describePlanLine returns the readable form of one line of a rollout or template in a change request. */
 export function describePlanLine(line: string): string {
-  if (line.startsWith("steps: ")) {
-    return `Steps: ${line.slice("steps: ".length).split(", ").map(describeStep).join(", ")}`;
-  }
   const [, metric, dryRun] = /^metric (\{.*\})( \(dry run: .*\))?$/.exec(line) ?? [];
   if (metric) {
     return `${dryRun ? "Report only, the result is ignored: " : ""}${describeMetric(JSON.parse(metric) as PlanMetric)}`;
   }
   return line.replace(/^(onFailure|earlyPromote|rollbackWindow): /, "");
+}
+
+/** describePlanTarget rewrites the line that names a flag's new variant, with keys between backticks. It returns "" for other lines. */
+export function describePlanTarget(line: string): string {
+  const [, flag, rule, variant] = /^flag (\S+) \((?:default|rule:(\S+))\) to variant (\S+)$/.exec(line) ?? [];
+  return flag ? `Moves ${rule ? `rule \`${rule}\`` : "the default"} of \`${flag}\` to \`${variant}\`.` : "";
 }

@@ -11,11 +11,14 @@ import { parsePercent } from "./values";
 export function rolloutTargets(flag: FlagJson): { controls: string; words: string; from: string }[] {
   const single = (serve: ServeJson | undefined) => (serve?.variant ? serve.variant : undefined);
   const all = [
-    { controls: "default", words: flag.rules?.length ? "Users who match no rule" : "All users", from: single(flag.default) },
-    ...(flag.rules ?? []).map((r) => ({ controls: `rule:${r.id}`, words: `Users who match rule ${ruleName(r)}`, from: single(r.then) })),
+    { controls: "default", words: flag.rules?.length ? "Users who match no rule" : "All users", from: needsEnabling(flag) ? flag.off || undefined : single(flag.default) },
+    ...(needsEnabling(flag) ? [] : (flag.rules ?? [])).map((r) => ({ controls: `rule:${r.id}`, words: `Users who match rule ${ruleName(r)}`, from: single(r.then) })),
   ];
   return all.filter((p): p is { controls: string; words: string; from: string } => p.from !== undefined);
 }
+
+/** needsEnabling reports whether a rollout also turns targeting on. It then moves the default from the off variant. */
+export const needsEnabling = (flag: FlagJson = {}): boolean => flag.kind !== "config" && !flag.enabled;
 
 /** Plan has the fields of a rollout plan that the form reads. The form keeps all others unchanged. */
 export interface Plan {

@@ -7,6 +7,8 @@ export interface SnippetInput {
   /** The flag's value type. */
   type: string;
   application: string;
+  /** Only the server-side SDKs have this option. */
+  sampleContexts?: boolean;
 }
 
 export interface Sdk {
@@ -56,7 +58,7 @@ func main() {
 	flags, err := client.Open(ctx, client.Config{
 		Addr:        ${quote(input.url)},
 		Token:       ${quote(input.key)},
-		Application: ${quote(input.application)},
+		Application: ${quote(input.application)},${input.sampleContexts ? "\n\n\t\tSampleContexts: true," : ""}
 	})
 	if err != nil {
 		log.Fatal(err)
@@ -79,7 +81,7 @@ const node = (input: SnippetInput) => `import { Client } from "hoistflags";
 const flags = await Client.open({
   addr: ${quote(input.url)},
   token: ${quote(input.key)},
-  application: ${quote(input.application)},
+  application: ${quote(input.application)},${input.sampleContexts ? "\n  sampleContexts: true," : ""}
 });
 
 const user = { targetingKey: "user-1" };
@@ -95,7 +97,7 @@ const python = (input: SnippetInput) => `from hoistflags import Client
 with Client(
     ${quote(input.url)},
     token=${quote(input.key)},
-    application=${quote(input.application)},
+    application=${quote(input.application)},${input.sampleContexts ? "\n    sample_contexts=True," : ""}
 ) as flags:
     flags.wait_ready()
 
@@ -113,7 +115,7 @@ public class Main {
     Options options = Options.builder()
         .addr(${quote(input.url)})
         .token(${quote(input.key)})
-        .application(${quote(input.application)})
+        .application(${quote(input.application)})${input.sampleContexts ? "\n        .sampleContexts(true)" : ""}
         .build();
     // Keep one client for the life of the process.
     try (HoistClient flags = HoistClient.open(options)) {

@@ -1,7 +1,9 @@
 // The kill and unkill dialogs that all screens use.
 import { signal } from "@preact/signals";
 import type { ReceiptJson } from "./api/hoist/v1/common_pb";
+import type { FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { dependentsOf } from "./flag-edits";
+import { actorName, Variant, When } from "./parts/basics";
 import { openDialog } from "./parts/dialog";
 import { cacheFlag, flags } from "./store";
 import { isProtected, reportWrite, write } from "./write";
@@ -28,10 +30,24 @@ function describeDependents(env: string, key: string): string {
   return keys.length === 0 ? "" : ` Dependent flags may change too: ${keys.slice(0, 5).join(", ")}${keys.length > 5 ? ` and ${keys.length - 5} more` : ""}.`;
 }
 
+/** KilledBy says who killed a flag, when and why. */
+export function KilledBy({ kill: { by, at, reason } }: { kill: NonNullable<FlagStateJson["exposures"]>[number] }) {
+  return (
+    <>
+      Killed by {actorName(by)} at <When at={at} />
+      {reason ? <>: “<bdi>{reason}</bdi>”</> : "."}
+    </>
+  );
+}
+
 export function kill(env: string, key: string, off: string | undefined): void {
   openDialog({
     title: `Kill ${key}?`,
-    text: `All users in ${env} get ${off || "the default in your code"} immediately. This needs no approval.${describeDependents(env, key)}`,
+    text: (
+      <>
+        All users in {env} are served <Variant name={off} /> immediately. This needs no approval.{describeDependents(env, key)}
+      </>
+    ),
     field: { label: "Reason" },
     action: "Kill now",
     icon: "stop",
@@ -47,7 +63,7 @@ export function kill(env: string, key: string, off: string | undefined): void {
 export function unkill(env: string, key: string): void {
   openDialog({
     title: `Unkill ${key}?`,
-    text: `The flag serves its rules again in ${env}.`,
+    text: isProtected(env) ? `This opens a change request. The flag stays killed in ${env} until the request is approved and applied.` : `The flag serves its rules again in ${env}.`,
     field: { label: "Reason" },
     action: isProtected(env) ? "Propose" : "Unkill",
     act: async (comment) => {

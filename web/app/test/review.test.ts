@@ -67,9 +67,8 @@ test("groupItems: offers an unchanged flag whose nested segment differs", () => 
   assert.deepEqual([candidates, rest], [[{ key: "f", kind: "flag", items: [items[0]] }], items.slice(1)]);
 });
 
-test("describePlanLine: describes steps and metrics, and keeps compound conditions", () => {
+test("describePlanLine: describes metrics, and keeps compound conditions", () => {
   const describe = (line: string) => describePlanLine(line).replaceAll("\u00a0", " ");
-  assert.equal(describe("steps: setWeight 20%, hold 1m30s, complete"), "Steps: 20 %, hold for 1 min 30 s, complete");
   assert.equal(describe('metric {"name":"errors","failureCondition":"result > 2","failureLimit":1,"guardStable":true}'), "Metric errors must stay below 2. 1 failure is tolerated. The stable variant is measured too.");
   assert.match(describe('metric {"name":"e","failureCondition":"result > 2 && false"} (dry run: its result is ignored)'), /^Report only.*fails if result > 2 && false/);
 });

@@ -170,6 +170,9 @@ export function When({ at }: { at: string | undefined }) {
 export const actorName = (by: { kind?: string; id?: string; owner?: string } | undefined) =>
   !by || by.kind === "system" ? "automatic" : by.id || by.owner || "unknown";
 
+/** Variant sets a variant as code, so that "off" does not read as a word. Without a variant, applications use their own default. */
+export const Variant = ({ name }: { name: string | undefined }) => (name ? <code>{name}</code> : <>the default in your code</>);
+
 /** CodeText shows a sentence of the server, with the keys and values between its backticks set as code. */
 export function CodeText({ text }: { text: string }) {
   return <>{text.split("`").map((part, i) => (i % 2 === 1 ? <code key={i}>{part}</code> : part))}</>;

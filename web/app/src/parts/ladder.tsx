@@ -38,7 +38,7 @@ export function Ladder({ steps, times = [], rollout, low }: Props) {
       <ol class={low ? "ladder low" : "ladder"} aria-label={label}>
         {stages.map((stage) => {
           const [kind, state] = stageState(stage, rollout);
-          const at = times[stage.first];
+          const at = kind === "at stopped" && rollout?.endedAt ? Date.parse(rollout.endedAt) : times[stage.first];
           return (
             <li key={stage.first} class={kind} aria-current={kind.startsWith("at") ? "step" : undefined}>
               <svg aria-hidden="true">

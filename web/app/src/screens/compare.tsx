@@ -134,7 +134,7 @@ function Form({ env, draft, known, reload }: { env: string; draft: ExperimentJso
             </div>
             <div class="field-row">
               <TextField {...field("covariate")} label="Covariate (optional)" hint="A numeric attribute from before the experiment, for variance reduction (CUPED)." />
-              <TextField {...field("breakdown")} label="Breakdown attributes (optional)" hint="Up to three, separated by commas, such as country, platform." error={errors.breakdown} />
+              <TextField {...field("breakdown")} label="Breakdown attributes (optional)" hint="Up to three, separated by commas, such as country, platform. SDKs send only those in their exposureAttributes option." error={errors.breakdown} />
             </div>
             <label class="inline">
               <input type="checkbox" checked={form.plannedEnd} onChange={() => update({ plannedEnd: !form.plannedEnd })} />

@@ -86,6 +86,7 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
   const sdk = sdks.find((s) => s.name === query.value.get("sdk")) ?? sdks[0];
   const [typedName, setName] = useState<string>();
   const [typedUrl, setUrl] = useState(new URL("..", location.href).href.replace(/\/$/, ""));
+  const [sampleContexts, setSampleContexts] = useState(false);
   const name = typedName ?? `my-${sdk.name}-app`;
   const application = isApplicationName(name.trim()) ? name.trim() : undefined;
   const url = parseServerUrl(typedUrl);
@@ -113,6 +114,12 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
           <TextField id="connect-name" label="Application name" spellcheck={false} value={name} change={setName} error={application ? undefined : "Use up to 128 letters, digits, dots, dashes and underscores. Start with a letter or digit."} />
           <TextField id="connect-url" label="URL of a server or edge" spellcheck={false} value={typedUrl} change={setUrl} error={url ? undefined : "Enter one URL, such as https://flags.example.com."} />
         </div>
+        {sdk.kind === "srv" && sdk.install && (
+          <label class="plan-check">
+            <input type="checkbox" checked={sampleContexts} onChange={(e) => setSampleContexts(e.currentTarget.checked)} />
+            <span>Send sampled contexts, so that previews include this application's users. Their keys and attribute values leave the application.</span>
+          </label>
+        )}
       </Step>
       <Step id="sdk-key" title="Get an SDK key">
         <KeyStep env={env} kind={sdk.kind} name={application} />
@@ -140,7 +147,7 @@ function Steps({ env, flag, flagKeys }: { env: string; flag: FlagJson; flagKeys:
             <p class="small muted">
               {sdk.file ? `Save this as ${sdk.file}${sdk.run ? "" : ", and load it as a module in your page"}.` : sdk.requires} {sdk.kind === "srv" && sdk.file && "Move the key to your secret store before you commit the code."}
             </p>
-            <CodeBlock label="the code" text={sdk.code({ url, key: key.secret, flag: flag.key ?? "", type: flag.type ?? "", application })} />
+            <CodeBlock label="the code" text={sdk.code({ url, key: key.secret, flag: flag.key ?? "", type: flag.type ?? "", application, sampleContexts })} />
             {sdk.run && <CodeBlock label="the run command" text={sdk.run} />}
           </>
         ) : (

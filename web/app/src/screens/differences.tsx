@@ -3,9 +3,14 @@ import { useMemo, useState } from "preact/hooks";
 import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import { screen } from "../address";
 import { type DefinitionKind, decodeRecord, summarizeDiff, withoutRanges } from "../diff";
+import { CodeText } from "../parts/basics";
 import { Diff } from "../parts/diff";
-import { describePlanLine } from "../plan-lines";
+import { Ladder } from "../parts/ladder";
+import { describePlanLine, describePlanTarget } from "../plan-lines";
 import { describeStoredSchedule } from "../schedule-text";
+import { flags } from "../store";
+import { KilledBy } from "../switch";
+import { ExperimentVerdict } from "./experiment-verdict";
 
 /** definitionKind returns how an item is compared, or undefined if it is not a definition. */
 export const definitionKind = (kind: string | undefined): DefinitionKind | undefined => (kind === "segment" ? kind : kind === "flag" || kind === "config" ? "flag" : undefined);
@@ -15,13 +20,14 @@ const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1
 /** Description shows an item that has no two versions to compare, such as a kill, a schedule or the plan of a rollout. */
 function Description({ item }: { item: ChangedItemJson }) {
   const record = definitionKind(item.kind) ? undefined : decodeRecord<unknown>(item.after);
-  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record) : (item.lines ?? []).map((line) => (item.kind === "rollout" || item.kind === "template" ? describePlanLine(line) : line));
+  const lines = item.kind === "schedule" && record ? describeStoredSchedule(record) : (item.lines ?? []).filter((line) => !(item.steps && line.startsWith("steps: "))).map((line) => (item.kind === "rollout" || item.kind === "template" ? describePlanLine(line) : line));
   return (
     <>
+      {item.steps && <Ladder steps={item.steps} low />}
       <ul>
         {item.change === "removed" && <li>Deleted</li>}
         {lines.map((line, i) => (
-          <li key={i}>{capitalize(line)}</li>
+          <li key={i}>{item.kind === "rollout" && describePlanTarget(line) ? <CodeText text={describePlanTarget(line)} /> : capitalize(line)}</li>
         ))}
       </ul>
       {record !== undefined && (
@@ -51,6 +57,7 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
     const [before, after] = kind ? [decodeRecord(item.before), compared && kind === "flag" ? withoutRanges(decodeRecord(item.after)) : decodeRecord(item.after)] : [];
     return { before, after, summary: kind ? summarizeDiff(kind, before, after) : [] };
   }, [kind, item.before, item.after]);
+  const kill = item.lines?.includes("no longer killed") && flags.value.get(env ?? "")?.get(item.key ?? "")?.exposures?.find((e) => e.owner === "kill");
   const link = item.kind === "segment" ? { at: "segments", segment: item.key } : definitionKind(item.kind) && { flag: item.key };
   return (
     <article class="change" aria-label={`${item.kind} ${item.key}`}>
@@ -59,6 +66,12 @@ function Differences({ item, env, linked = true, compared }: Options & { item: C
         <span class="tag">{item.kind}</span>
         <span class="muted small">{summary.length > 3 ? `${summary.length} changes` : summary.join("; ")}</span>
       </header>
+      {item.kind === "experiment" && linked && <ExperimentVerdict env={env} experiment={item.key ?? ""} />}
+      {kill && (
+        <p>
+          <KilledBy kill={kill} />
+        </p>
+      )}
       {kind ? <Diff kind={kind} before={before} after={after} /> : <Description item={item} />}
     </article>
   );

@@ -3,7 +3,7 @@ import { signal, type Signal } from "@preact/signals";
 import type { ExperimentJson } from "../api/hoist/v1/experiment_pb";
 import { navigate, screen } from "../address";
 import { ActionButton } from "../parts/act";
-import { Fact } from "../parts/basics";
+import { CodeText, Fact } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { audience, blockersOf, control, describeWeights, displayName, treatments } from "../results";
 import { currentEnv } from "../store";
@@ -13,6 +13,9 @@ type Move = "start" | "pause" | "resume" | "ship" | "keep" | "archive";
 
 /** The actions that change the flag permanently. In a protected environment they need a change request. */
 const finalMoves = new Set<Move>(["ship", "keep"]);
+
+/** questionName returns the name for a title that ends in a question mark, as the name itself may. */
+const questionName = (x: ExperimentJson) => displayName(x).replace(/\?+$/, "");
 
 /** ShipChoice selects among several treatments, and shows why the chosen one is not safe to ship. */
 function ShipChoice({ x, chosen }: { x: ExperimentJson; chosen: Signal<string> }) {
@@ -35,7 +38,7 @@ function ShipChoice({ x, chosen }: { x: ExperimentJson; chosen: Signal<string> }
       {reasons.length > 0 && (
         <ul class="facts">
           <Fact icon="warn">
-            {chosen.value} is not safe to ship: {reasons.join("; ")}
+            <code>{chosen.value}</code> is not safe to ship: {reasons.join("; ")}
           </Fact>
         </ul>
       )}
@@ -48,18 +51,19 @@ function confirmMove(x: ExperimentJson, name: Move, then: (x: ExperimentJson | u
   const several = name === "ship" && treatments(x).length > 1;
   const proven = x.results?.verdict === "better" ? x.results.variant : undefined; // for any other verdict, results.variant is the worse variant
   const best = signal((several ? proven : treatments(x)[0]) ?? "");
+  const ends = isProtected(env) ? "This opens a change request. The experiment ends when the request is approved and applied." : "This ends the experiment.";
   const questions: Record<Move, { action: string; text: string; done: string; reason?: boolean }> = {
     start: { action: "Start", text: `${audience(x)} are split: ${describeWeights(x)}. Each user keeps their variant.`, done: "Started." },
-    pause: { action: "Pause", text: `${audience(x)} get ${control(x)} until the experiment is resumed.`, done: "Paused.", reason: true },
+    pause: { action: "Pause", text: `${audience(x)} get \`${control(x)}\` until the experiment is resumed.`, done: "Paused.", reason: true },
     resume: { action: "Resume", text: "Users get the same variants as before the pause.", done: "Resumed." },
-    ship: { action: several ? "Ship variant" : `Ship ${best.value}`, text: several ? "This ends the experiment and serves the chosen variant to its whole audience." : `This ends the experiment. ${audience(x)} get ${best.value}.`, done: "Shipped.", reason: true },
-    keep: { action: `Keep ${control(x)}`, text: `This ends the experiment. ${audience(x)} get ${control(x)}.`, done: "Ended.", reason: true },
+    ship: { action: several ? "Ship variant" : `Ship ${best.value}`, text: several ? `${ends} Its whole audience gets the chosen variant.` : `${ends} ${audience(x)} get \`${best.value}\`.`, done: "Shipped.", reason: true },
+    keep: { action: `Keep ${control(x)}`, text: `${ends} ${audience(x)} get \`${control(x)}\`.`, done: "Ended.", reason: true },
     archive: { action: "Archive", text: "The experiment moves to the archive. Its results are kept.", done: "Archived." },
   };
   const q = questions[name];
   openDialog({
-    title: `${q.action}: ${displayName(x)}?`,
-    text: `${q.text}${launchesNeedApproval(env) && (name === "start" || name === "resume") ? " If this needs approval, a change request is opened instead." : ""}`,
+    title: `${q.action}: ${questionName(x)}?`,
+    text: <CodeText text={`${q.text}${launchesNeedApproval(env) && (name === "start" || name === "resume") ? " If this needs approval, a change request is opened instead." : ""}`} />,
     field: q.reason ? { label: "Reason" } : undefined,
     more: name === "ship" ? () => <ShipChoice x={x} chosen={best} /> : undefined,
     action: finalMoves.has(name) && isProtected(env) ? "Propose" : q.action,
@@ -76,7 +80,7 @@ function confirmMove(x: ExperimentJson, name: Move, then: (x: ExperimentJson | u
 
 function confirmDelete(x: ExperimentJson): void {
   openDialog({
-    title: `Delete ${displayName(x)}?`,
+    title: `Delete ${questionName(x)}?`,
     text: "The experiment has not started, so no users are affected.",
     action: "Delete",
     danger: true,

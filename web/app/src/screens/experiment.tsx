@@ -49,7 +49,7 @@ function WhatNext({ x }: { x: ExperimentJson }) {
         </>
       ) : (
         <p>
-          {audience(x)} {x.winner ? "got" : "get"} <b>{x.winner || control(x)}</b>
+          {audience(x)} {x.winner ? "got" : "get"} <code>{x.winner || control(x)}</code>
           {x.winner ? " when the experiment ended" : ""}.
         </p>
       )}
@@ -69,10 +69,10 @@ function Shipping({ x, variant }: { x: ExperimentJson; variant: string }) {
   const reasons = blockersOf(x, variant);
   const harmed = x.results?.blockers?.some((b) => b.variant === variant && b.code === "guardrail_worse");
   return reasons.length === 0 ? (
-    <Fact icon="check">{variant} is safe to ship</Fact>
+    <Fact icon="check"><code>{variant}</code> is safe to ship</Fact>
   ) : (
     <Fact icon={harmed || variant === x.results?.variant ? "warn" : "minus"}>
-      {variant} is not safe to ship: {reasons.join("; ")}
+      <code>{variant}</code> is not safe to ship: {reasons.join("; ")}
     </Fact>
   );
 }

@@ -34,6 +34,12 @@ const send = (removal: Removal, environment: string, key: string, options: Write
 /** The number of flags per environment that get a dry run before the confirmation. */
 const maxChecked = 20;
 
+/** asSentence removes the prefix by which programs recognize a warning, and a hint for the CLI. */
+const asSentence = (warning: string) =>
+  warning
+    .replace(/ \(see hoist [a-z ]+\)$/, "")
+    .replace(/^(?:in use|possibly in use|trigger|partial data): (.)(.*)$/s, (_, first: string, rest: string) => `${first.toUpperCase()}${rest}.`);
+
 /** Warnings shows what dry runs report for one environment: applications that use the flags, and reasons why the write would fail. */
 function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys: string[] }) {
   const [warnings, setWarnings] = useState<string[]>();
@@ -65,7 +71,7 @@ function Warnings({ removal, env, keys }: { removal: Removal; env: string; keys:
     <>
       {warnings.map((warning) => (
         <Fact key={warning} icon="warn">
-          <b>{env}:</b> {warning}
+          <b>{env}:</b> {asSentence(warning)}
         </Fact>
       ))}
     </>

@@ -5,11 +5,12 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { screen } from "../address";
 import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
-import { actorName, Icon, ServedLabel, When } from "../parts/basics";
+import { actorName, Icon, ServedLabel, Variant, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
 import { candidateName } from "../rollout-text";
 import { percent, ruleName } from "../served";
 import { activeSchedulesOf, environments, flags, reviews, rolloutsOf, summarizeIn } from "../store";
+import { KilledBy } from "../switch";
 import { removeFlags } from "./flag-removal";
 import { describeSchedule } from "./schedules";
 
@@ -82,8 +83,7 @@ export function Overrides({ env, state }: { env: string; state: FlagStateJson })
         <p class="note harm">
           <Icon name="stop" />
           <span>
-            <b>All users get {off ? <code>{off}</code> : "the default in your code"}.</b> Killed by {actorName(killed.by)} at <When at={killed.at} />
-            {killed.reason ? <>: “<bdi>{killed.reason}</bdi>”</> : "."}
+            <b>All users get <Variant name={off} />.</b> <KilledBy kill={killed} />
           </span>
         </p>
       )}

@@ -7,7 +7,7 @@ import { editorOf } from "../flag-editor";
 import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
 import { onDemand } from "../parts/dialog";
-import { currentEnv, environments, flags, rolloutsOf } from "../store";
+import { currentEnv, environments, flags } from "../store";
 import { kill, unkill } from "../switch";
 import { KillDelivery } from "./delivery";
 import { FlagSettings } from "./flag-settings";
@@ -35,11 +35,9 @@ function Actions({ env, state }: Props) {
   const comparable = !state.killed && flag.enabled && (flag.variants?.length ?? 0) > 1;
   return (
     <div class="btns thumb">
-      {(comparable || config) && rolloutsOf(env, key).length === 0 && (
-        <ActionButton verb="rollout.start" env={env} of={flag} href={screen({ start: key })}>
-          Roll out
-        </ActionButton>
-      )}
+      <ActionButton verb="rollout.start" env={env} of={flag} href={screen({ start: key })}>
+        Roll out
+      </ActionButton>
       {comparable && !experimentOf(state) && (
         <ActionButton verb="experiment.put" env={env} of={flag} class="btn long" href={screen({ compare: key })}>
           Create experiment

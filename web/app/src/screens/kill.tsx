@@ -1,7 +1,7 @@
 // The kill switch on the rollout and experiment screens.
 import type { ComponentChildren } from "preact";
 import { ActionButton } from "../parts/act";
-import { Icon } from "../parts/basics";
+import { Icon, Variant } from "../parts/basics";
 import { flags } from "../store";
 import { kill, unkill } from "../switch";
 import { KillDelivery } from "./delivery";
@@ -19,7 +19,7 @@ export function EmergencyActions({ env, flag, children }: { env: string; flag: s
         {children}
         <div>
           <dt>{state.killed ? "Killed" : "Kill"}</dt>
-          <dd>All users get {state.flag?.off || "the default in your code"}, regardless of the flag's rules.</dd>
+          <dd>All users get <Variant name={state.flag?.off} />, regardless of the flag's rules.</dd>
         </div>
       </dl>
       <KillDelivery env={env} state={state} />

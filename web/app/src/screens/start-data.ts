@@ -60,13 +60,13 @@ export interface QueryRunner {
  * queryRunner runs queries through a dry run of a start. No user has the new variant yet, so it also measures the stable one. Where only
  * templates start without approval, the server runs only a template's own queries.
  */
-export function queryRunner(environment: string, target: Target, args: Record<string, string>, template: TemplateStartJson | undefined): QueryRunner {
+export function queryRunner(environment: string, target: Target, args: Record<string, string>, template: TemplateStartJson | undefined, enable: boolean): QueryRunner {
   const policy = environments.value.find((e) => e.key === environment)?.policy;
   const run = async (metric: PlanMetric) => {
     const metrics = [{ ...metric, guardStable: !metric.scope }];
     const plan = planFor({ generate: { linear: { step: Math.max(1, Number(policy?.maxStep || 100)) }, hold: "1h" }, analysis: { args, background: { startingStep: 1, metrics } } }, target);
     const start = template && policy?.rollouts === "templates" ? { fromTemplate: template } : { plan };
-    const { probes, proposed } = await write("RolloutService/Start", { environment, ...start, supersede: true, write: { dryRun: true } }, "Validation");
+    const { probes, proposed } = await write("RolloutService/Start", { environment, ...start, enable, supersede: true, write: { dryRun: true } }, "Validation");
     const probe = probes?.find((p) => p.name === `metric ${metric.name}`);
     if (!probe) {
       throw new Error(proposed ? `Queries cannot run before the start, because this rollout needs approval in ${environment}.` : "The server did not run the query, because you cannot start this rollout directly.");

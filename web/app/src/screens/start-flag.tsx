@@ -18,8 +18,8 @@ export function flagBlocker({ flag = {}, killed }: FlagStateJson): string {
       ? []
       : [
           killed && "It is killed. Unkill it first.",
-          !flag.enabled && "Its targeting is off, so no user would get the new variant. Turn targeting on first.",
           (flag.variants?.length ?? 0) < 2 && "It has only one variant. Add the new variant first.",
+          !flag.enabled && !flag.off && "Users outside the rollout need an off variant. Choose one first.",
           rolloutTargets(flag).length === 0 && "A rollout replaces one variant with another. First make a rule or the default serve a single variant.",
         ]),
   ];

@@ -5,6 +5,7 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { query, screen } from "../address";
 import { same } from "../draft";
+import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { toLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
@@ -14,13 +15,13 @@ import { TextField } from "../parts/fields";
 import { type FormDraft, RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { Ladder } from "../parts/ladder";
 import { LoadState } from "../parts/load-state";
-import { analysisOf, expandSteps, newPlanForm, planError, planFor, planFormOf, planOf, type PlanForm, presets, rolloutTargets, stepsOf, type Target } from "../plan";
+import { analysisOf, expandSteps, needsEnabling, newPlanForm, planError, planFor, planFormOf, planOf, type PlanForm, presets, rolloutTargets, stepsOf, type Target } from "../plan";
 import { metricsOf, type PlanMetric } from "../plan-metric";
 import { plannedTimes, stagesOf } from "../rollout-steps";
 import { valueText } from "../served";
 import { currentEnv, environment, flags, rolloutsOf } from "../store";
 import { parseValue } from "../values";
-import { launchesNeedApproval } from "../write";
+import { isProtected, launchesNeedApproval } from "../write";
 import { Frozen, useFreezes } from "./freeze";
 import { type Catalog, createOutcomeMetrics, loadCatalog, loadRecentMetrics, queryRunner } from "./start-data";
 import { ChooseFlag, flagBlocker, StartFromFile } from "./start-flag";
@@ -75,7 +76,7 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
   const places = rolloutTargets(flag);
   const place = controls ? places.find((p) => p.controls === controls) : places[0];
   const others = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => v !== place?.from);
-  const variant = to === undefined ? (others.find((v) => v !== flag.off) ?? others[0]) : others.find((v) => v === to);
+  const variant = to === undefined ? (others.find((v) => !flag.enabled && v === flag.default?.variant) ?? others.find((v) => v !== flag.off) ?? others[0]) : others.find((v) => v === to);
   // A colleague's edit can remove what was chosen. Another audience or variant must not take its place unnoticed.
   const error = !place ? "Choose the audience." : !variant ? "Choose the new variant." : "";
   const fields = (
@@ -88,7 +89,7 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
           </option>
         ))}
       </select>
-      move from <b>{place?.from}</b> to
+      move from <code>{place?.from}</code> to
       <select aria-label="To" value={variant ?? ""} onChange={(e) => setTo(e.currentTarget.value)}>
         {!variant && <option value="">Choose</option>}
         {others.map((v) => (
@@ -124,9 +125,11 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
   const running = rolloutsOf(env, target.flag).find((r) => (r.seat || "default") === target.controls);
   const fromTemplate = chosen && { ...target, template: chosen.template.key, by: form.by.trim(), args: chosen.args };
   const unchanged = chosen && JSON.stringify([form.by.trim(), chosen.args]) === JSON.stringify([form.base.plan.target?.by ?? "", selection(chosen.template).args]);
-  const runner = flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate);
+  const enable = needsEnabling(state.flag);
+  const rules = state.flag?.rules?.length ?? 0;
+  const runner = flagBlocker(state) || targetError ? undefined : queryRunner(env, target, chosen?.args ?? analysisOf(form.base.plan).args ?? {}, fromTemplate, enable);
   const thaw = freezes.every((f) => f.until) ? Math.max(...freezes.map((f) => Date.parse(f.until ?? ""))) : Infinity;
-  const proposes = launchesNeedApproval(env) && !(policy?.rollouts === "templates" && unchanged);
+  const proposes = (enable && isProtected(env)) || (launchesNeedApproval(env) && (enable || !(policy?.rollouts === "templates" && unchanged)));
   const blockers = [
     flagBlocker(state) && `${target.flag} cannot be rolled out. ${flagBlocker(state)}`,
     targetError,
@@ -234,7 +237,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
             reason={draft.field("comment")}
             submitted={draft.discard}
             attempt={() => setAttempted(true)}
-            request={async () => ({ supersede: supersede && Boolean(running), ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }) })}
+            request={async () => ({ enable, supersede: supersede && Boolean(running), ...(fromTemplate ? { fromTemplate } : { plan: planFor(await finishedPlan(), target) }) })}
           >
             {allAt !== undefined && (
               <div class="answer">
@@ -245,6 +248,12 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
               </div>
             )}
             <ul class="facts">
+              {enable && state.flag?.off && (
+                <Fact icon={rules > 0 ? "warn" : "flag"}>
+                  Targeting is turned on with the start. {rules > 0 && `Its ${counted(rules, "rule")} ${rules === 1 ? "applies" : "apply"} at once, even after a rollback. `}
+                  {rules > 0 ? "Other users" : "Users"} keep <code>{state.flag.off}</code> until the rollout reaches them.
+                </Fact>
+              )}
               {watched.length > 0 ? <Fact icon="check">Guarded by {watched.join(", ")}.</Fact> : !planError(form) && <Fact icon="warn">There are no guardrail metrics, so nothing rolls back automatically.</Fact>}
               {steps.some((s) => s.kind === "approval") && <Fact icon="person">A step waits for an approver other than you.</Fact>}
               <Fact icon="back">You can abort the rollout until it completes.</Fact>

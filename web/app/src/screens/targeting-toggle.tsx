@@ -4,7 +4,7 @@ import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { draftOf, keepDraft } from "../draft";
 import type { FlagEditor } from "../flag-editor";
 import { dependentsOf } from "../flag-edits";
-import { Icon } from "../parts/basics";
+import { Icon, Variant } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
 import { whyNotAllowed } from "../permissions";
 import { cacheFlag, flags, refresh } from "../store";
@@ -45,7 +45,7 @@ function confirmToggle({ env, state: opened }: FlagEditor): void {
     title: `Turn targeting ${word} for ${key}?`,
     text: (
       <>
-        {enabled ? `The rules apply in ${env}.` : <>All users in {env} get <b>{off || "the default in your code"}</b>. The rules are kept.</>}
+        {enabled ? `The rules apply in ${env}.` : <>All users in {env} get <Variant name={off} />. The rules are kept.</>}
         {isProtected(env) && (enabled ? " This needs approval." : " This needs approval; Kill does not.")}
       </>
     ),
@@ -75,7 +75,7 @@ export function TargetingToggle({ editor }: { editor: FlagEditor }) {
   const { env, state, flag, readOnly, change } = editor;
   const { enabled = false, off, archived } = state.flag ?? {};
   const denied = whyNotAllowed(enabled ? "flag.disable" : "flag.enable", env, state.flag);
-  const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : <>Serves <b>{off || "the default in your code"}</b> to everyone.</>;
+  const status = archived ? "Nothing is served while the flag is archived." : state.killed ? "The kill overrides this switch until the flag is unkilled." : enabled ? "The targets and rules below apply." : <>Serves <Variant name={off} /> to everyone.</>;
   return (
     <section class="toggle" aria-labelledby="targeting">
       <button class="switch" type="button" role="switch" aria-label="Targeting" aria-checked={enabled} aria-disabled={Boolean(denied)} title={denied} onClick={() => (denied ? (toast.value = { harm: true, text: denied }) : confirmToggle(editor))} />

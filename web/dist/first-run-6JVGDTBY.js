@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-3Q2JCT7K.js";import"./chunk-VSSCZO4M.js";import"./chunk-RWVUNVLG.js";import"./chunk-2IOZ2ULX.js";import"./chunk-R2ATHQLX.js";import"./chunk-LOC7ZZXE.js";import"./chunk-AYJEWZIU.js";export{b as Checklist,a as NewFlagButton};

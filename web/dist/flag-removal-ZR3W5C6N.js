@@ -1,1 +1,0 @@
-import{a}from"./chunk-2UPVZ4T4.js";import"./chunk-AH5XAT3U.js";import"./chunk-N7MPXHDK.js";import"./chunk-5CLMXESH.js";import"./chunk-KWKQJWQ6.js";import"./chunk-F52HUSYP.js";import"./chunk-W7NFXJ2C.js";import"./chunk-R2ATHQLX.js";import"./chunk-LOC7ZZXE.js";import"./chunk-AYJEWZIU.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-YWZF7TAK.js";import"./chunk-ITU225EP.js";import"./chunk-ZV5HVRDQ.js";import"./chunk-NACGSE56.js";import"./chunk-LOC7ZZXE.js";import"./chunk-AYJEWZIU.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

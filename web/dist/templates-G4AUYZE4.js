@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-X6HHIICI.js";import"./chunk-FDBYBERF.js";import"./chunk-RWVUNVLG.js";import"./chunk-DJT2NNC6.js";import"./chunk-2IOZ2ULX.js";import"./chunk-R2ATHQLX.js";import"./chunk-LOC7ZZXE.js";import"./chunk-AYJEWZIU.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

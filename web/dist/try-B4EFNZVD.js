@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-FNA5JDUY.js";import"./chunk-UQPRG7RS.js";import"./chunk-DBF2D7BQ.js";import"./chunk-F52HUSYP.js";import"./chunk-W7NFXJ2C.js";import"./chunk-R2ATHQLX.js";import"./chunk-LOC7ZZXE.js";import"./chunk-AYJEWZIU.js";export{f as Try,e as TryPanel,d as describeOutcome,a as typedContext,b as unmetReason,c as useExplanation};

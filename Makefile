@@ -2,7 +2,7 @@
 
 GO      ?= go
 BIN     ?= bin/hoist
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell tools/version.sh)
 COMMIT  ?= $(shell git rev-parse HEAD 2>/dev/null || echo unknown)
 LDFLAGS := -s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)
 TOOL    := $(GO) tool -modfile=tools/go.mod
@@ -90,7 +90,7 @@ check: ## Format, vet, lint and test the packages that changed since the last co
 	@tools/check.sh $(BASE)
 
 .PHONY: dist
-dist: ## Build archives, packages and images of a release into dist/ (PLATFORMS=linux/amd64 for some of them)
+dist: ## Build the archives, packages, images and SDKs of a release into dist/ (PLATFORMS=linux/amd64 SDKS=node for some of them)
 	@VERSION='$(VERSION)' COMMIT='$(COMMIT)' tools/package/build.sh
 
 .PHONY: chart
@@ -154,11 +154,15 @@ PYTHON ?= python3
 PYTHON_TOOLS = bin/sdk-$(notdir $(PYTHON))
 $(PYTHON_TOOLS): sdk/python/requirements-dev.txt
 bin/bench-python: bench/python/requirements.txt
-$(PYTHON_TOOLS) bin/bench-python:
+bin/package/$(notdir $(PYTHON)): tools/package/requirements.txt
+$(PYTHON_TOOLS) bin/bench-python bin/package/$(notdir $(PYTHON)):
 	$(PYTHON) -m venv --clear $@ && $@/bin/pip install -q --disable-pip-version-check --no-compile -r $^ || { rm -rf $@; exit 1; }
 
-.PHONY: sdk-python same-answers-python bench-python
-sdk-python: build $(PYTHON_TOOLS) ## Lint the Python SDK, build its wheel, and test that against bin/hoist (PYTHON=python3.10 for another one)
+.PHONY: package-python sdk-python same-answers-python bench-python
+package-python: ## Build the wheel and the sdist of the Python SDK into sdk/python/dist
+	rm -rf sdk/python/dist && PYTHON=$(PYTHON) tools/package/sdk.sh python sdk/python/dist
+
+sdk-python: build package-python $(PYTHON_TOOLS) ## Lint the Python SDK, build its wheel, and test that against bin/hoist (PYTHON=python3.10 for another one)
 	HOIST_BINARY=$(abspath $(BIN)) sdk/python/check.sh $(abspath $(PYTHON_TOOLS))
 
 same-answers-python: $(PYTHON_TOOLS)
@@ -202,17 +206,20 @@ NPM_CI   = npm ci --no-audit --no-fund --prefer-offline --loglevel error
 	cd $* && $(NPM_CI)
 
 .PHONY: package-node sdk-node bench-node
-package-node: $(NODE_SDK)/node_modules/.package-lock.json ## Build the Node SDK into bin/hoistflags-VERSION.tgz (needs Node)
-	@mkdir -p bin && rm -rf bin/hoistflags-*.tgz $(NODE_SDK)/dist
-	cd $(NODE_SDK) && npm pack --loglevel error --pack-destination $(CURDIR)/bin
+# The package-NAME targets also write the file names with 0.1.0, which scripts for earlier releases use.
+package-node: $(NODE_SDK)/node_modules/.package-lock.json ## Build the Node SDK into bin/hoistflags.tgz (needs Node)
+	@rm -f bin/hoistflags*.tgz
+	tools/package/sdk.sh node bin
+	@mv bin/hoistflags-*.tgz bin/hoistflags.tgz && cp bin/hoistflags.tgz bin/hoistflags-0.1.0.tgz
 
 sdk-node: build package-node ## Lint the Node SDK, test it against hoist, and try the packed file outside the checkout
-	cd $(NODE_SDK) && export HOIST_BINARY=$(abspath $(BIN)) && npm run lint && npm test && node dist/test/packed.js $(CURDIR)/bin/hoistflags-*.tgz
+	cd $(NODE_SDK) && export HOIST_BINARY=$(abspath $(BIN)) && npm run lint && npm test && node dist/test/packed.js $(CURDIR)/bin/hoistflags.tgz
 
 .PHONY: package-browser sdk-browser
-package-browser: sdk/browser/node_modules/.package-lock.json ## Build the browser SDK into bin/browser/hoistflags-browser-VERSION.tgz (needs Node)
-	@rm -rf bin/browser sdk/browser/dist && mkdir -p bin/browser
-	cd sdk/browser && npm pack --loglevel error --pack-destination $(CURDIR)/bin/browser
+package-browser: sdk/browser/node_modules/.package-lock.json ## Build the browser SDK into bin/browser/hoistflags-browser.tgz (needs Node)
+	@rm -rf bin/browser
+	tools/package/sdk.sh browser bin/browser
+	@cd bin/browser && mv *.tgz hoistflags-browser.tgz && cp hoistflags-browser.tgz hoistflags-browser-0.1.0.tgz
 
 sdk-browser: build package-browser ## Lint the browser SDK, and test the packed file outside the checkout in Chromium against hoist
 	cd sdk/browser && npm run lint && HOIST_BINARY=$(abspath $(BIN)) npm test
@@ -230,40 +237,36 @@ $(NODE_BUILD): $(NODE_SDK)/node_modules/.package-lock.json \
 sdk-releases: build $(PYTHON_TOOLS) $(NODE_BUILD) ## Run the Go, Node and Python SDKs against every released server and edge
 	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -run '^TestSDKs_' ./released
 
-# An SDK needs a name here, a target contract-service-NAME, and a row in sdk/contract/sdks_test.go.
+# An SDK needs a name here, a target package-NAME, a case in sdk/contract/install.sh, and a row in sdk/contract/sdks_test.go.
 CONTRACT_SDKS = go node python $(if $(shell command -v mvn),java)
 comma := ,
 contract_sdks = $(subst $(comma), ,$(or $(SDK),$(CONTRACT_SDKS)))
-.PHONY: contract contract-service-go contract-service-node contract-service-python
-contract: build contract-service-go $(contract_sdks:%=contract-service-%) ## Run the contract tests of all SDKs: SDK=node,go RUN=Cache for some of them
+.PHONY: contract contract-service-go contract-service-node contract-service-python contract-service-java
+contract: build $(addprefix package-,$(filter-out go,$(contract_sdks))) ## Install the SDKs as their guides say, and run the contract tests: SDK=node,go RUN=Cache for some
 	HOIST_BINARY=$(abspath $(BIN)) HOIST_CONTRACT_SDKS='$(contract_sdks)' $(TEST) -count=1 -parallel 64 -timeout 20m -run '$(RUN)' ./sdk/contract
 
+# The former names of the targets that build what a test service needs.
 contract-service-go:
-	$(GO) build -o bin/contract-go ./sdk/contract/goservice
-
-contract-service-node: $(NODE_BUILD)
-
-contract-service-python: $(PYTHON_TOOLS)
-	ln -sfn $(notdir $(PYTHON_TOOLS)) bin/contract-python
+contract-service-node contract-service-python contract-service-java: contract-service-%: package-%
 
 # C1 and the serial collector start Maven in about half the time.
 MVN = MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC $$MAVEN_OPTS" mvn -q -B
-JAVA_JAR = sdk/java/target/hoistflags-0.1.0.jar
-$(JAVA_JAR): sdk/java/pom.xml $(shell find sdk/java/src -type f)
-	cd sdk/java && $(MVN) -DskipTests package
+JAVA_JAR = sdk/java/target/hoistflags.jar
+$(JAVA_JAR): VERSION sdk/java/pom.xml $(shell find sdk/java/src -type f)
+	sdk/java/mvn.sh -DskipTests package
 
-.PHONY: package-java sdk-java same-answers-java contract-service-java bench-java
+.PHONY: package-java sdk-java same-answers-java bench-java
 package-java: ## Build the Java SDK and install it in the local Maven repository (needs Java 17 and Maven)
-	cd sdk/java && $(MVN) -DskipTests install
+	sdk/java/mvn.sh -DskipTests install
+	@cp $(JAVA_JAR) sdk/java/target/hoistflags-0.1.0.jar
+	@echo "installed io.github.hoistflags:hoistflags:$$(tools/version.sh maven)"
 
 sdk-java: build ## Check the format of the Java SDK, test and install it, and try the jar outside the checkout
-	cd sdk/java && $(MVN) fmt:check install
+	sdk/java/mvn.sh fmt:check install
 	HOIST_BINARY=$(abspath $(BIN)) sdk/java/try.sh $(abspath $(JAVA_JAR))
 
 same-answers-java: $(JAVA_JAR)
 	cd sdk/java && $(MVN) surefire:test -Dtest='CasesTest#evaluate_matchesGo'
-
-contract-service-java: $(JAVA_JAR)
 
 # The browser tests run the web UI's snippets against the SDKs.
 checkweb: package-node package-browser $(PYTHON_TOOLS) $(if $(shell command -v mvn),$(JAVA_JAR))
@@ -275,7 +278,7 @@ $(GROWTHBOOK_JAVA):
 	cd bench/java/growthbook && $(MVN) install || { rm -rf $(CURDIR)/$@; exit 1; }
 
 bench-java: build package-java $(GROWTHBOOK_JAVA) ## Time the Java SDK with JMH beside those of LaunchDarkly, Unleash and GrowthBook, in about three minutes
-	cd bench/java && $(MVN) package && HOIST_BINARY=$(abspath $(BIN)) java -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main $(JMH)
+	cd bench/java && $(MVN) -Dhoist.version=$$(../../tools/version.sh maven) package && HOIST_BINARY=$(abspath $(BIN)) java -cp 'target/classes:target/lib/*' com.github.hoistflags.bench.Main $(JMH)
 
 CASES ?= 100000
 .PHONY: same-answers same-answers-node

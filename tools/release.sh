@@ -21,6 +21,5 @@ echo "data: a data directory, a backup, the files of an edge and an SDK, an audi
 [ -f "cmd/hoist/testdata/$commit/make.sh" ] || cp "${scripts[0]}" "cmd/hoist/testdata/$commit/make.sh"
 "cmd/hoist/testdata/$commit/make.sh" "$source"
 echo "the client that go get gives to users of the OpenFeature provider"
-version=$(TZ=UTC git log -1 --abbrev=12 --date=format-local:%Y%m%d%H%M%S --format=v0.0.0-%cd-%h "$commit")
-go -C transport/openfeature mod edit -require "github.com/hoistflags/hoist@$version"
-git status --short conformance/released cmd/hoist/testdata transport/openfeature
+tools/require-client.sh "$commit"
+git status --short conformance cmd/hoist/testdata transport/openfeature

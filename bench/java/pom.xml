@@ -14,9 +14,9 @@
 
   <dependencies>
     <dependency>
-      <groupId>com.github.hoistflags</groupId>
+      <groupId>io.github.hoistflags</groupId>
       <artifactId>hoistflags</artifactId>
-      <version>0.1.0</version>
+      <version>${hoist.version}</version>
     </dependency>
     <dependency>
       <groupId>com.launchdarkly</groupId>

@@ -25,42 +25,92 @@ func Start() error {
 }
 `
 
-// An empty module can `go get` the SDK and the OpenFeature provider. The test serves them from a local repository with the current files.
-func TestGoGet_ResolvesSDKAndProvider(t *testing.T) {
+const (
+	rootModule     = "github.com/hoistflags/hoist"
+	providerModule = rootModule + "/transport/openfeature"
+)
+
+// clone is a temporary repository with the current files of the checkout. Its commands get the project's git URL from it.
+type clone struct {
+	*testing.T
+	dir         string
+	environment []string
+}
+
+func newClone(t *testing.T) *clone {
 	top, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)
-	module, err := os.ReadFile(filepath.Join(top, "transport", "openfeature", "go.mod"))
-	require.NoError(t, err)
-	required := regexp.MustCompile(`hoistflags/hoist v0\.0\.0-\d{14}-(\w{12})`).FindSubmatch(module)
-	require.NotNil(t, required, "the provider must require a commit of hoist")
-	if exec.Command("git", "-C", top, "cat-file", "-e", string(required[1])+"^{commit}").Run() != nil {
-		t.Skip("the commit that the provider requires is not in the history of this checkout; fetch it with: git fetch --unshallow")
-	}
-	dir := t.TempDir()
-	environment := os.Environ()
-	run := func(folder, name string, args ...string) string {
-		t.Helper()
-		command := exec.Command(name, args...)
-		command.Dir, command.Env = folder, environment
-		out, err := command.CombinedOutput()
-		require.NoError(t, err, "%s\n%s", command, out)
-		return strings.TrimSpace(string(out))
-	}
-	repository := filepath.Join(dir, "hoist.git")
-	run(dir, "git", "clone", "-q", "--bare", "--shared", top, repository)
-	git := []string{"--git-dir", repository, "--work-tree", top, "-c", "user.name=test", "-c", "user.email=test@localhost", "-c", "core.hooksPath=/dev/null"}
-	run(top, "git", append(git, "add", "-A")...)
-	run(top, "git", append(git, "commit", "-q", "--allow-empty", "-m", "as it is now")...)
+	c := &clone{T: t, dir: t.TempDir(), environment: os.Environ()}
+	c.run(top, "git", "clone", "-q", "--shared", "--no-checkout", ".", c.dir)
+	scratch := t.TempDir()
+	config := filepath.Join(scratch, "gitconfig")
+	require.NoError(t, os.WriteFile(config, []byte("[user]\n\tname = test\n\temail = test@localhost\n"+
+		"[url \"file://"+c.dir+"\"]\n\tinsteadOf = https://"+rootModule+"\n"), 0o600))
+	proxy := "file://" + c.run(top, "go", "env", "GOMODCACHE") + "/cache/download," + c.run(top, "go", "env", "GOPROXY")
+	c.environment = append(c.environment, "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE=github.com/hoistflags", "GOSUMDB=off",
+		"GOFLAGS=-trimpath -modcacherw", "GOWORK=off", "GOMODCACHE="+filepath.Join(scratch, "modules"), "GOPROXY="+proxy)
+	c.run(top, "git", "--git-dir", filepath.Join(c.dir, ".git"), "--work-tree", top, "add", "-A")
+	c.shell("git commit -q --allow-empty -m 'current files' && git reset -q --hard")
+	return c
+}
 
-	config := filepath.Join(dir, "gitconfig")
-	require.NoError(t, os.WriteFile(config, []byte("[url \"file://"+repository+"\"]\n\tinsteadOf = https://github.com/hoistflags/hoist\n"), 0o600))
-	known := run(dir, "go", "env", "GOMODCACHE")
-	environment = append(environment, "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE=github.com/hoistflags", "GOSUMDB=off", "GOFLAGS=-trimpath -modcacherw", "GOWORK=off",
-		"GOMODCACHE="+filepath.Join(dir, "modules"), "GOPROXY=file://"+known+"/cache/download,"+run(dir, "go", "env", "GOPROXY"))
-	app := filepath.Join(dir, "app")
-	require.NoError(t, os.Mkdir(app, 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(app, "app.go"), []byte(application), 0o600))
-	run(app, "go", "mod", "init", "example.com/app")
-	run(app, "go", "get", "github.com/hoistflags/hoist/transport/openfeature@latest")
-	run(app, "go", "build", ".")
+func (c *clone) run(dir, name string, args ...string) string {
+	c.Helper()
+	command := exec.Command(name, args...)
+	var stderr strings.Builder
+	command.Dir, command.Env, command.Stderr = dir, c.environment, &stderr
+	out, err := command.Output()
+	require.NoError(c, err, "%s\n%s%s", command, out, &stderr)
+	return strings.TrimSpace(string(out))
+}
+
+func (c *clone) shell(script string) string {
+	c.Helper()
+	return c.run(c.dir, "sh", "-ec", script)
+}
+
+// newApplication runs a go get command in a new module, and returns the module's directory.
+func (c *clone) newApplication(goGet string) string {
+	c.Helper()
+	dir := c.TempDir()
+	require.NoError(c, os.WriteFile(filepath.Join(dir, "app.go"), []byte(application), 0o600))
+	c.run(dir, "sh", "-ec", "go mod init example.com/app; "+goGet)
+	return dir
+}
+
+func (c *clone) moduleVersion(application, module string) string {
+	c.Helper()
+	return c.run(application, "go", "list", "-m", "-f", "{{.Version}}", module)
+}
+
+// An empty module can `go get` the SDK and the OpenFeature provider from the current files.
+func TestGoGet_ResolvesSDKAndProvider(t *testing.T) {
+	c := newClone(t)
+	required := regexp.MustCompile(rootModule + ` (?:v0\.0\.0-\d{14}-)?(\S+)\n`).FindStringSubmatch(c.shell("cat transport/openfeature/go.mod"))
+	require.NotNil(t, required, "the provider must require a release of hoist")
+	if exec.Command("git", "-C", c.dir, "cat-file", "-e", required[1]+"^{commit}").Run() != nil {
+		t.Skip("the release that the provider requires is not in this checkout; fetch it with: git fetch --unshallow --tags")
+	}
+
+	app := c.newApplication(c.shell("grep -m 1 '^go get .*openfeature' docs/guides/sdk-go.md"))
+	require.Equal(t, c.moduleVersion(app, rootModule+"@latest"), c.moduleVersion(app, rootModule), "the guide installs the newest client")
+	c.run(c.newApplication("go get "+providerModule+"@latest"), "go", "build", ".") // with the client that the provider requires
+}
+
+// The test follows docs/development/releasing.md in a clone, and checks the versions at each step.
+func TestGoGet_ResolvesTaggedRelease(t *testing.T) {
+	c := newClone(t)
+	const versions = "tools/version.sh; tools/version.sh maven"
+	c.shell("echo 1.999.0 >VERSION && git commit -qam 'next version'")
+	require.Regexp(t, `^v1\.999\.0-dev\.\d{14}\.g\w+\n1\.999\.0-SNAPSHOT$`, c.shell(versions))
+	c.shell("git tag -a v1.999.0 -m release")
+	require.Equal(t, "v1.999.0\n1.999.0", c.shell(versions))
+	c.shell("tools/require-client.sh v1.999.0")
+	require.Regexp(t, `^v1\.999\.0-dev\..*\.dirty\n1\.999\.0-SNAPSHOT$`, c.shell(versions))
+	c.shell("git commit -qam 'record the release' && git tag -a transport/openfeature/v1.999.0 -m release")
+	require.Contains(t, c.shell(versions), "-dev.")
+
+	app := c.newApplication("go get " + providerModule + "@latest")
+	require.Equal(t, "v1.999.0", c.moduleVersion(app, providerModule))
+	require.Equal(t, "v1.999.0", c.moduleVersion(app, rootModule))
 }

@@ -1,7 +1,7 @@
 // A small service on the Go SDK; a module of its own, as yours will be. Yours gets hoist without a replace:
 //
 //	go get github.com/hoistflags/hoist/transport/client@latest
-//	go get github.com/hoistflags/hoist/transport/openfeature@latest   # with the OpenFeature SDK
+//	go get github.com/hoistflags/hoist/transport/openfeature@latest   # in addition, for the OpenFeature SDK
 module github.com/hoistflags/hoist/examples/go-service
 
 go 1.26.0

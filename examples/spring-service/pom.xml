@@ -17,9 +17,9 @@
       <artifactId>spring-boot-starter-webmvc</artifactId>
     </dependency>
     <dependency>
-      <groupId>com.github.hoistflags</groupId>
+      <groupId>io.github.hoistflags</groupId>
       <artifactId>hoistflags</artifactId>
-      <version>0.1.0</version>
+      <version>${hoist.version}</version>
     </dependency>
   </dependencies>
 

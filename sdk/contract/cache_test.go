@@ -65,7 +65,7 @@ func TestCache_FileOfAnotherSDK(t *testing.T) {
 	run(t, func(s *scenario) {
 		writers := selected
 		if len(writers) == 1 {
-			writers = sdks[:1] // the Go service is always built
+			writers = sdks[:1] // the Go service is installed for this
 		}
 		for _, sdk := range writers {
 			if sdk.name == s.sdk.name && len(writers) > 1 {

@@ -80,14 +80,14 @@ func (s *scenario) tryStart(options object) (*client, message) {
 	defer acquireCPU()()
 	c := &client{s: s, responses: make(chan message, 16), done: make(chan struct{}), timeoutMs: all["startTimeoutMs"]}
 	c.process = exec.Command(s.sdk.command[0], s.sdk.command[1:]...)
-	c.process.Dir, c.process.Stderr = root, &c.stderr
-	c.process.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")}, s.sdk.env...)
+	c.process.Dir, c.process.Stderr = s.sdk.directory(), &c.stderr
+	c.process.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")}
 	var err error
 	c.stdin, err = c.process.StdinPipe()
 	require.NoError(s, err)
 	stdout, err := c.process.StdoutPipe()
 	require.NoError(s, err)
-	require.NoError(s, c.process.Start(), "build the test service with: make contract-service-%s", s.sdk.name)
+	require.NoError(s, c.process.Start())
 	go c.read(stdout)
 	s.Cleanup(c.finish)
 	return c, c.try("start", object{"options": all})

@@ -2,6 +2,7 @@ package contract
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -232,6 +233,9 @@ func TestDelivery_KillIsConfirmed(t *testing.T) {
 		c.requireVariant("payments", "off")
 		require.Regexp(s, `shop.* on pod-1 .*`+s.sdk.name, s.hoist("clients"))
 		require.Equal(s, "1.2.3", s.proxy.streams()[0].GetClient().GetApplicationVersion())
+		if s.sdk.name != "go" { // Go reports the version of the module
+			require.Regexp(s, `^`+regexp.QuoteMeta(strings.Split(strings.TrimSpace(readFile(s.T, "VERSION")), "-")[0]), s.proxy.streams()[0].GetClient().GetSdkVersion())
+		}
 		c.exit()
 		waitFor(s, "the client to leave the list", func() bool { return !strings.Contains(s.hoist("clients"), "pod-1") })
 	})

@@ -3,30 +3,47 @@ package contract
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// sdk describes how to run a test service, from the root of the repository. The Makefile target contract-service-NAME builds it.
+// sdk describes how to run a test service, in the directory into which install.sh has installed it.
 type sdk struct {
 	name    string // as in ClientInfo.sdk
 	command []string
-	env     []string
 }
 
 var sdks = []sdk{
-	{name: "go", command: []string{"bin/contract-go"}},
-	{name: "node", command: []string{"node", "sdk/node/dist/test/contract-service.js"}},
-	{name: "python", command: []string{"bin/contract-python/bin/python", "sdk/python/tests/contract_service.py"}, env: []string{"PYTHONPATH=sdk/python/src"}},
+	{name: "go", command: []string{"./service"}},
+	{name: "node", command: []string{"node", "service.js"}},
+	{name: "python", command: []string{"venv/bin/python", "service.py"}},
 	{name: "java", command: []string{
 		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
 		"-Djava.util.logging.SimpleFormatter.format=%5$s%n", // the JDK's default format has two lines
-		"-cp", "sdk/java/target/hoistflags-0.1.0.jar:sdk/java/target/test-classes", "com.github.hoistflags.contract.ContractService",
+		"-cp", "lib/*:classes", "com.github.hoistflags.contract.ContractService",
 	}},
+}
+
+// installations is a directory outside the checkout, with a subdirectory for each SDK.
+var installations string
+
+func (s sdk) directory() string { return filepath.Join(installations, s.name) }
+
+func (s sdk) install() error {
+	if err := os.Mkdir(s.directory(), 0o700); err != nil {
+		return err
+	}
+	if out, err := exec.Command("./install.sh", s.name, s.directory()).CombinedOutput(); err != nil {
+		return fmt.Errorf("installing the %s SDK: %w\n%s", s.name, err, out)
+	}
+	return nil
 }
 
 const (
@@ -47,9 +64,31 @@ func TestMain(m *testing.M) {
 		}
 		selected = append(selected, sdks[i])
 	}
-	code := m.Run()
-	stopSharedServer()
-	os.Exit(code)
+	if err := installAndRun(m); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func installAndRun(m *testing.M) (err error) {
+	if installations, err = os.MkdirTemp("", "hoist-sdks-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(installations)
+	needed := selected
+	if len(selected) == 1 && selected[0].name != sdks[0].name {
+		needed = []sdk{selected[0], sdks[0]} // for TestCache_FileOfAnotherSDK
+	}
+	var group errgroup.Group
+	for _, s := range needed {
+		group.Go(s.install)
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	defer stopSharedServer()
+	m.Run() // its result is the exit status when TestMain returns
+	return nil
 }
 
 // eachSDK runs a test for every selected SDK, in parallel with all other tests.

@@ -1,16 +1,34 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>com.github.hoistflags</groupId>
+  <groupId>io.github.hoistflags</groupId>
   <artifactId>hoistflags</artifactId>
-  <version>0.1.0</version>
+  <version>0.0.0-SNAPSHOT</version>
   <name>hoist Java SDK</name>
   <description>Evaluates the feature flags of a hoist environment in process.</description>
+  <url>https://github.com/hoistflags/hoist</url>
+  <licenses>
+    <license>
+      <name>Apache-2.0</name>
+      <url>https://www.apache.org/licenses/LICENSE-2.0.txt</url>
+    </license>
+  </licenses>
+  <developers>
+    <developer>
+      <name>The hoist project</name>
+      <url>https://github.com/hoistflags</url>
+    </developer>
+  </developers>
+  <scm>
+    <connection>scm:git:https://github.com/hoistflags/hoist.git</connection>
+    <url>https://github.com/hoistflags/hoist</url>
+  </scm>
 
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <maven.compiler.release>17</maven.compiler.release>
+    <hoist.target>${project.basedir}/target</hoist.target>
   </properties>
 
   <dependencies>
@@ -41,6 +59,23 @@
   </dependencies>
 
   <build>
+    <directory>${hoist.target}</directory>
+    <finalName>hoistflags</finalName>
+    <resources>
+      <resource>
+        <directory>src/main/resources</directory>
+        <excludes>
+          <exclude>**/version.txt</exclude>
+        </excludes>
+      </resource>
+      <resource>
+        <directory>src/main/resources</directory>
+        <includes>
+          <include>**/version.txt</include>
+        </includes>
+        <filtering>true</filtering>
+      </resource>
+    </resources>
     <plugins>
       <plugin>
         <artifactId>maven-resources-plugin</artifactId>
@@ -67,6 +102,9 @@
             -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
             -Djava.util.concurrent.ForkJoinPool.common.parallelism=2 -Djdk.net.hosts.file=src/test/resources/hosts
           </argLine>
+          <systemPropertyVariables>
+            <project.version>${project.version}</project.version>
+          </systemPropertyVariables>
         </configuration>
       </plugin>
       <plugin>
@@ -148,4 +186,42 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- The additional jars that Maven Central requires. -->
+      <id>release</id>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-source-plugin</artifactId>
+            <version>3.3.1</version>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar-no-fork</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+          <plugin>
+            <artifactId>maven-javadoc-plugin</artifactId>
+            <version>3.11.2</version>
+            <configuration>
+              <excludePackageNames>com.github.hoistflags.internal</excludePackageNames>
+              <doclint>all,-missing</doclint>
+              <notimestamp>true</notimestamp>
+            </configuration>
+            <executions>
+              <execution>
+                <goals>
+                  <goal>jar</goal>
+                </goals>
+              </execution>
+            </executions>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

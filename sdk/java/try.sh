@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tries the packaged SDK outside the checkout: the first snippet of its guide, TLS, a proxy, a slow shutdown, and the Spring Boot example.
-# Usage: HOIST_BINARY=/path/to/hoist try.sh /path/to/JAR, after mvn install.
+# Usage: HOIST_BINARY=/path/to/hoist try.sh /path/to/JAR, after make package-java.
 set -euo pipefail
 jar=$1
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -29,7 +29,8 @@ hoist() { HOME=$work HOIST_TOKEN=$admin "$HOIST_BINARY" "$@"; }
 
 cp -r "$root/examples/spring-service" service
 rm -rf service/target
-MAVEN_OPTS="${quick[*]} ${MAVEN_OPTS:-}" mvn -q -B -f service compile jar:jar spring-boot:repackage >maven.log 2>&1 &
+MAVEN_OPTS="${quick[*]} ${MAVEN_OPTS:-}" mvn -q -B -f service -Dhoist.version="$("$root/tools/version.sh" maven)" \
+	compile jar:jar spring-boot:repackage >maven.log 2>&1 &
 building=$!
 
 HOME=$work "$HOIST_BINARY" dev "$root/examples/shop" --http 127.0.0.1:0 --token-file tokens.yaml >server.out 2>&1 &

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds what a release consists of into dist/: make dist [PLATFORMS="linux/amd64 darwin/arm64"]. The same commit and the same Go give the same
-# bytes. docs/development/releasing.md tells the rest.
+# Builds what a release consists of into dist/: make dist [PLATFORMS="linux/amd64 darwin/arm64"] [SDKS="node python"]. The same commit and
+# the same toolchains give the same bytes. See docs/development/releasing.md.
 set -eu
 cd "$(dirname "$0")/../.."
 : "${VERSION:?run this by make dist}" "${COMMIT:?}"
@@ -19,15 +19,27 @@ PACKAGE_VERSION=${VERSION#v}
 PACKAGE_VERSION=${PACKAGE_VERSION//-/\~}
 export PACKAGE_VERSION
 
-# Terraform needs a semantic version without the v.
-provider_version=${VERSION#v}
-[[ $provider_version =~ ^[0-9]+\.[0-9]+\.[0-9]+(-|$) ]] || provider_version=0.0.0-dev-${VERSION//[^0-9A-Za-z]/-}
-provider=terraform-provider-hoist_$provider_version
+# Terraform and Helm need a semantic version without the v.
+semver=${VERSION#v}
+[[ $semver =~ ^[0-9]+\.[0-9]+\.[0-9]+(-|$) ]] || semver=0.0.0-dev-${VERSION//[^0-9A-Za-z]/-}
+provider=terraform-provider-hoist_$semver
 
 GOBIN=$tools go -C tools/package install tool
 go build -o "$tools/dist" ./cmd/hoist/internal/dist
 rm -rf "$out"
-mkdir -p "$out" "$stage/common/man" "$stage/common/completions"
+mkdir -p "$out" "$stage/chart" "$stage/common/man" "$stage/common/completions"
+
+# By default, an SDK is skipped if its toolchain is missing. One that SDKS names must be built.
+available='' skipped=()
+for pair in node:npm browser:npm "python:${PYTHON:-python3}" java:mvn; do
+	sdk=${pair%%:*} program=${pair#*:}
+	if command -v "$program" >/dev/null; then available+=" $sdk"; else skipped+=("skip the $sdk SDK in make dist: it needs $program"); fi
+done
+for sdk in ${SDKS-$available}; do tools/package/sdk.sh "$sdk" "$out"; done
+
+cp -r deploy/helm/hoist "$stage/chart/hoist"
+sed -i "/^#/d; s/^version: .*/version: $semver/; s/^appVersion: .*/appVersion: \"$VERSION\"/" "$stage/chart/hoist/Chart.yaml"
+"$tools/dist" archive "$out/hoist-$semver.tgz" "$stage/chart/hoist"
 
 # What is the same on every platform
 "$tools/dist" manpages "$stage/common/man" "$VERSION"
@@ -56,7 +68,7 @@ for platform in $platforms; do
 	mkdir "$plugin"
 	cp LICENSE "$plugin"
 	tools/package/licenses.sh "$os" "$arch" deploy/terraform >"$plugin/THIRD-PARTY-LICENSES"
-	GOOS=$os GOARCH=$arch go build -C deploy/terraform -ldflags "-s -w -X main.version=$provider_version" -o "$plugin/terraform-provider-hoist_v$provider_version$suffix" .
+	GOOS=$os GOARCH=$arch go build -C deploy/terraform -ldflags "-s -w -X main.version=$semver" -o "$plugin/terraform-provider-hoist_v$semver$suffix" .
 	"$tools/dist" archive "$out/${provider}_${os}_$arch.zip" "$plugin/." # the binary must be at the top of the archive
 	[ "$os" = linux ] || continue
 	"$tools/dist" image "$out/$name.image.tar" "$platform" "$binary" "$VERSION"
@@ -72,3 +84,4 @@ sha256sum -- "$provider"_*.zip "${provider}_manifest.json" >"${provider}_SHA256S
 sha256sum -- * >"$stage/SHA256SUMS"
 mv "$stage/SHA256SUMS" .
 ls -l
+[ -n "${SDKS+set}" ] || for line in "${skipped[@]}"; do echo "$line"; done

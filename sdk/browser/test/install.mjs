@@ -22,9 +22,9 @@ export async function bundle(file, options) {
 /** Fills the project with the SDK, the example, the manual's snippets and the test pages. */
 export async function install() {
   const { devDependencies } = JSON.parse(read("sdk/browser/package.json"));
-  const packed = join(repository, "bin/browser");
+  const packed = join(repository, "bin/browser/hoistflags-browser.tgz");
   const names = ["@openfeature/core", "@openfeature/web-sdk", "@openfeature/react-sdk", "react", "react-dom"];
-  const packages = [join(packed, readdirSync(packed)[0]), ...names.map((name) => `${name}@${devDependencies[name]}`)];
+  const packages = [packed, ...names.map((name) => `${name}@${devDependencies[name]}`)];
   await run("npm", ["install", "--prefix", project, "--no-audit", "--no-fund", "--prefer-offline", ...packages]);
 
   const snippets = [...read("docs/guides/sdk-browser.md").matchAll(/```jsx?\n(.*?)```/gs)].map((match) => match[1]);

@@ -6,8 +6,8 @@ import { ClientInfoSchema, type ClientInfo } from "./api/hoist/v1/sync_pb.js";
 import { clip } from "./counter.js";
 import { MAX_NAME_BYTES, type Options } from "./options.js";
 
-/** The version in package.json, which a bundled application does not have. */
-export const VERSION = "0.1.0";
+/** The version in package.json, which a bundled application does not have. Packaging replaces this placeholder in both. */
+export const VERSION = "0.0.0-dev";
 
 /** Fills in the defaults and starts a new session. The Go and Python SDKs read the same HOIST_ and OTEL_ variables. */
 export function identify({ application, applicationVersion, instance }: Options, env = process.env): ClientInfo {

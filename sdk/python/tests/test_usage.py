@@ -13,11 +13,12 @@ from types import MappingProxyType
 from typing import Any
 
 import pytest
-from support import HEAD, PATIENCE, ROOT, Call, Connect, Scripted, difference, envelope, record, snapshot, until
+from support import HEAD, PATIENCE, Call, Connect, Scripted, difference, envelope, record, snapshot, until
 
 from hoistflags import Client
 from hoistflags._counter import Counter
-from hoistflags._identity import VERSION, identify
+from hoistflags._identity import identify
+from hoistflags._version import VERSION
 
 
 def accepting(revision: int, contexts: bool = False) -> bytes:
@@ -181,4 +182,4 @@ def test_identity_defaults(monkeypatch: pytest.MonkeyPatch) -> None:
     assert identify(None, None, None)["application"] == "otel"
     monkeypatch.setenv("HOIST_APPLICATION", "web")
     assert identify(None, None, None)["application"] == "web"
-    assert f'version = "{VERSION}"' in (ROOT / "sdk/python/pyproject.toml").read_text()
+    assert identify(None, None, None)["sdkVersion"] == VERSION  # check.sh compares it with the wheel's

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from ._counter import clip
 from ._json import Fields
+from ._version import VERSION
 
-VERSION = "0.1.0"  # as in pyproject.toml; a vendored copy has no package metadata
 _MAX_BYTES = 128
 
 

@@ -2,7 +2,9 @@ package com.github.hoistflags;
 
 import com.github.hoistflags.internal.Text;
 import java.io.IOException;
+import java.io.InputStream;
 import java.net.InetAddress;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -12,8 +14,16 @@ import java.util.UUID;
  * The names under which a client appears in reports. All SDKs read the same environment variables.
  */
 record Identity(String session, String application, String applicationVersion, String instance) {
-  /** The version in pom.xml. The jar's manifest is lost when an application merges its jars. */
-  static final String VERSION = "0.1.0";
+  static final String VERSION = readVersion();
+
+  /** Reads a resource, because the jar's manifest is lost when an application merges its jars. */
+  private static String readVersion() {
+    try (InputStream in = Identity.class.getResourceAsStream("version.txt")) {
+      return in == null ? "unknown" : new String(in.readAllBytes(), StandardCharsets.UTF_8).strip();
+    } catch (IOException e) {
+      return "unknown";
+    }
+  }
 
   /** Fills in the defaults and starts a new session. */
   static Identity of(Options options) {

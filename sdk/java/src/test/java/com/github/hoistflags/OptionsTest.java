@@ -51,11 +51,9 @@ class OptionsTest {
   }
 
   @Test
-  void identity_namesTheProgramAndTheVersionOfThePom() throws IOException {
+  void identity_namesTheProgramAndTheVersionOfThePom() {
     assertEquals("shop", Identity.programName("/srv/shop-1.2.0-SNAPSHOT.jar --password=/a/secret"));
     assertEquals("Main", Identity.programName("com.example.Main a.b"));
-    assertTrue(
-        Files.readString(Path.of("pom.xml"))
-            .contains("\n  <version>" + Identity.VERSION + "</version>"));
+    assertEquals(System.getProperty("project.version"), Identity.VERSION);
   }
 }

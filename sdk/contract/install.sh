@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Installs an SDK with the command in its guide, and its test service, into an empty directory: install.sh NAME DIRECTORY.
+# `make package-NAME` must have run, except for Go.
+set -euo pipefail
+root=$(cd "$(dirname "$0")/../.." && pwd)
+guide=$root/docs/guides/sdk-$1.md
+cd "$2"
+
+# documented PREFIX runs the guide's first command that starts with the prefix.
+documented() {
+	local command
+	command=$(grep -m 1 "^$1 " "$guide") || { echo "no command \"$1\" in $guide" >&2; exit 1; }
+	eval "${command//path\/to\/hoist/\"\$root\"}"
+}
+
+# redirect_git_url makes the project's git URL serve the current files of the checkout. The commit is the same for the same files, so Go's
+# build cache stays valid.
+redirect_git_url() {
+	local git=(git --git-dir hoist.git -c user.name=test -c user.email=test@localhost) date commit
+	date=$(git -C "$root" log -1 --format=%cI)
+	git init -q --bare hoist.git
+	git -C "$root" rev-parse --path-format=absolute --git-path objects >hoist.git/objects/info/alternates
+	git -C "$root" --git-dir "$PWD/hoist.git" --work-tree . add -A
+	commit=$(GIT_AUTHOR_DATE=$date GIT_COMMITTER_DATE=$date "${git[@]}" commit-tree --no-gpg-sign -m snapshot "$("${git[@]}" write-tree)")
+	"${git[@]}" update-ref HEAD "$commit"
+	export GIT_CONFIG_GLOBAL=$PWD/gitconfig
+	git config --global "url.file://$PWD/hoist.git.insteadOf" https://github.com/hoistflags/hoist
+}
+
+install_npm_package() {
+	echo '{"type": "module"}' >package.json
+	npm_config_prefer_offline=true npm_config_audit=false npm_config_fund=false documented 'npm install'
+}
+
+case $1 in
+go)
+	redirect_git_url
+	# A module cache of its own keeps the snapshot out of the user's, which serves the dependencies.
+	GOPROXY=file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)
+	export GOPROXY GOMODCACHE=$PWD/modules GOPRIVATE=github.com/hoistflags GOSUMDB=off GOFLAGS='-trimpath -modcacherw' GOWORK=off
+	mkdir app && cd app
+	cp "$root/sdk/contract/goservice/main.go" .
+	go mod init example.com/service
+	documented 'go get'
+	go build -buildvcs=false -o ../service .
+	;;
+node)
+	install_npm_package
+	sed 's|"\.\./src/index\.js"|"hoistflags"|' "$root/sdk/node/dist/test/contract-service.js" >service.js
+	;;
+python)
+	redirect_git_url
+	"${PYTHON:-python3}" -m venv venv
+	PATH=$PWD/venv/bin:$PATH PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_CONSTRAINT=$root/sdk/python/requirements-dev.txt documented 'pip install'
+	# The results also hold for the wheel, which is built from the sdist, because it has the same files.
+	venv/bin/python -m zipfile -e "$root"/sdk/python/dist/*.whl wheel
+	diff -r -x __pycache__ -x _version.py wheel/hoistflags venv/lib/python*/site-packages/hoistflags
+	cp "$root/sdk/python/tests/contract_service.py" service.py
+	;;
+java)
+	# The second dependency is that of release f3aa2d4. It must resolve to the same jar.
+	cat >pom.xml <<-POM
+		<project>
+		<modelVersion>4.0.0</modelVersion><groupId>example</groupId><artifactId>service</artifactId><version>1</version>
+		<dependencies>
+		$(sed -n '/^<dependency>/,/^<\/dependency>/p; /^<\/dependency>/q' "$guide")
+		<dependency><groupId>com.github.hoistflags</groupId><artifactId>hoistflags</artifactId><version>0.1.0</version></dependency>
+		</dependencies>
+		</project>
+	POM
+	MAVEN_OPTS="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC ${MAVEN_OPTS:-}" mvn -q -B -Dhoist.version="$("$root/tools/version.sh" maven)" \
+		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies -DoutputDirectory=lib
+	jars=(lib/*)
+	[ ${#jars[@]} = 1 ] || { echo "expected one jar without dependencies, found: ${jars[*]}" >&2; exit 1; }
+	mkdir -p classes/com/github/hoistflags
+	cp -R "$root/sdk/java/target/test-classes/com/github/hoistflags/contract" classes/com/github/hoistflags
+	;;
+*)
+	echo "SDK \"$1\" not found: add it to $0" >&2
+	exit 2
+	;;
+esac

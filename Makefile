@@ -238,7 +238,7 @@ sdk-releases: build $(PYTHON_TOOLS) $(NODE_BUILD) ## Run the Go, Node and Python
 	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_PYTHON=$(abspath $(PYTHON_TOOLS))/bin/python $(TEST) -count=1 -parallel 3 -run '^TestSDKs_' ./released
 
 # An SDK needs a name here, a target package-NAME, a case in sdk/contract/install.sh, and a row in sdk/contract/sdks_test.go.
-CONTRACT_SDKS = go node python $(if $(shell command -v mvn),java)
+CONTRACT_SDKS = go node browser python $(if $(shell command -v mvn),java)
 comma := ,
 contract_sdks = $(subst $(comma), ,$(or $(SDK),$(CONTRACT_SDKS)))
 .PHONY: contract contract-service-go contract-service-node contract-service-python contract-service-java

@@ -63,7 +63,7 @@ func TestCache_FileOfAnotherEnvironmentIsRejected(t *testing.T) {
 // The format belongs to the SDK. A file of another SDK is either read correctly, or rejected and replaced.
 func TestCache_FileOfAnotherSDK(t *testing.T) {
 	run(t, func(s *scenario) {
-		writers := selected
+		writers := localSDKs()
 		if len(writers) == 1 {
 			writers = sdks[:1] // the Go service is installed for this
 		}

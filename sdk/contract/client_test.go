@@ -74,6 +74,9 @@ func (s *scenario) connect(options object) *client {
 func (s *scenario) tryStart(options object) (*client, message) {
 	s.Helper()
 	all := object{"addr": s.proxy.url(), "token": s.token, "startTimeoutMs": patience.Milliseconds() / 2}
+	if s.sdk.remote {
+		all["context"], all["units"] = user("ann"), []string{"account"}
+	}
 	maps.Copy(all, options)
 	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
 

@@ -43,7 +43,7 @@ func (c *client) requireServerResults(context object) {
 
 // The shared cases cover evaluation itself. This test covers the path from the server's records to the getters.
 func TestEvaluation_MatchesServer(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		c := s.connect(nil)
 		for i := range 8 {
 			c.requireServerResults(object{"targetingKey": fmt.Sprintf("üser-%d", i), "account": i, "screen": object{"width": 300 * i}})
@@ -53,7 +53,7 @@ func TestEvaluation_MatchesServer(t *testing.T) {
 }
 
 func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		c := s.connect(nil)
 		failures := []struct{ flag, kind, code string }{
 			{"layuot", "object", "FLAG_NOT_FOUND"},
@@ -75,7 +75,7 @@ func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
 }
 
 func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		s.startExperiment("--split-by account")
 		c := s.connect(nil)
 		var want, got []string

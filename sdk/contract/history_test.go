@@ -13,11 +13,15 @@ import (
 )
 
 func TestHistory_ServerCrashesAndRestarts(t *testing.T) {
-	runAlone(t, func(s *scenario) {
+	eachSDK(t, selected, alone(func(s *scenario) {
 		c := s.connect(nil)
 		epoch := c.status().Epoch
 		s.server.kill()
-		c.next("ERROR")
+		if s.sdk.remote {
+			c.next("STALE") // in OpenFeature's web SDK, ERROR means that the provider needs attention
+		} else {
+			c.next("ERROR")
+		}
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)
 
@@ -27,7 +31,7 @@ func TestHistory_ServerCrashesAndRestarts(t *testing.T) {
 		c.waitForVariant("checkout", "off")
 		require.Equal(s, epoch, c.status().Epoch)
 		require.NotEmpty(s, c.logged(s.proxy.address))
-	})
+	}))
 }
 
 func TestHistory_ClusterIsRestoredFromBackup(t *testing.T) {

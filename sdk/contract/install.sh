@@ -48,6 +48,10 @@ node)
 	install_npm_package
 	sed 's|"\.\./src/index\.js"|"hoistflags"|' "$root/sdk/node/dist/test/contract-service.js" >service.js
 	;;
+browser)
+	install_npm_package
+	cp "$root/sdk/browser/test/contract-service.mjs" service.js
+	;;
 python)
 	redirect_git_url
 	"${PYTHON:-python3}" -m venv venv

@@ -165,6 +165,10 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // the client has disconnected
 	}
+	if strings.HasPrefix(r.URL.Path, "/ofrep/") || r.URL.Path == eventsRoute {
+		p.serveRemote(w, r, body)
+		return
+	}
 	f, procedure, codec := p.faults.Load(), path.Base(r.URL.Path), codecOf(r)
 	var request, response proto.Message
 	switch procedure {
@@ -193,7 +197,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (p *proxy) send(ctx context.Context, r *http.Request, body []byte) (*http.Response, error) {
-	out, err := http.NewRequestWithContext(ctx, r.Method, p.target+r.URL.Path, bytes.NewReader(body))
+	out, err := http.NewRequestWithContext(ctx, r.Method, p.target+r.URL.RequestURI(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -141,7 +141,7 @@ func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
 }
 
 func TestEvents_AreResentUnchanged(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		s.startExperiment("")
 		c := s.connect(nil)
 		s.proxy.inject(faults{only: "Record", respond: unavailable})
@@ -242,7 +242,7 @@ func TestDelivery_KillIsConfirmed(t *testing.T) {
 }
 
 func TestExit_SendsEventsAndUsage(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		s.startExperiment("")
 		c := s.connect(nil)
 		s.proxy.inject(faults{only: "Record", respond: unavailable})
@@ -253,13 +253,16 @@ func TestExit_SendsEventsAndUsage(t *testing.T) {
 		c.exit()
 		s.waitForCountedEvents(2)
 		s.waitForUsage("button", map[string]uint64{variant: 1})
+		if s.sdk.remote {
+			return // it is not listed as a client
+		}
 		reports := seen[*hoistv1.ReportUseRequest](s.proxy)
 		require.True(s, slices.ContainsFunc(reports, func(r *hoistv1.ReportUseRequest) bool { return r.GetStatus().GetClosing() }))
 	})
 }
 
 func TestExit_HangingServerLogsLostEvents(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		c := s.connect(nil)
 		s.proxy.inject(faults{respond: hang})
 		c.track("purchase", user("ann"), 1)

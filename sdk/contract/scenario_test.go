@@ -35,7 +35,7 @@ type scenario struct {
 	server      *server
 	api         *hoistclient.Services // as an administrator, without the proxy
 	environment string
-	token       string // of kind server
+	token       string // of kind server, or client for a remote SDK
 	proxy       *proxy
 }
 
@@ -48,7 +48,11 @@ func newScenario(t *testing.T, sdk sdk, server *server) *scenario {
 	require.NoError(t, err)
 	_, err = s.api.Environments.Create(t.Context(), &hoistv1.CreateEnvironmentRequest{Key: s.environment})
 	require.NoError(t, err)
-	s.token = s.createToken("srv")
+	kind := "srv"
+	if sdk.remote {
+		kind = "cli"
+	}
+	s.token = s.createToken(kind)
 	s.apply(initialFlags)
 	s.proxy = newProxy(t, server.url())
 	return s
@@ -65,13 +69,16 @@ func (s *scenario) createToken(kind string) string {
 	return created.GetSecret()
 }
 
-// apply writes the flags and segments of a JSON document.
+// apply writes the flags and segments of a JSON document. For a remote SDK, it makes the flags client-visible.
 func (s *scenario) apply(document string) {
 	s.Helper()
 	var definitions struct{ Flags, Segments []json.RawMessage }
 	require.NoError(s, json.Unmarshal([]byte(document), &definitions))
 	manifest := &hoistv1.Manifest{}
 	for _, flag := range definitions.Flags {
+		if s.sdk.remote {
+			flag = withClientVisible(flag)
+		}
 		manifest.Flags = append(manifest.Flags, flag)
 	}
 	for _, segment := range definitions.Segments {
@@ -96,7 +103,13 @@ func (s *scenario) hoist(command string) string {
 // serverFlags returns the server's own results for all flags that a token can see, as an OFREP response.
 func (s *scenario) serverFlags(token string, context object) []byte {
 	s.Helper()
-	request, err := http.NewRequestWithContext(s.Context(), http.MethodPost, s.server.url()+"/ofrep/v1/evaluate/flags",
+	body, _ := s.bulkResponse(token, context)
+	return body
+}
+
+func (s *scenario) bulkResponse(token string, context object) ([]byte, http.Header) {
+	s.Helper()
+	request, err := http.NewRequestWithContext(s.Context(), http.MethodPost, s.server.url()+bulkRoute,
 		strings.NewReader(s.encode(object{"context": context})))
 	require.NoError(s, err)
 	request.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
@@ -106,7 +119,7 @@ func (s *scenario) serverFlags(token string, context object) []byte {
 	body, err := io.ReadAll(response.Body)
 	require.NoError(s, err)
 	require.Equal(s, http.StatusOK, response.StatusCode, "%s", body)
-	return body
+	return body, response.Header
 }
 
 func (s *scenario) encode(value any) string {

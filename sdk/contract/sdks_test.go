@@ -18,6 +18,7 @@ import (
 type sdk struct {
 	name    string // as in ClientInfo.sdk
 	command []string
+	remote  bool // a server evaluates its flags
 }
 
 var sdks = []sdk{
@@ -29,6 +30,7 @@ var sdks = []sdk{
 		"-Djava.util.logging.SimpleFormatter.format=%5$s%n", // the JDK's default format has two lines
 		"-cp", "lib/*:classes", "com.github.hoistflags.contract.ContractService",
 	}},
+	{name: "browser", command: []string{"node", "service.js"}, remote: true},
 }
 
 // installations is a directory outside the checkout, with a subdirectory for each SDK.
@@ -76,8 +78,8 @@ func installAndRun(m *testing.M) (err error) {
 	}
 	defer os.RemoveAll(installations)
 	needed := selected
-	if len(selected) == 1 && selected[0].name != sdks[0].name {
-		needed = []sdk{selected[0], sdks[0]} // for TestCache_FileOfAnotherSDK
+	if local := localSDKs(); len(local) == 1 && local[0].name != sdks[0].name {
+		needed = append(sdks[:1:1], selected...) // for TestCache_FileOfAnotherSDK
 	}
 	var group errgroup.Group
 	for _, s := range needed {
@@ -91,13 +93,22 @@ func installAndRun(m *testing.M) (err error) {
 	return nil
 }
 
-// eachSDK runs a test for every selected SDK, in parallel with all other tests.
-func eachSDK(t *testing.T, test func(*testing.T, sdk)) {
-	if len(selected) == 0 {
-		t.Skip("needs the test services of the SDKs; run it with: make contract")
+// localSDKs returns the selected SDKs that evaluate in process.
+func localSDKs() []sdk {
+	return slices.DeleteFunc(slices.Clone(selected), func(s sdk) bool { return s.remote })
+}
+
+func remoteSDKs() []sdk {
+	return slices.DeleteFunc(slices.Clone(selected), func(s sdk) bool { return !s.remote })
+}
+
+// eachSDK runs a test for each of the SDKs, in parallel with all other tests.
+func eachSDK(t *testing.T, sdks []sdk, test func(*testing.T, sdk)) {
+	if len(sdks) == 0 {
+		t.Skip("no selected SDK has this scenario; run it with: make contract")
 	}
 	t.Parallel()
-	for _, s := range selected {
+	for _, s := range sdks {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, s)
@@ -105,19 +116,27 @@ func eachSDK(t *testing.T, test func(*testing.T, sdk)) {
 	}
 }
 
-// run runs a scenario for every selected SDK, each in its own environment of a shared server.
-func run(t *testing.T, test func(*scenario)) {
-	eachSDK(t, func(t *testing.T, s sdk) { test(newScenario(t, s, sharedServer(t))) })
+// onSharedServer gives a scenario its own environment of a shared server.
+func onSharedServer(test func(*scenario)) func(*testing.T, sdk) {
+	return func(t *testing.T, s sdk) { test(newScenario(t, s, sharedServer(t))) }
 }
 
-// runAlone is like run for scenarios that stop or restore their server.
-func runAlone(t *testing.T, test func(*scenario)) {
-	eachSDK(t, func(t *testing.T, s sdk) {
+// alone gives a scenario its own server, which it may stop or restore.
+func alone(test func(*scenario)) func(*testing.T, sdk) {
+	return func(t *testing.T, s sdk) {
 		server := startServer(t, t.TempDir())
 		t.Cleanup(server.kill)
 		test(newScenario(t, s, server))
-	})
+	}
 }
+
+// run runs a scenario for the SDKs that evaluate in process, runRemote for the others, and runAll for both.
+func run(t *testing.T, test func(*scenario))       { eachSDK(t, localSDKs(), onSharedServer(test)) }
+func runRemote(t *testing.T, test func(*scenario)) { eachSDK(t, remoteSDKs(), onSharedServer(test)) }
+func runAll(t *testing.T, test func(*scenario))    { eachSDK(t, selected, onSharedServer(test)) }
+
+// runAlone is like run for scenarios that stop or restore their server.
+func runAlone(t *testing.T, test func(*scenario)) { eachSDK(t, localSDKs(), alone(test)) }
 
 var cpuSlots = make(chan struct{}, runtime.GOMAXPROCS(0))
 

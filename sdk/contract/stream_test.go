@@ -133,8 +133,16 @@ func TestStream_HalfOpenConnection(t *testing.T) {
 	})
 }
 
+// revokedMessage returns part of the line that a client logs for a revoked token. OFREP is public, so it does not reveal why a token is invalid.
+func (s *scenario) revokedMessage() string {
+	if s.sdk.remote {
+		return "flags were not loaded: status 401"
+	}
+	return "revoked"
+}
+
 func TestStream_RevokedToken(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		c := s.connect(nil)
 		streams := len(s.proxy.streams())
 		s.server.hoist(s.T, "token", "revoke", tokenID(s.token))
@@ -142,20 +150,24 @@ func TestStream_RevokedToken(t *testing.T) {
 		s.proxy.waitForStream(streams + 1)
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)
-		require.Len(s, c.logged("revoked"), 1)
+		require.Len(s, c.logged(s.revokedMessage()), 1)
 	})
 }
 
 // An outage is logged once. A rejection that follows it needs an operator's attention, and must not be hidden.
 func TestStream_RejectionAfterOutageIsLogged(t *testing.T) {
-	run(t, func(s *scenario) {
+	runAll(t, func(s *scenario) {
 		s.server.hoist(s.T, "token", "revoke", tokenID(s.token))
 		s.proxy.inject(faults{respond: unavailable})
 		c := s.start(nil)
 		c.next("ERROR")
 		s.proxy.heal()
-		c.next("ERROR")
-		require.Len(s, c.logged("revoked"), 1)
+		if s.sdk.remote { // its status stays ERROR
+			s.proxy.waitForStream(len(s.proxy.streams()) + 1)
+		} else {
+			c.next("ERROR")
+		}
+		require.Len(s, c.logged(s.revokedMessage()), 1)
 	})
 }
 

@@ -20,7 +20,7 @@ export interface Options {
 
 /** Validated options, as the parts of the provider use them. */
 export interface Config extends Options {
-  /** Logs a message, unless it was logged recently. */
+  /** Logs a message as one line, unless it was logged recently. */
   warn(message: string): void;
 }
 
@@ -45,7 +45,7 @@ export function createConfig(options: Options): Config {
     warn(message) {
       if (logged.has(message)) return;
       logged.add(message);
-      logger.warn(`hoist: ${message}`);
+      logger.warn(`hoist: ${message.replace(/\p{Cc}/gu, (control) => JSON.stringify(control).slice(1, -1))}`);
     },
   };
 }

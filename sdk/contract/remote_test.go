@@ -1,0 +1,141 @@
+package contract
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// These scenarios replace those that depend on the replication stream, a cache file or in-process evaluation.
+
+func TestRemote_DeliversChanges(t *testing.T) {
+	runRemote(t, func(s *scenario) {
+		c := s.connect(nil)
+		s.hoist("segment remove testers ann")
+		require.Equal(s, []string{"checkout"}, c.next("CHANGED").Flags)
+		c.requireVariant("checkout", "off")
+
+		s.kill("search")
+		require.Equal(s, []string{"search"}, c.next("CHANGED").Flags)
+		require.Equal(s, false, c.boolean("search").Value)
+
+		s.hoist("flag delete search")
+		require.Equal(s, []string{"search"}, c.next("CHANGED").Flags)
+		require.Equal(s, "FLAG_NOT_FOUND", c.boolean("search").ErrorCode)
+	})
+}
+
+func TestRemote_BufferingProxyBeforeEdge(t *testing.T) {
+	runRemote(t, func(s *scenario) {
+		s.proxy = newProxy(s.T, s.startEdge())
+		s.proxy.inject(faults{buffer: true})
+		c := s.connect(nil)
+		s.kill("payments")
+		c.waitForVariant("payments", "off")
+		require.True(s, c.status().Connected)
+	})
+}
+
+func TestRemote_ClusterIsRestoredFromBackup(t *testing.T) {
+	eachSDK(t, remoteSDKs(), alone(func(s *scenario) {
+		backup := filepath.Join(s.TempDir(), "backup")
+		s.server.hoist(s.T, "cluster", "backup", backup)
+		s.kill("payments")
+		c := s.connect(nil)
+		c.requireVariant("payments", "off")
+
+		s.server.hoist(s.T, "cluster", "restore", backup, "--yes")
+		require.Contains(s, c.next("CHANGED").Flags, "payments")
+		c.requireVariant("payments", "on")
+		s.kill("search")
+		c.waitForVariant("search", "off")
+	}))
+}
+
+// frozenServer returns a handler that keeps serving the server's current flags, with some headers replaced.
+func (s *scenario) frozenServer(replaced http.Header) http.HandlerFunc {
+	body, header := s.bulkResponse(s.token, user("ann"))
+	maps.Copy(header, replaced)
+	return func(w http.ResponseWriter, _ *http.Request) {
+		maps.Copy(w.Header(), header)
+		w.Write(body)
+	}
+}
+
+var anHourOld = []string{fmt.Sprint(hourMs)}
+
+// The client has seen a kill, and then reaches a server that has not.
+func TestRemote_OutdatedServerDoesNotRevertKill(t *testing.T) {
+	t.Parallel()
+	for name, header := range map[string]http.Header{
+		"it lags":             nil,
+		"it missed a restore": {"Hoist-Epoch": {"earlier"}, "Hoist-Age-Ms": anHourOld},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runRemote(t, func(s *scenario) {
+				outdated := s.frozenServer(header)
+				s.kill("payments")
+				c := s.connect(nil)
+				s.proxy.inject(faults{respond: outdated})
+				s.proxy.disconnect()
+				c.next("STALE")
+				s.proxy.waitForStream(len(s.proxy.streams()) + 1) // the client has processed one response
+				c.requireVariant("payments", "off")
+				s.proxy.heal()
+				c.next("READY")
+				require.Len(s, c.logged("older flags"), 1)
+			})
+		})
+	}
+}
+
+func TestRemote_StalenessIncludesAgeOfServer(t *testing.T) {
+	runRemote(t, func(s *scenario) {
+		s.proxy.inject(faults{respond: s.frozenServer(http.Header{"Hoist-Age-Ms": anHourOld})})
+		c := s.start(nil)
+		c.next("STALE")
+		require.Equal(s, message{Value: "röd", Variant: "red", Reason: "STALE", Stale: true}, c.evaluate("button", "string", user("ann")))
+		s.proxy.heal()
+		c.next("READY")
+		require.Equal(s, message{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", user("ann")))
+	})
+}
+
+func TestRemote_ExposuresAndOutcomesAreCounted(t *testing.T) {
+	runRemote(t, func(s *scenario) {
+		s.startExperiment("--split-by account --breakdown country,plan")
+		c := s.connect(object{"exposureAttributes": []string{"country"}})
+		customer := func(account any) object {
+			return object{"targetingKey": "ann", "account": account, "email": privateValue, "country": "SE", "plan": "pro"}
+		}
+		variant := c.evaluate("button", "string", customer(7)).Variant
+		c.evaluate("button", "string", customer(7))
+		c.evaluate("button", "number", customer("type mismatch"))
+		c.evaluate("banner", "string", customer("no experiment"))
+		c.track("purchase", customer(7), 19.5)
+		s.waitForCountedEvents(2) // without a flush
+
+		exposures, outcomes := s.sentEvents()
+		require.Equal(s, []string{"button", variant, "experiment/colour"}, []string{exposures[0].GetFlag(), exposures[0].GetVariant(), exposures[0].GetLabel()})
+		require.Equal(s, map[string]string{"country": "SE"}, exposures[0].GetAttributes())
+		require.Equal(s, map[string]string{"targetingKey": "ann", "account": "7"}, outcomes[0].GetUnits())
+		require.Equal(s, 19.5, outcomes[0].GetValue())
+		require.NotEmpty(s, outcomes[0].GetId())
+		s.requireNoAttributeValueSent()
+	})
+}
+
+func TestRemote_UsageIsReportedOncePerVariant(t *testing.T) {
+	runRemote(t, func(s *scenario) {
+		c := s.connect(nil)
+		for _, key := range []string{"ann", "ann", "zoe"} {
+			c.evaluate("checkout", "boolean", user(key))
+		}
+		s.waitForUsage("checkout", map[string]uint64{"on": 1, "off": 1})
+		require.Empty(s, s.variantCounts("payments"), "a flag that is loaded but not read is not counted")
+	})
+}

@@ -50,7 +50,7 @@ export class Flags extends Client {
     source.events.emit({ kind: "READY", flags: [] });
   }
 
-  /** Makes a flag serve one value to all users. Its variant is named "set". */
+  /** Makes a flag serve one value to all users. It is client-visible, and its variant is named "set". */
   set(key: string, value: Value): this {
     return this.define(serving(key, value));
   }
@@ -89,6 +89,7 @@ function serving(key: string, value: Value): FlagDefinition {
     key,
     type: typeof value as FlagDefinition["type"],
     enabled: true,
+    clientVisible: true,
     variants: [{ key: "set", value }],
     default: { variant: "set" },
   };

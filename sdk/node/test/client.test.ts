@@ -93,6 +93,14 @@ test("object: returns a frozen value", () => {
   assert.throws(() => limits.hosts.push("b"), TypeError);
 });
 
+test("hoisttest: values are client-visible", () => {
+  const bootstrap = new Flags({ a: 1 }).set("b", "sale").clientFlags();
+  assert.deepEqual(
+    bootstrap?.flags.map((flag) => flag.key),
+    ["a", "b"],
+  );
+});
+
 test("hoisttest: resolves segments and prerequisites, and records exposures", async () => {
   const flags = new Flags({ other: 1 }, { logger: quiet })
     .define(flag("a", { operator: "segment", values: ["staff"] }))

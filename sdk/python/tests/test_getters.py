@@ -199,6 +199,12 @@ def test_options_error_names_invalid_option(scripted: Scripted, option: str, val
     assert "secret" not in str(error.value)
 
 
+def test_hoisttest_values_are_client_visible() -> None:
+    bootstrap = Flags().set("banner", "sale").client_flags()
+    assert bootstrap is not None
+    assert [(flag["key"], flag["value"]) for flag in bootstrap["flags"]] == [("banner", "sale")]
+
+
 def test_hoisttest_records_exposures_and_outcomes(caplog: pytest.LogCaptureFixture) -> None:
     flags = Flags().set("f", True)
     flags.boolean("f", False)

@@ -43,7 +43,7 @@ func New(t testing.TB) *Flags {
 }
 
 // Set makes the flag serve value to all users, as the variant "set". value is a bool, a string, a number, or anything that encoding/json
-// encodes as an object.
+// encodes as an object. The flag is client-visible.
 func (f *Flags) Set(key string, value any) *Flags {
 	f.t.Helper()
 	text, err := json.Marshal(value)
@@ -67,7 +67,7 @@ func (f *Flags) Set(key string, value any) *Flags {
 		variants = append(variants, evaluator.Variant{Key: "opposite", Value: &opposite})
 	}
 	return f.put(&evaluator.Flag{
-		Key: key, Type: types[v.Kind()], Enabled: true, Variants: variants, Default: &evaluator.Serve{Variant: "set"},
+		Key: key, Type: types[v.Kind()], Enabled: true, ClientVisible: true, Variants: variants, Default: &evaluator.Serve{Variant: "set"},
 	})
 }
 

@@ -23,6 +23,12 @@ func TestSet_ServesGivenValues(t *testing.T) {
 	require.Equal(t, evaluator.ErrorFlagNotFound, flags.Exposures()[5].ErrorCode)
 }
 
+func TestSet_IsClientVisible(t *testing.T) {
+	bootstrap, err := hoisttest.New(t).Set("banner", "sale").ClientFlags(nil)
+	require.NoError(t, err)
+	require.Contains(t, string(bootstrap), `"value":"sale"`)
+}
+
 func TestDefine_AcceptsFullDefinition(t *testing.T) {
 	flags := hoisttest.New(t).Define(`{"key":"plan","type":"boolean","enabled":true,
 		"variants":[{"key":"yes","value":true},{"key":"no","value":false}],

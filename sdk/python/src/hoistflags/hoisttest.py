@@ -38,10 +38,11 @@ class Flags(Client):
         self._change()
 
     def set(self, key: str, value: bool | str | float | Mapping[str, object]) -> "Flags":
-        """Make a flag serve one value to all users. Its variant is named "set"."""
+        """Make a flag serve one value to all users. It is client-visible, and its variant is named "set"."""
         if not isinstance(value, (bool, str, int, float, Mapping)):
             raise TypeError(f"flag {key!r}: invalid value {value!r}: expected a bool, a str, a number or a dict")
-        return self.define({"key": key, "enabled": True, "variants": [{"key": "set", "value": value}], "default": {"variant": "set"}})
+        variants = [{"key": "set", "value": value}]
+        return self.define({"key": key, "enabled": True, "clientVisible": True, "variants": variants, "default": {"variant": "set"}})
 
     def define(self, definition: str | Mapping[str, object]) -> "Flags":
         """Set any flag definition, as a dict or JSON in the format of flag files."""

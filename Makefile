@@ -311,6 +311,11 @@ bench-pauses: build ## Measure what a large write costs applications: LANGUAGES=
 sizing: build ## Measure large installations and write the table of docs/operations/sizing.md
 	cd bench && $(GO) run ./tables -hoist ../$(BIN) -doc ../docs/operations/sizing.md
 
+.PHONY: soak
+SOAK ?= 30m
+soak: build ## Load three servers and an edge until every cap is full, and check that their memory stops growing: SOAK=2h for a slower run
+	cd conformance && HOIST_BINARY=$(abspath $(BIN)) HOIST_SOAK_DURATION=$(SOAK) $(TEST) -count=1 -timeout 0 -run '^TestSoak_' -v .
+
 bench-failover: build ## Kill the leader a hundred times, restart nodes in turn, start servers with many flags, and print how long it took
 	$(BIN) bench failover --kills 100
 

@@ -105,6 +105,7 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 			}
 			require.Equal(t, want, applicationsOf(got))
 			require.Equal(t, noPreview, got.GetOff())
+			require.NotEmpty(t, got.GetEffect().GetSummary(), "the effect needs no contexts")
 		})
 	}
 }

@@ -60,17 +60,16 @@ func (p Previewer) withContexts(ctx context.Context, caller auth.Caller, scope m
 
 // run compares the results for the cluster's recent contexts. prepare is called when it is the caller's turn.
 func (p Previewer) run(ctx context.Context, caller auth.Caller, scope model.Scope, prepare func() (impact.Comparison, error)) (*hoistv1.PreviewResponse, error) {
-	return p.withContexts(ctx, caller, scope, func() (sampleReport, error) {
-		comparison, err := prepare()
+	var comparison impact.Comparison
+	out, err := p.withContexts(ctx, caller, scope, func() (_ sampleReport, err error) {
+		comparison, err = prepare()
 		comparison.Examples = caller.May(viewPreviewKeys, scope.Environment) == nil
-		return func(ctx context.Context, sample impact.Sample) (*hoistv1.PreviewResponse, error) {
-			out, err := comparison.Run(ctx, sample)
-			if err == nil && comparison.Effect != nil {
-				out.Effect = encodeEffect(comparison.Effect)
-			}
-			return out, err
-		}, err
+		return comparison.Run, err
 	})
+	if err == nil && comparison.Effect != nil { // the effect needs no contexts, so it is also returned if none are kept
+		out.Effect = encodeEffect(comparison.Effect)
+	}
+	return out, err
 }
 
 // ListValues returns the recent values of an attribute.

@@ -146,6 +146,7 @@ test("promotions: one source feeds two regions", async (t) => {
     await page.getByRole("link", { name: "Promote search from dev" }).click();
     await button(page, "Revert").click();
     await assertMarked(page.getByRole("dialog"), ["bob", "cid"], []);
+    await page.getByRole("dialog").locator(".effect", { hasText: "search" }).waitFor();
     await page.getByLabel("Overwrite the edits").check();
     await button(page.getByRole("dialog"), "Revert").click();
     await page.locator(".badge", { hasText: "Reverted" }).waitFor();
@@ -231,6 +232,7 @@ test("Activity: finds the cause, kills and reverts on a phone", async (t) => {
   await t.test("a revert of the environment applies only the diff that was shown", async () => {
     await button(page, "Revert environment").tap();
     await assertMarked(dialog, ["FR"], ["DE"]);
+    await dialog.locator(".effect", { hasText: "DE" }).waitFor();
     await assertAccessible(page);
     await put("dev", "delivery", forCountries("IT"));
     await button(dialog, "Revert").tap();

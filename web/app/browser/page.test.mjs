@@ -154,6 +154,7 @@ test("schedules: schedule a change in 4 steps", async (t) => {
   const { schedules } = await call("ScheduleService/List", { environment: "dev", flag: "search" });
   assert.equal(new Date(schedules[0].start).getHours(), 18);
   await page.getByRole("button", { name: "Remove", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Remove", exact: true }).click();
   await page.getByRole("cell", { name: "The default serves on" }).waitFor({ state: "detached" });
 });
 

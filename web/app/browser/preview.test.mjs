@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, before, test } from "node:test";
+import { assertAccessible } from "./accessibility.mjs";
 import { binary, launch, serve, visit } from "./hoist.mjs";
+import { modes } from "./modes.mjs";
 import { typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
@@ -24,7 +26,8 @@ test("preview: shows the affected users before a save", async (t) => {
   await typeInto(page.getByLabel("Attribute", { exact: true }), "plan");
   await page.keyboard.press("Tab");
   await typeInto(page.getByLabel("Add to Values of plan"), "pro");
-  await page.getByText("has evaluated no contexts in the last hour").waitFor();
+  await page.getByText("no contexts were sampled in the last hour").waitFor();
+  await page.getByText("only with the option sampleContexts").waitFor();
   for (const [i, plan] of ["pro", "free", "pro", "free"].entries()) {
     await hoist.served("checkout", { targetingKey: `user-${i}`, plan });
   }
@@ -37,6 +40,67 @@ test("preview: shows the affected users before a save", async (t) => {
   assert.deepEqual((await page.locator("details li").allInnerTexts()).sort(), ["user-0", "user-2"]);
   assert.equal(await hoist.served("checkout", { targetingKey: "user-0", plan: "pro" }), "off", "nothing is saved yet");
 });
+
+test("preview: names the applications that the sample does not cover", async (t) => {
+  const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
+  t.after(own.stop);
+  for (const [application, count, sampledContexts] of [["web", 6, [btoa('{"targetingKey":"ann"}')]], ["checkout-api", 94, []]]) {
+    const usage = { id: { session: application, sequence: 1 }, applications: [{ application, counts: [{ flag: "pilot", variant: "off", count }], sampledContexts }] };
+    await own.call("SyncService/ReportUse", { environment: "dev", status: { client: { session: application, application }, sequence: 1 }, usage }, own.backend);
+  }
+  const { page } = await visit(t, browser, own.url, own.admin, "?env=dev&flag=pilot");
+  await page.getByRole("button", { name: "Add a rule" }).click();
+  await typeInto(page.getByLabel("Add to Values"), "acme");
+  const assertCoverage = async () => {
+    await page.getByText(/^Not covered: checkout-api \(94\s% of the evaluations\)\.$/).waitFor();
+    await page.getByText("The sample covers web.").waitFor();
+    await page.getByText("only with the option sampleContexts").waitFor();
+    await assertAccessible(page);
+  };
+  await assertCoverage();
+  const { changeId } = (await own.call("FlagService/SetEnabled", { key: "pilot", enabled: false, write: { changeTitle: "Stop" } })).receipt;
+  await own.call("FlagService/Put", { flag: { key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "on" } }, write: { changeId } });
+  await page.evaluate(`history.pushState(null, "", "?env=dev&review=${changeId}"); dispatchEvent(new PopStateEvent("popstate"))`);
+  await page.getByRole("heading", { name: "Affected users" }).waitFor();
+  await assertCoverage();
+});
+
+for (const mode of modes) {
+  test(`effect: begins a draft, a restore and a schedule (${mode.name})`, async (t) => {
+    const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
+    t.after(own.stop);
+    const { page } = await visit(t, browser, own.url, await mode.configure(own), "?env=dev&flag=pilot", { timezoneId: "UTC" });
+    const dialog = page.getByRole("dialog");
+    const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+    const submit = async (scope, name, effect) => {
+      await scope.locator("[aria-busy=false] .effect", { hasText: effect }).waitFor();
+      await assertAccessible(page);
+      await button(scope, mode.label(name)).click();
+      await page.locator(".toast").waitFor();
+      await button(page, "Hide").click();
+      await mode.settle(own);
+    };
+    await button(page, "Add a rule").click();
+    await typeInto(page.getByLabel("Add to Values"), "acme");
+    await button(page, "Turn it on too").click();
+    await submit(page, "Save", "Users who match no rule get on instead of off.");
+    assert.equal(await own.served("pilot"), "on");
+
+    await page.getByRole("link", { name: "History" }).click();
+    await button(page, "Restore").click();
+    await submit(dialog, "Restore", /After: off for everyone/);
+    assert.equal(await own.served("pilot"), "off");
+
+    await page.getByRole("link", { name: "Targeting" }).click();
+    await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
+    await button(page, "Schedule a change").click();
+    await typeInto(dialog.getByLabel("From"), "2099-03-01T06:00");
+    await submit(dialog, "Create schedule", "Nothing changes now. From 1 March 2099, 06:00 UTC: on for everyone.");
+    await button(page, "Remove").click();
+    await submit(dialog, "Remove", "2099");
+    await page.getByText("This flag has no schedules").waitFor();
+  });
+}
 
 test("preview: a further edit aborts the pending request", async (t) => {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&flag=checkout");

@@ -19,7 +19,6 @@ export class ApiError extends Error {
     /** The error code, such as CONFLICT or NO_QUORUM. Empty if there was no response. */
     readonly code = "",
     readonly problems: ProblemJson[] = [],
-    readonly hint = "",
   ) {
     super(message);
   }
@@ -55,7 +54,7 @@ async function send<Response>(procedure: string, request: object, signal?: Abort
   }
   const error = body as ConnectError;
   const info = error.details?.find((d) => d.type === "hoist.v1.ErrorInfo")?.debug;
-  throw new ApiError(error.message ?? `The server responded with status ${answer.status}.`, info?.code ?? error.code ?? String(answer.status), info?.problems, info?.hint);
+  throw new ApiError(error.message ?? `The server responded with status ${answer.status}.`, info?.code ?? error.code ?? String(answer.status), info?.problems);
 }
 
 /** read sends a query once, without retries. */

@@ -4,7 +4,7 @@ import type { ProblemJson } from "./api/hoist/v1/common_pb";
 import type { FlagJson, FlagStateJson } from "./api/hoist/v1/flag_pb";
 import { draftOf, keepDraft } from "./draft";
 import { whyNotAllowed } from "./permissions";
-import { write } from "./write";
+import { dryRun } from "./write";
 
 export interface FlagEditor {
   env: string;
@@ -42,7 +42,7 @@ export function editorOf(env: string, state: FlagStateJson): FlagEditor {
 /** validateFlag returns the problems that the server finds in a dry run. Other failures, such as a freeze, are reported by the real write. */
 export async function validateFlag(env: string, flag: FlagJson): Promise<ProblemJson[]> {
   try {
-    await write("FlagService/Put", { environment: env, flag, write: { dryRun: true } }, "Validation");
+    await dryRun("FlagService/Put", { environment: env, flag });
     return [];
   } catch (e) {
     if (e instanceof ApiError && e.code) {

@@ -67,6 +67,12 @@ export async function write<P extends WriteProcedure>(procedure: P, request: Pro
   return send({ changeTitle: [...wanted.title].slice(0, maxTitleLength).join("") });
 }
 
+/** dryRun checks a write as write would send it, without applying or proposing it. The receipt has the write's effect. */
+export function dryRun<P extends WriteProcedure>(procedure: P, request: Procedures[P]["request"]): Promise<Procedures[P]["response"] & Written> {
+  const proposal = (procedure.startsWith("PromotionService/") ? [] : ["Dry run"]) as P extends Proposable ? [Proposal] : [];
+  return write(procedure, { ...request, write: { dryRun: true } }, ...proposal);
+}
+
 /** reportWrite shows done if the write was applied, and otherwise that it awaits approval. */
 export function reportWrite(receipt: ReceiptJson | undefined, done: string): void {
   toast.value = { text: receipt?.changeId ? "Change request opened. It takes effect after approval; see Reviews." : done };

@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutOperation } from "../src/problems";
+import { withoutCommands, withoutOperation } from "../src/problems";
+
+test("withoutCommands: removes only the remedies that the web UI offers too", () => {
+  assert.equal(withoutCommands("route not found; `hoist route list` shows them"), "route not found");
+  assert.equal(withoutCommands("flag a is named by 1 token(s); it fails (see hoist token list)"), "flag a is named by 1 token(s); it fails");
+  assert.equal(withoutCommands("it needs version 5; run hoist cluster finalize"), "it needs version 5; run hoist cluster finalize");
+});
 
 test("withoutOperation: keeps the object and the reason", () => {
   assert.equal(withoutOperation('flag.put flag "a.b" in default/dev: it is locked: ask ann'), 'Flag "a.b": it is locked: ask ann');

@@ -3,12 +3,14 @@ import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { ApiError, writeWarnings } from "../api";
-import { describeProblem, withoutOperation } from "../problems";
+import { describeProblem, withoutCommands, withoutOperation } from "../problems";
 import { Icon, type IconName } from "./basics";
 import { ErrorMessage } from "./fields";
 
 export interface DialogOptions {
   title: string;
+  /** Renders what the action does to users, directly below the title. */
+  effect?: () => ComponentChildren;
   text: ComponentChildren;
   /** The main text field. If the dialog has no fields, the confirm button gets the focus. */
   field?: { label: string; value?: string; required?: boolean };
@@ -65,13 +67,13 @@ function hideToast(): void {
 }
 addEventListener("click", hideToast, { capture: true });
 
-/** errorText returns the message of an error, followed by the server's hint. */
+/** errorText returns the message of an error, or its validation problems. The server's hint is omitted, because it is written for the CLI. */
 export function errorText(e: unknown): string {
   if (!(e instanceof ApiError)) {
     return e instanceof Error ? e.message : String(e);
   }
   const problems = e.problems.map(describeProblem).join("; "); // more specific than the message
-  return [problems || withoutOperation(e.message), e.hint].filter(Boolean).join(" ");
+  return withoutCommands(problems || withoutOperation(e.message));
 }
 
 function Dialog({ question }: { question: DialogOptions }) {
@@ -128,6 +130,7 @@ function Dialog({ question }: { question: DialogOptions }) {
       <form onSubmit={submit} onInput={() => (unsaved.current = true)}>
         <div class="stack">
           <h3 id="question">{question.title}</h3>
+          {question.effect?.()}
           <p>{question.text}</p>
         </div>
         {question.field && (
@@ -161,7 +164,7 @@ function Dialog({ question }: { question: DialogOptions }) {
 }
 
 export function Overlays() {
-  const text = [toast.value?.text, ...writeWarnings.value.map((warning) => `Warning: ${warning}`)].filter(Boolean).join("\n");
+  const text = [toast.value?.text, ...writeWarnings.value.map((warning) => `Warning: ${withoutCommands(warning)}`)].filter(Boolean).join("\n");
   const harm = toast.value?.harm || writeWarnings.value.length > 0;
   return (
     <>

@@ -11,7 +11,7 @@ import { targetsOf } from "../promotion-plan";
 import { environments, flags } from "../store";
 import { write } from "../write";
 import { ItemList } from "./differences";
-import { type Comparison, loadComparison, promote } from "./promote";
+import { type Comparison, loadComparison, promote, PromotionEffect } from "./promote";
 
 const flagsIn = (env: string, keys: string[]) => keys.flatMap((key) => flags.value.get(env)?.get(key)?.flag ?? []);
 
@@ -98,6 +98,7 @@ export function promoteFlags(source: string, keys: string[], done: () => void): 
     const skipped = keys.filter((key) => !promoted.has(key));
     return (
       <>
+        <PromotionEffect comparison={comparison} picked={picked()} />
         {skipped.length > 0 && (
           <ul class="facts">
             <Fact icon="minus">Skipped, because {source} has no change to promote: {listKeys(skipped)}</Fact>

@@ -1,37 +1,25 @@
 // The impact preview: which users a draft or change request affects.
-import { useEffect, useState } from "preact/hooks";
 import { api } from "../api";
-import type { EffectJson } from "../api/hoist/v1/common_pb";
 import type { PreviewResponseJson } from "../api/hoist/v1/evaluation_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
-import { ruleName } from "../served";
+import { useLoaded } from "../loaded";
+import { Fact } from "../parts/basics";
 import { missingRole } from "../permissions";
+import { applicationList, uncoveredApplications } from "../sample-coverage";
+import { ruleName } from "../served";
+import { currentEnv } from "../store";
+import { type Preview, usePreview } from "./effect";
 
-/** The debounce delay of preview requests, in milliseconds. */
-const debounceMs = 250;
-
-/** useImpact requests the impact preview of a draft. It returns undefined until there is a response, or if no preview is available. */
-export function useImpact(env: string, draft: { flag: FlagJson } | { changeId: string }, complete: boolean): PreviewResponseJson | undefined {
-  const [answer, setAnswer] = useState<PreviewResponseJson | undefined>();
-  const text = JSON.stringify(draft);
-  const may = complete && !missingRole("flag.preview", env);
-  useEffect(() => {
-    const typedOn = new AbortController(); // cancels the server's work on a superseded request
-    const ask = async () => {
-      // Ignore errors: an invalid draft is reported when it is saved, and older servers have no preview.
-      const next = await api.read("EvaluationService/Preview", { environment: env, ...draft }, typedOn.signal).catch(() => undefined);
-      if (!typedOn.signal.aborted) {
-        setAnswer(next);
-      }
-    };
-    const timer = may ? setTimeout(() => void ask(), debounceMs) : undefined;
-    return () => {
-      typedOn.abort();
-      clearTimeout(timer);
-    };
-  }, [env, text, may]);
-  return may ? answer : undefined;
+/** useImpactPreview requests the impact preview of a draft. It has no data if the draft is incomplete, or if the caller may not preview. */
+export function useImpactPreview(env: string, draft: { flag: FlagJson } | { changeId: string }, complete: boolean): Preview<PreviewResponseJson | undefined> {
+  const enabled = complete && !missingRole("flag.preview", env);
+  const load = async (signal: AbortSignal) => (enabled ? api.read("EvaluationService/Preview", { environment: env, ...draft }, signal) : undefined);
+  const preview = usePreview(load, [env, JSON.stringify(draft), enabled]);
+  return enabled ? preview : { pending: false };
 }
+
+/** useImpact returns the response of useImpactPreview, or undefined if there is none. */
+export const useImpact = (...args: Parameters<typeof useImpactPreview>): PreviewResponseJson | undefined => useImpactPreview(...args).data;
 
 const count = (n: number | undefined) => (n ?? 0).toLocaleString("en");
 
@@ -41,9 +29,30 @@ const maxExamples = 20;
 /** Labels for the groups that neither a rule nor the default decides. */
 const reasons: Record<string, string> = { DISABLED: "Targeting is off", PREREQUISITE_FAILED: "Prerequisite not met" };
 
-/** Effect shows the server's sentence about a change. Its keys and values stand between backticks, and contain none. */
-export function Effect({ effect }: { effect: EffectJson }) {
-  return <p class="effect">{effect.summary?.split("`").map((part, i) => (i % 2 ? <code key={i}>{part}</code> : part))}</p>;
+/** Coverage names the applications whose users are in the sample, and those that evaluate the affected flags and are not. */
+function Coverage({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJson }) {
+  const env = currentEnv();
+  const keys = flag ? [flag.key ?? ""] : (answer.effect?.flags ?? []).map((f) => f.key ?? "");
+  const usage = useLoaded(async () => (keys.length > 0 ? api.read("UsageService/List", { environment: env, keys, window: "1h", include: ["flags"] }) : {}), `${env} ${keys.join()}`, String(answer.people));
+  const sampled = answer.applications ?? [];
+  const uncovered = uncoveredApplications(usage.data ?? {}, sampled);
+  return (
+    <ul class="facts coverage" aria-label="Sample">
+      <Fact icon="people">{sampled.length > 0 ? `The sample covers ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}.` : "No users can be counted: no contexts were sampled in the last hour."}</Fact>
+      {uncovered.length > 0 && (
+        <Fact icon="warn">
+          <b>Not covered:</b> {applicationList(uncovered)}.
+        </Fact>
+      )}
+      {usage.error && <Fact icon="warn">Other applications may be missing from the sample. {usage.error}</Fact>}
+      {(sampled.length === 0 || uncovered.length > 0) && (
+        <Fact icon="link">
+          A server-side SDK contributes contexts only with the option <code>sampleContexts</code>.
+        </Fact>
+      )}
+      {answer.gaps && <Fact icon="warn">Partial data: {answer.gaps.join("; ")}.</Fact>}
+    </ul>
+  );
 }
 
 /** Impact shows the affected users, grouped by rule if flag is given, and otherwise by flag. */
@@ -51,17 +60,13 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
   const { people = 0, changed = 0, changedLater, groups = [], examples = [] } = answer;
   const shown = changedLater ?? changed;
   if (people === 0) {
-    return (
-      <p class="small muted">
-        {answer.off ? "No preview is available: this server does not keep recent contexts." : "No preview is available: this server has evaluated no contexts in the last hour."}
-      </p>
-    );
+    return answer.off ? <p class="small muted">No users can be counted: this server does not keep recent contexts.</p> : <Coverage flag={flag} answer={answer} />;
   }
   const who = (rule: string | undefined) => {
     const found = flag?.rules?.find((r) => r.id === rule);
     return found ? ruleName(found) : flag?.rules?.length ? "All other users" : "All users";
   };
-  const variant = (v: string | undefined) => v || "the default in your code";
+  const variant = (v: string | undefined) => (v ? <code>{v}</code> : "the default in your code");
   return (
     <>
       <div class="answer" aria-live="polite">
@@ -71,7 +76,7 @@ export function Impact({ flag, answer }: { flag?: FlagJson; answer: PreviewRespo
           {changedLater !== undefined && ` later, and ${count(changed)} at once`}
         </span>
       </div>
-      {answer.gaps && <p class="small muted">Partial data: {answer.gaps.join("; ")}.</p>}
+      <Coverage flag={flag} answer={answer} />
       {groups.length > 0 && (
         <table class="table">
           <thead>

@@ -11,8 +11,9 @@ import { ErrorMessage } from "../parts/fields";
 import { missingRole } from "../permissions";
 import { type Candidate, groupItems, targetsOf } from "../promotion-plan";
 import { environments } from "../store";
-import { write } from "../write";
+import { dryRun, write } from "../write";
 import { ItemList } from "./differences";
+import { WriteEffect } from "./effect";
 
 export interface Comparison extends ReturnType<typeof groupItems> {
   source: string;
@@ -40,10 +41,22 @@ export async function loadComparison(source: string, target: string): Promise<Co
   return { source, target, sourceRevision, targetRevision, ...groupItems(items, flags, segments) };
 }
 
-/** promote creates a promotion, and executes it if it needs no approval and both environments are still as compared. It returns the outcome. */
-export async function promote({ source, target, sourceRevision, targetRevision }: Comparison, picked: Candidate[], notes: string): Promise<string> {
+function promotionOf({ source, target }: Comparison, picked: Candidate[]) {
   const keys = (kind: string) => picked.filter((c) => c.kind === kind).map((c) => c.key);
-  const request = { sourceEnvironment: source, targetEnvironment: target, promotionType: "SELECTIVE", flagIds: keys("flag"), configIds: keys("config"), notes, validate: true };
+  return { sourceEnvironment: source, targetEnvironment: target, promotionType: "SELECTIVE", flagIds: keys("flag"), configIds: keys("config"), validate: true };
+}
+
+/** PromotionEffect shows what promoting the picked flags does to the users of the target. */
+export function PromotionEffect({ comparison, picked }: { comparison: Comparison; picked: Candidate[] }) {
+  const request = promotionOf(comparison, picked);
+  const inputs = [JSON.stringify(request), comparison.sourceRevision, comparison.targetRevision];
+  return picked.length === 0 || missingRole("promotion.open", comparison.target) ? null : <WriteEffect dryRun={() => dryRun("PromotionService/Create", request)} inputs={inputs} />;
+}
+
+/** promote creates a promotion, and executes it if it needs no approval and both environments are still as compared. It returns the outcome. */
+export async function promote(comparison: Comparison, picked: Candidate[], notes: string): Promise<string> {
+  const { source, target, sourceRevision, targetRevision } = comparison;
+  const request = { ...promotionOf(comparison, picked), notes };
   const { promotion: { id, validation, requiredApprovals } = {} } = await write("PromotionService/Create", request);
   const errors = validation?.findings?.filter((f) => f.severity === "error") ?? [];
   if (errors.length > 0) {
@@ -69,12 +82,13 @@ function confirmTargets(comparisons: Comparison[], keys: Set<string>, notes: str
     text: "Each environment gets its own promotion, which is approved, applied and reverted separately.",
     wide: true,
     more: () =>
-      plans.map(({ comparison: { target }, picked }) => (
+      plans.map(({ comparison, comparison: { target }, picked }) => (
         <section key={target} class="stack" aria-label={target}>
           <h3>
             {target} {needsApproval(target) && <span class="badge">Needs approval</span>}
           </h3>
           {picked.length === 0 && <p class="muted">Already up to date.</p>}
+          <PromotionEffect comparison={comparison} picked={picked} />
           <ItemList items={[...new Set(picked.flatMap((c) => c.items))]} env={target} linked={false} compared />
         </section>
       )),
@@ -126,6 +140,7 @@ export function PromoteForm({ comparison, picked, done }: { comparison: Comparis
   return (
     <form class="panel stack" onSubmit={submit}>
       <h2>{heading}</h2>
+      <PromotionEffect comparison={comparison} picked={picked} />
       <p class="small muted">The flags and the segments that they use change atomically. You can revert the promotion.</p>
       {siblings.length > 0 && (
         <fieldset class="stack">

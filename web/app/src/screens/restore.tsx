@@ -6,7 +6,8 @@ import { openDialog } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { cacheFlag, flags, rolloutsOf } from "../store";
 import type { ObjectRef } from "../versions";
-import { isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, write } from "../write";
+import { WriteEffect } from "./effect";
 
 /** confirmRestore shows the diff from the current version to an earlier one. The write fails if current is no longer the newest version. */
 export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJson, earlier: VersionJson): void {
@@ -14,15 +15,17 @@ export function confirmRestore({ kind, env, key }: ObjectRef, current: VersionJs
   const proposal = isProtected(env);
   const saved = formatInstant(earlier.at ?? "");
   const override = kind === "segment" ? "" : flags.value.get(env)?.get(key)?.killed ? " The flag stays killed." : rolloutsOf(env, key).length > 0 ? " Its rollout continues." : "";
+  const version = { environment: env, key, revision: earlier.revision };
   openDialog({
     title: `Restore this version of ${key}?`,
+    effect: () => <WriteEffect dryRun={() => dryRun(kind === "segment" ? "SegmentService/Restore" : "FlagService/Restore", version)} />,
     text: `${proposal ? "This opens a change request to restore" : "This restores"} the version of ${saved} in ${env}.${override}`,
     wide: true,
     field: { label: "Reason" },
     more: () => <Diff kind={kind} before={before} after={after} />,
     action: proposal ? "Propose" : "Restore",
     act: async (comment) => {
-      const request = { environment: env, key, revision: earlier.revision, write: { expectedRevision: before ? current.revision : "0", comment } };
+      const request = { ...version, write: { expectedRevision: before ? current.revision : "0", comment } };
       const title = `${key}: restore an earlier version`;
       const response: FlagReceiptJson = await (kind === "segment" ? write("SegmentService/Restore", request, title) : write("FlagService/Restore", request, title));
       cacheFlag(env, response.state);

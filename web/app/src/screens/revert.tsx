@@ -8,9 +8,11 @@ import { counted } from "../format";
 import { formatInstant } from "../local-time";
 import { Icon } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
+import { withoutCommands } from "../problems";
 import { loadVersions } from "../versions";
-import { isProtected, showProposal, write } from "../write";
+import { dryRun, isProtected, showProposal, write } from "../write";
 import { definitionKind, ItemList } from "./differences";
+import { Effect, WriteEffect } from "./effect";
 
 /** Beyond this many items, the dialog shows the server's description of a change, which needs no further requests. */
 const maxLoadedDiffs = 50;
@@ -30,7 +32,7 @@ async function loadItem(env: string, plan: DiffRevertResponseJson, change: Manif
 export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
   const plan = await api.read("HistoryService/DiffRevert", { environment: env, at });
   const items = await Promise.all((plan.changes ?? []).map((change, i) => loadItem(env, plan, change, i)));
-  const notes = (plan.notes ?? []).map((n) => n.message ?? "");
+  const notes = (plan.notes ?? []).map((n) => withoutCommands(n.message ?? ""));
   const time = formatInstant(at);
   if (items.length === 0) {
     toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };
@@ -39,6 +41,7 @@ export async function confirmEnvironmentRevert(env: string, at: string): Promise
   const propose = isProtected(env);
   openDialog({
     title: `Revert ${env} to ${time}?`,
+    effect: () => plan.effect && <Effect effect={plan.effect} />,
     text: `${propose ? "This opens a change request that changes" : "This changes"} ${counted(items.length, "item")} in one atomic write. Kills, rollouts and experiments stay in effect.`,
     wide: true,
     field: { label: "Reason" },
@@ -77,6 +80,7 @@ export async function confirmPromotionRevert(id: string, done: () => void): Prom
   });
   openDialog({
     title: "Revert this promotion?",
+    effect: () => <WriteEffect dryRun={() => dryRun("PromotionService/Move", { id, move: "rollback", force: true })} />,
     text: `This restores the previous definitions of ${counted(items.length, "item")} in ${env}.`,
     wide: true,
     field: { label: "Reason" },

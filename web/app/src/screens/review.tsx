@@ -8,10 +8,12 @@ import { counted } from "../format";
 import { useLoaded } from "../loaded";
 import { actorName, Icon, When } from "../parts/basics";
 import { LoadState } from "../parts/load-state";
+import { withoutCommands } from "../problems";
 import { allows, promotionAsChange } from "../review-status";
 import { currentEnv, latestRevision, loadReviews } from "../store";
 import { ItemList } from "./differences";
-import { Effect, Impact, useImpact } from "./impact";
+import { Effect } from "./effect";
+import { Impact, useImpact } from "./impact";
 import { ReviewActions } from "./review-actions";
 import { StatusBadge } from "./reviews";
 
@@ -96,12 +98,12 @@ function ReviewDetails({ change, promotion, reload }: { change: ChangeJson; prom
       </div>
       <div class="split">
         <section class="stack" aria-labelledby="what">
-          <h2 id="what">Changes</h2>
           {change.effect && <Effect effect={change.effect} />}
+          <h2 id="what">Changes</h2>
           {warnings.map((w) => (
             <p key={w.message} class={w.severity === "error" ? "note harm" : "note"}>
               <Icon name="warn" />
-              <span>{w.message}</span>
+              <span>{withoutCommands(w.message ?? "")}</span>
             </p>
           ))}
           {items.length === 0 && <p class="muted">{open ? "This request changes nothing." : "The diff of this request is not available."}</p>}

@@ -4,14 +4,16 @@ import { api } from "../api";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
 import { useLoaded } from "../loaded";
+import { localZone } from "../local-time";
 import { percent, shares, valueText as text } from "../served";
 import { ActionButton } from "../parts/act";
 import { actorName, When } from "../parts/basics";
-import { openDialog, errorText, toast } from "../parts/dialog";
+import { openDialog } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { environment } from "../store";
-import { isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, write } from "../write";
+import { WriteEffect } from "./effect";
 
 /** describeSchedule describes the effect of a schedule. */
 export function describeSchedule(s: ScheduleJson): string {
@@ -41,9 +43,24 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
   const what = signal(String(flag.enabled ? 0 : choices.length - 1));
   const start = signal("");
   const end = signal("");
+  const chosen = () => choices[Number(what.value)] ?? ["", {}];
+  const buildSchedule = (): ScheduleJson => ({
+    ...chosen()[1],
+    environment: env,
+    flag: flag.key,
+    start: new Date(start.value).toISOString(),
+    timezone: localZone(),
+    ...(end.value ? { end: new Date(end.value).toISOString() } : { land: true }), // a permanent change is written into the flag
+  });
   openDialog({
     title: `Schedule a change to ${flag.key}`,
-    text: `Times are in ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`,
+    effect: () =>
+      start.value ? (
+        <WriteEffect dryRun={async () => dryRun("ScheduleService/Create", { schedule: buildSchedule() })} inputs={[what.value, start.value, end.value]} />
+      ) : (
+        <p class="previewed muted">Choose a time to see the effect.</p>
+      ),
+    text: `Times are in ${localZone()}.`,
     more: () => (
       <>
         <div class="field">
@@ -68,15 +85,7 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
     ),
     action: isProtected(env) ? "Propose" : "Create schedule",
     act: async () => {
-      const [words, chosen] = choices[Number(what.value)] ?? ["", {}];
-      const schedule: ScheduleJson = {
-        ...chosen,
-        environment: env,
-        flag: flag.key,
-        start: new Date(start.value).toISOString(),
-        timezone: Intl.DateTimeFormat().resolvedOptions().timeZone,
-        ...(end.value ? { end: new Date(end.value).toISOString() } : { land: true }), // a permanent change is written into the flag
-      };
+      const [[words], schedule] = [chosen(), buildSchedule()];
       const { receipt } = await write("ScheduleService/Create", { schedule }, `${flag.key}: ${words} from ${start.value.replace("T", " ")} ${schedule.timezone}`);
       reportWrite(receipt, `Scheduled: ${words}.`);
       then();
@@ -87,14 +96,19 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
 export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
   const loaded = useLoaded(() => api.read("ScheduleService/List", { environment: env, flag: flag.key }), `${env}/${flag.key}`, environment.value?.revision);
   const list = loaded.data?.schedules?.filter((s) => s.status !== "ended") ?? [];
-  const act = async (method: "Pause" | "Resume" | "Delete", s: ScheduleJson, done: string) => {
-    try {
-      const { receipt } = await write(`ScheduleService/${method}`, { environment: env, id: s.id }, `${flag.key}: schedule ${done.toLowerCase()}`);
-      reportWrite(receipt, `${done}.`);
-      loaded.reload();
-    } catch (e) {
-      toast.value = { text: errorText(e), harm: true };
-    }
+  const confirm = (method: "Pause" | "Resume" | "Delete", s: ScheduleJson, action: string, done: string) => {
+    const request = { environment: env, id: s.id };
+    openDialog({
+      title: `${action} this schedule of ${flag.key}?`,
+      effect: () => <WriteEffect dryRun={() => dryRun(`ScheduleService/${method}`, request)} />,
+      text: `Schedule: ${describeSchedule(s)}.`,
+      action: isProtected(env) ? "Propose" : action,
+      act: async () => {
+        const { receipt } = await write(`ScheduleService/${method}`, request, `${flag.key}: ${action.toLowerCase()} a schedule`);
+        reportWrite(receipt, done);
+        loaded.reload();
+      },
+    });
   };
   return (
     <section class="stack" aria-labelledby="planned">
@@ -144,15 +158,15 @@ export function Schedules({ env, flag }: { env: string; flag: FlagJson }) {
                 <td class="who">{actorName(s.createdBy)}</td>
                 <td class="num">
                   {s.status === "paused" || s.status === "suspended" ? (
-                    <ActionButton verb="schedule.resume" env={env} of={flag} class="btn quiet" onClick={() => void act("Resume", s, "Resumed")}>
+                    <ActionButton verb="schedule.resume" env={env} of={flag} class="btn quiet" onClick={() => confirm("Resume", s, "Resume", "Resumed.")}>
                       Resume
                     </ActionButton>
                   ) : (
-                    <ActionButton verb="schedule.pause" env={env} of={flag} class="btn quiet" onClick={() => void act("Pause", s, "Paused")}>
+                    <ActionButton verb="schedule.pause" env={env} of={flag} class="btn quiet" onClick={() => confirm("Pause", s, "Pause", "Paused.")}>
                       Pause
                     </ActionButton>
                   )}
-                  <ActionButton verb="schedule.drop" env={env} of={flag} class="btn quiet" onClick={() => void act("Delete", s, "Removed")}>
+                  <ActionButton verb="schedule.drop" env={env} of={flag} class="btn quiet" onClick={() => confirm("Delete", s, "Remove", "Removed.")}>
                     Remove
                   </ActionButton>
                 </td>

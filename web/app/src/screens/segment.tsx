@@ -17,7 +17,8 @@ import { ErrorMessage, ListField, TextField } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { problemsAt } from "../problems";
 import { environment, currentEnv } from "../store";
-import { isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, write } from "../write";
+import { WriteEffect } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
@@ -61,6 +62,20 @@ function useSegment(env: string, key: string, paused: boolean) {
     };
   }, [environment.value?.revision, paused, state?.revision]);
   return { state, setState, reload, error: failure ? errorText(failure) : "", missing: failure instanceof ApiError && failure.code.endsWith("NOT_FOUND") };
+}
+
+/** A dry run uploads all keys. Beyond this many, it is sent on request and not after every edit. */
+const maxPreviewedKeys = 10_000;
+
+function DraftEffect({ env, segment }: { env: string; segment: SegmentJson }) {
+  const [requested, setRequested] = useState<SegmentJson>();
+  return requested === segment || (segment.include?.length ?? 0) + (segment.exclude?.length ?? 0) <= maxPreviewedKeys ? (
+    <WriteEffect dryRun={() => dryRun("SegmentService/Put", { environment: env, segment })} inputs={[segment]} />
+  ) : (
+    <button class="btn" type="button" onClick={() => setRequested(segment)}>
+      Compute the effect
+    </button>
+  );
 }
 
 export function Segment() {
@@ -216,7 +231,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
           {stored && (
             <div class="panel stack">
               <h2>Not saved yet</h2>
-              <p class="small muted">This change affects {state.referrers?.length ?? 0} {state.referrers?.length === 1 ? "flag or segment" : "flags and segments"}.</p>
+              {!overtaken && <DraftEffect env={env} segment={draft} />}
               <Diff kind="segment" before={large ? withoutKeys(saved) : saved} after={large ? withoutKeys(draft) : draft} />
               {overtaken && (
                 <MergeNotice

@@ -6,7 +6,7 @@ import { summarizeDiff } from "../diff";
 import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems, same } from "../draft";
 import { mergeFlag } from "../merge";
 import { authorNames } from "../parts/attribution";
-import { Fact } from "../parts/basics";
+import { CodeText, Fact } from "../parts/basics";
 import { errorText } from "../parts/dialog";
 import { Diff } from "../parts/diff";
 import { ErrorMessage } from "../parts/fields";
@@ -14,7 +14,8 @@ import { shares } from "../served";
 import { flags, refresh, cacheFlag } from "../store";
 import { isProtected, reportWrite, write } from "../write";
 import { MergeNotice } from "./merge-notice";
-import { Impact, useImpact } from "./impact";
+import { PreviewedEffect } from "./effect";
+import { Impact, useImpactPreview } from "./impact";
 
 /** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
 export async function save(env: string, key: string): Promise<void> {
@@ -92,7 +93,8 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
   const open = draftProblems(draft.flag, draft.base.flag);
   const flag = finalizeDraft(draft);
   const changes = summarizeDiff("flag", draft.base.flag, flag);
-  const touched = useImpact(env, { flag }, open.length === 0);
+  const preview = useImpactPreview(env, { flag }, open.length === 0 && !overtaken);
+  const touched = preview.data;
   return (
     <form
       class="panel stack"
@@ -103,11 +105,12 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       }}
     >
       <h2 id="unsaved">Not saved yet</h2>
+      {open.length === 0 && !overtaken && <PreviewedEffect of={preview} />}
       <Diff kind="flag" before={draft.base.flag} after={flag} />
       <ul class="facts">
         {!draft.flag.enabled && flag.kind !== "config" && !(same(flag.rules, draft.base.flag?.rules) && same(flag.default, draft.base.flag?.default)) && (
           <Fact icon="warn">
-            Targeting is off, so the rules have no effect yet. Once it is on, users who match no rule get {shares(flag.default).map((s) => s.variant).join(" or ")}.{" "}
+            Targeting is off, so the rules have no effect yet. Once it is on, users who match no rule get <CodeText text={shares(flag.default).map((s) => `\`${s.variant}\``).join(" or ")} />.{" "}
             <button class="link" type="button" onClick={() => keepDraft(env, key, { ...draft, flag: { ...draft.flag, enabled: true } })}>
               Turn it on too
             </button>

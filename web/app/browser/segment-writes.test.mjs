@@ -1,0 +1,96 @@
+// Every write of a segment: directly, in a protected environment, and under team approval.
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { assertAccessible } from "./accessibility.mjs";
+import { launch, serve, visit } from "./hoist.mjs";
+import { modes, teamApproval } from "./modes.mjs";
+import { refresh, typeInto } from "./typing.mjs";
+
+const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const rules = [{ id: "members", if: [{ operator: "segment", values: ["vip", "large"] }], then: { variant: "on" } }];
+const definitions = {
+  flags: [{ key: "rank", owner: "search", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, rules }],
+  segments: [{ key: "vip", owner: "payments", include: ["ann"] }, { key: "large", owner: "payments", include: Array.from({ length: 510 }, (_, i) => `k${i}`) }],
+};
+let browser;
+
+before(async () => (browser = await launch()));
+after(() => browser?.close());
+
+const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+
+for (const mode of [...modes, teamApproval]) {
+  test(`segment writes: ${mode.name}`, async (t) => {
+    const hoist = await serve(definitions);
+    t.after(hoist.stop);
+    const { page } = await visit(t, browser, hoist.url, await mode.configure(hoist), "?env=dev&at=segments&segment=vip");
+    const dialog = page.getByRole("dialog");
+    const show = (address) => page.evaluate(`history.pushState(null, "", "?env=dev&at=segments${address}"); dispatchEvent(new PopStateEvent("popstate"))`);
+    const served = (targetingKey, more) => hoist.served("rank", { targetingKey, ...more });
+    const submit = async (scope, name, options) => {
+      await button(scope, name).click();
+      await page.locator(".toast").waitFor();
+      await button(page, "Hide").click();
+      await mode.settle(hoist, options);
+      await refresh(page);
+    };
+
+    // A draft of keys and rules.
+    await typeInto(page.getByLabel("Included"), "bob");
+    await page.locator(".effect", { hasText: /bob.*ann|ann.*bob/ }).waitFor();
+    await button(page, "Add a rule").click();
+    await typeInto(page.getByLabel("Attribute", { exact: true }), "plan");
+    await page.keyboard.press("Tab");
+    await typeInto(page.getByLabel("Add to Values of plan"), "pro");
+    await page.locator("[aria-busy=false] .effect", { hasText: "Users who now match" }).waitFor();
+    await assertAccessible(page);
+    await submit(page, mode.label("Save"));
+    assert.deepEqual([await served("ann"), await served("bob"), await served("cid", { plan: "pro" })], ["off", "on", "on"]);
+
+    // A restore.
+    await page.getByRole("button", { name: /bob added/ }).waitFor();
+    await button(page, "Restore").click();
+    await dialog.locator(".effect", { hasText: "Users who no longer match" }).waitFor();
+    await submit(dialog, mode.label("Restore"));
+    assert.deepEqual([await served("ann"), await served("bob")], ["on", "off"]);
+
+    // An upload.
+    await page.getByRole("button", { name: /ann added; bob removed/ }).waitFor();
+    await button(page, "Upload CSV").click();
+    await dialog.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from("id\ndan\n") });
+    await dialog.getByText("to add, 0 to remove").waitFor();
+    await submit(dialog, mode.label("Add keys"));
+    assert.equal(await served("dan"), "on");
+
+    // The details.
+    await button(page, "Edit details").click();
+    await typeInto(dialog.getByLabel("Description"), "Top");
+    await submit(dialog, mode.label("Save"), { affectsOtherTeam: false });
+    await page.locator(".title").getByText("Top").waitFor();
+
+    // The keys of a large segment.
+    await show("&segment=large");
+    await button(page, "Remove k0").click();
+    await submit(dialog, mode.label("Remove"));
+    await button(page, "Remove k0").waitFor({ state: "detached" });
+    assert.deepEqual([await served("k0"), await served("k1")], ["off", "on"]);
+    await button(page, "Add or remove keys").click();
+    await typeInto(dialog.getByLabel("Keys, one per line"), "eve");
+    await dialog.getByLabel("Action").selectOption("replace");
+    await submit(dialog, mode.label("Replace all keys"));
+    assert.deepEqual([await served("k1"), await served("eve")], ["off", "on"]);
+
+    // A creation and a deletion.
+    const exists = async () => (await hoist.call("SegmentService/List", { environment: "dev" })).segments.some((s) => s.state.segment.key === "new");
+    await show("");
+    await button(page, "New segment").click();
+    await typeInto(dialog.getByLabel("Name"), "New");
+    await typeInto(dialog.getByLabel("Owner"), "payments");
+    await submit(dialog, /^Create/, { affectsOtherTeam: false });
+    assert.equal(await exists(), true);
+    await show("&segment=new");
+    await button(page, "Delete").click();
+    await submit(dialog, "Delete", { affectsOtherTeam: false });
+    assert.equal(await exists(), false);
+  });
+}

@@ -1,0 +1,78 @@
+// The server's sentence about what a write does to users. Every draft, review and confirmation begins with it.
+import { useEffect, useState } from "preact/hooks";
+import type { EffectJson } from "../api/hoist/v1/common_pb";
+import { counted } from "../format";
+import { CodeText } from "../parts/basics";
+import { errorText } from "../parts/dialog";
+import type { Written } from "../write";
+
+/** The debounce delay of preview requests, in milliseconds. */
+const debounceMs = 250;
+
+export interface Preview<T> {
+  data?: T;
+  error?: string;
+  /** The request for the current input has not returned yet, so data and error belong to an earlier input. */
+  pending: boolean;
+}
+
+/** usePreview calls load, debounced, whenever one of the inputs changes. A superseded request is aborted. */
+export function usePreview<T>(load: (signal: AbortSignal) => Promise<T>, inputs: unknown[]): Preview<T> {
+  const [result, setResult] = useState<{ inputs: unknown[]; data?: T; error?: string }>();
+  useEffect(() => {
+    const request = new AbortController();
+    const send = async () => {
+      const outcome = await load(request.signal).then((data) => ({ data }), (e: unknown) => ({ error: errorText(e) }));
+      if (!request.signal.aborted) {
+        setResult({ inputs, ...outcome });
+      }
+    };
+    const timer = setTimeout(() => void send(), result ? debounceMs : 0);
+    return () => {
+      request.abort();
+      clearTimeout(timer);
+    };
+  }, inputs);
+  return { data: result?.data, error: result?.error, pending: !result?.inputs.every((input, i) => input === inputs[i]) };
+}
+
+/** Effect shows the summary, with a line for each flag in it. The flags that the summary only counts are in a disclosure. */
+export function Effect({ effect: { summary = "", flags = [] } }: { effect: EffectJson }) {
+  const lines = summary.split("`").map((part, i) => (i % 2 === 1 ? part : part.replace(/\. Flag $/, ".\nFlag "))).join("`");
+  const omitted = flags.filter((f) => f.sentence !== summary && !summary.includes(`Flag \`${f.key}\``));
+  return (
+    <>
+      <p class="effect">
+        <CodeText text={lines} />
+      </p>
+      {omitted.length > 0 && flags.length > 1 && (
+        <details class="small">
+          <summary>Show {counted(omitted.length, "more flag")}</summary>
+          {omitted.map((f) => (
+            <p key={f.key}>
+              <CodeText text={`Flag \`${f.key}\`: ${f.sentence}`} />
+            </p>
+          ))}
+        </details>
+      )}
+    </>
+  );
+}
+
+/** PreviewedEffect shows the effect of a write that has not been sent yet, or why there is none. */
+export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<{ effect?: EffectJson } | undefined> }) {
+  return (
+    <div class="previewed" aria-live="polite" aria-busy={pending}>
+      {data?.effect ? <Effect effect={data.effect} /> : <p class="muted">{error ? `The effect cannot be computed. ${error}` : pending ? "Computing the effect…" : "The effect is not known."}</p>}
+    </div>
+  );
+}
+
+/** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
+export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {
+  const load = async () => {
+    const { receipt } = await dryRun();
+    return receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } };
+  };
+  return <PreviewedEffect of={usePreview(load, inputs)} />;
+}

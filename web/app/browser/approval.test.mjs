@@ -117,8 +117,7 @@ test("review: a scheduled change request shows why it can no longer be applied",
   await refresh(page);
   await page.getByRole("row", { name: "Launch" }).getByText("Cannot be applied").waitFor();
   await page.getByRole("link", { name: "Launch" }).click();
-  const { change } = await hoist.call("ChangeService/Get", { id });
-  await page.getByRole("alert").getByText(change.blockers[0].message).waitFor();
+  await page.getByRole("alert").getByText("The flag blocked was changed after this request was made.").waitFor();
   assert.equal(await button(page, "Apply").count(), 0);
 });
 

@@ -69,7 +69,7 @@ for (const mode of modes) {
   test(`effect: begins a draft, a restore and a schedule (${mode.name})`, async (t) => {
     const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: false, variants, off: "off", default: { variant: "on" } }] });
     t.after(own.stop);
-    const { page } = await visit(t, browser, own.url, await mode.configure(own), "?env=dev&flag=pilot", { timezoneId: "UTC" });
+    const { page } = await visit(t, browser, own.url, await mode.configure(own), "?env=dev&flag=pilot", { timezoneId: "Asia/Tokyo" });
     const dialog = page.getByRole("dialog");
     const button = (scope, name) => scope.getByRole("button", { name, exact: true });
     const submit = async (scope, name, effect) => {
@@ -95,7 +95,7 @@ for (const mode of modes) {
     await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
     await button(page, "Schedule a change").click();
     await typeInto(dialog.getByLabel("From"), "2099-03-01T06:00");
-    await submit(dialog, "Create schedule", "Nothing changes now. From 1 March 2099, 06:00 UTC: on for everyone.");
+    await submit(dialog, "Create schedule", "Nothing changes now. From 1 March 2099, 06:00 +09:00: on for everyone.");
     await button(page, "Remove").click();
     await submit(dialog, "Remove", "2099");
     await page.getByText("This flag has no schedules").waitFor();

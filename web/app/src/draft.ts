@@ -8,6 +8,15 @@ import { targetKeys, targetRules, uniqueName } from "./flag-edits";
 import { shares, valueText } from "./served";
 import { mergeFlag } from "./merge";
 
+/** The change request that a draft updates. It carries over to the next version of the draft. */
+export interface EditedRequest {
+  id: string;
+  title: string;
+  diffHash?: string;
+  /** The draft is the request's only item. */
+  whole: boolean;
+}
+
 export interface Draft {
   flag: FlagJson;
   /** The version that the draft started from. Its revision is the expected revision of the save. */
@@ -18,6 +27,7 @@ export interface Draft {
   error?: string;
   /** The audit comment. It carries over to the next version of the draft. */
   comment?: string;
+  request?: EditedRequest;
 }
 
 /** A rule keeps its ID while it is in a draft, because merges and the editor identify it by that ID. newId replaces the ID on saving. */
@@ -26,6 +36,7 @@ export type DraftRule = RuleJson & { newId?: string };
 export interface SegmentDraft {
   segment: SegmentJson;
   base: SegmentStateJson;
+  request?: EditedRequest;
 }
 
 /** Keyed by "environment/flag". */
@@ -37,8 +48,9 @@ export const draftOf = (env: string, key: string) => drafts.value.get(draftKey(e
 
 export function keepDraft(env: string, key: string, draft: Draft | undefined): void {
   const all = new Map(drafts.value);
-  if (draft && !same(draft.flag, draft.base.flag)) {
-    all.set(draftKey(env, key), { comment: all.get(draftKey(env, key))?.comment, ...draft });
+  const { comment, request = draft?.request } = all.get(draftKey(env, key)) ?? {};
+  if (draft && (request || !same(draft.flag, draft.base.flag))) {
+    all.set(draftKey(env, key), { comment, request, ...draft });
   } else {
     all.delete(draftKey(env, key));
   }
@@ -49,7 +61,7 @@ const segmentDrafts = signal<ReadonlyMap<string, SegmentDraft>>(new Map());
 
 export const segmentDraftOf = (env: string, key: string): SegmentDraft | undefined => segmentDrafts.value.get(draftKey(env, key));
 
-/** keepSegment stores the draft of a segment, or drops it if it changes nothing. */
+/** keepSegment stores the draft of a segment, or drops it if it changes nothing and belongs to no request. */
 export function keepSegment(env: string, key: string, draft: SegmentDraft | undefined): void {
   // The identity check avoids serializing a million unchanged keys on every keystroke.
   const edited = (["include", "exclude", "rules"] as const).some((field) => {
@@ -57,8 +69,9 @@ export function keepSegment(env: string, key: string, draft: SegmentDraft | unde
     return mine !== saved && !same(mine ?? [], saved ?? []);
   });
   const all = new Map(segmentDrafts.value);
-  if (draft && edited) {
-    all.set(draftKey(env, key), draft);
+  const request = draft?.request ?? all.get(draftKey(env, key))?.request;
+  if (draft && (request || edited)) {
+    all.set(draftKey(env, key), { ...draft, request });
   } else {
     all.delete(draftKey(env, key));
   }

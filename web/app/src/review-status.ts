@@ -4,6 +4,7 @@ import type { ActorJson } from "./api/hoist/v1/common_pb";
 import type { EnvironmentPolicyJson } from "./api/hoist/v1/environment_pb";
 import type { PromotionJson } from "./api/hoist/v1/promotion_pb";
 import type { SelfResponseJson } from "./api/hoist/v1/token_pb";
+import { withoutCommands } from "./problems";
 
 const statusLabels: Record<string, string> = {
   PENDING: "Awaiting approval",
@@ -59,9 +60,8 @@ export function approvalObstacle(c: ChangeJson, me: SelfResponseJson | undefined
   if (!me?.actor) {
     return "";
   }
-  const lastEdit = c.events?.filter((e) => e.move === "edit").at(-1);
-  if (samePerson(c.author, me.actor) || (lastEdit && samePerson(lastEdit.actor, me.actor))) {
-    return "You cannot approve a request that you opened or last edited.";
+  if (samePerson(c.author, me.actor) || c.events?.some((e) => e.move === "edit" && samePerson(e.actor, me.actor))) {
+    return "You cannot approve a request that you opened or edited.";
   }
   const groups = policy?.approvers ?? [];
   const eligible = groups.length === 0 || !me.token || policy?.teamApproval || me.token.groups?.some((g) => groups.includes(g));
@@ -91,9 +91,13 @@ export function promotionAsChange(p: PromotionJson): ChangeJson {
   return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
 }
 
-/** describeBlocker replaces the revision numbers of a stale promotion with a sentence. Other messages are returned unchanged. */
+/** describeBlocker replaces the revision numbers of a conflict or a stale promotion with a sentence, and omits remedies that are buttons. */
 export function describeBlocker(message = ""): string {
+  const [conflict, kind = "", key, event] = /^(\w+) "([^"]+)" was (changed|deleted)\b.* at revision \d+, after the request was made;/.exec(message) ?? [];
+  if (conflict) {
+    return `The ${kind} ${key} was ${event} after this request was made.`;
+  }
   const [stale, source, sourceNow, sourceThen, target, targetNow, targetThen] = /(\S+) is at revision (\d+), validated at (\d+); (\S+) is at revision (\d+), validated at (\d+); validate again/.exec(message) ?? [];
   const changed = [sourceNow !== sourceThen && source, targetNow !== targetThen && target].filter(Boolean).join(" and ") || "an environment";
-  return stale ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.` : message;
+  return stale ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.` : withoutCommands(message);
 }

@@ -25,7 +25,7 @@ type Proposable = Extract<
 >;
 
 /** Proposal describes the change request that a write opens or replaces. A string is its title. */
-export type Proposal = string | { title: string; /** Opens a request even if the write needs no approval. */ always?: boolean } | { replaces: string };
+export type Proposal = string | { title: string; /** Opens a request even if the write needs no approval. */ always?: boolean } | { replaces: string; /** Drops the other writes of the request, and its conflicts. */ whole?: boolean };
 
 /** Written is added to every response. A dry run opens no request, so its receipt does not show whether the write needs one. */
 export interface Written {
@@ -52,7 +52,8 @@ export async function write<P extends WriteProcedure>(procedure: P, request: Pro
     return send();
   }
   if ("replaces" in wanted) {
-    return send({ changeId: wanted.replaces });
+    // Several writes have no single revision. The server rejects an addition if any of their objects has changed since the request was made.
+    return send({ changeId: wanted.replaces, ...(wanted.whole ? { replaceChange: true } : { expectedRevision: undefined }) });
   }
   if (!wanted.always && !(isProtected(fields.environment ?? fields.schedule?.environment ?? "") && editsEnvironment(procedure, fields))) {
     try {

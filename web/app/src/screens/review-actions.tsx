@@ -16,6 +16,7 @@ import { allows, approvalObstacle, describeBlocker, hasApproved, isBlocked, miss
 import { self } from "../store";
 import { write } from "../write";
 import { confirmPromotionRevert } from "./revert";
+import { Remedies } from "./review-remedies";
 
 const results = { approve: "Approved", "request-changes": "Changes requested", reject: "Rejected", apply: "Applied", cancel: "Cancelled", validate: "Validated" };
 
@@ -106,7 +107,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
       {change.status === "COMPLETED" && Boolean(promotion?.rollbackRequests?.length) && (
         <Fact icon="back">Revert requested by {promotion?.rollbackRequests?.map((r) => actorName(r.by)).join(", ")}. It runs when enough approvers have requested it too.</Fact>
       )}
-      {change.cause && <Fact icon="warn">{change.cause}</Fact>}
+      {change.cause && <Fact icon="warn">{describeBlocker(change.cause)}</Fact>}
     </ul>
   );
 }
@@ -196,6 +197,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         </div>
       )}
       <div class="btns pair">
+        <Remedies change={change} />
         {needsApproval(change) && !missingRole("change.request-review", env) && (
           <button class="btn" type="button" onClick={() => confirmReviewers(change, done)}>
             Choose reviewers

@@ -4,6 +4,7 @@ import { api, ApiError } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
+import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
 import { keepSegment, segmentDraftOf } from "../draft";
 import { counted } from "../format";
@@ -17,10 +18,11 @@ import { ErrorMessage, ListField, TextField } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { problemsAt } from "../problems";
 import { environment, currentEnv } from "../store";
-import { dryRun, isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
 import { WriteEffect } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
+import { EditedRequestNote } from "./review-remedies";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
 import { MemberSearch } from "./segment-members";
 import { SegmentRules } from "./segment-rules";
@@ -114,8 +116,8 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const draft = stored?.segment ?? saved;
   const overtaken = Number(state.revision) > Number(base.revision);
   const problems = failure?.problems ?? [];
-  const setDraft = (segment: SegmentJson, from = base) => {
-    keepSegment(env, key, { segment, base: from });
+  const setDraft = (segment: SegmentJson | undefined, from = base) => {
+    keepSegment(env, key, segment && { segment, base: from });
     setFailure(undefined);
   };
   const [included, excluded] = [saved.include?.length ?? 0, saved.exclude?.length ?? 0];
@@ -136,13 +138,15 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
     setFailure(undefined);
     try {
       const comment = reason.trim();
-      const { receipt } = await write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, comment } }, comment || `Segment ${key}`);
+      const { receipt } = await write("SegmentService/Put", { environment: env, segment: draft, write: { expectedRevision: base.revision, comment } }, await proposalFor(stored.request, comment || `Segment ${key}`));
       setReason((current) => (current === reason ? "" : current));
       const next = receipt?.changeId ? base : { ...base, segment: draft, revision: receipt?.objectRevision };
       const current = segmentDraftOf(env, key); // it may have been edited during the request
       keepSegment(env, key, current && current !== stored ? { segment: current.segment, base: next } : undefined);
       setState(next);
-      reportWrite(receipt, `Saved: ${key}`);
+      if (!(stored.request && showProposal(receipt, true))) {
+        reportWrite(receipt, `Saved: ${key}`);
+      }
     } catch (err) {
       if (!(err instanceof ApiError && err.code === "CONFLICT" && (await loadNewer().catch(() => false)))) {
         setFailure({ error: errorText(err), problems: err instanceof ApiError ? err.problems : [] });
@@ -242,17 +246,18 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
                   apply={(segment) => setDraft(segment, state)}
                 />
               )}
+              <EditedRequestNote request={stored.request} />
               <TextField id="why" label="Reason for the change" value={reason} change={setReason} />
               <ErrorMessage text={failure?.error} reveal />
               <div class="act">
                 <p>
                   <b>{key}</b> is not saved
                 </p>
-                <button class="btn" type="button" onClick={() => setDraft(saved)}>
+                <button class="btn" type="button" onClick={() => setDraft(undefined)}>
                   Discard
                 </button>
                 <ActionButton verb="segment.put" env={env} of={saved} class="btn primary" type="submit" busy={busy} disabled={overtaken} describedBy={overtaken ? "merge" : undefined}>
-                  {isProtected(env) ? "Propose" : "Save"}
+                  {stored.request || isProtected(env) ? "Propose" : "Save"}
                 </ActionButton>
               </div>
             </div>

@@ -2,6 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { api, ApiError } from "../api";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
+import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
 import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems, same } from "../draft";
 import { mergeFlag } from "../merge";
@@ -12,10 +13,11 @@ import { Diff } from "../parts/diff";
 import { ErrorMessage } from "../parts/fields";
 import { shares } from "../served";
 import { flags, refresh, cacheFlag } from "../store";
-import { isProtected, reportWrite, write } from "../write";
+import { isProtected, reportWrite, showProposal, write } from "../write";
 import { MergeNotice } from "./merge-notice";
 import { PreviewedEffect } from "./effect";
 import { Impact, useImpactPreview } from "./impact";
+import { EditedRequestNote } from "./review-remedies";
 
 /** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
 export async function save(env: string, key: string): Promise<void> {
@@ -28,7 +30,7 @@ export async function save(env: string, key: string): Promise<void> {
   const what = comment || `${key}: ${summarizeDiff("flag", draft.base.flag, flag).join("; ")}`;
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
   try {
-    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } }, what);
+    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } }, await proposalFor(draft.request, what));
     const current = draftOf(env, key);
     if (!current || current.flag === draft.flag) {
       keepDraft(env, key, undefined);
@@ -36,7 +38,9 @@ export async function save(env: string, key: string): Promise<void> {
       keepDraft(env, key, { flag: rebaseOnSaved(draft, current.flag, state.flag), base: state, problems: [] });
     }
     cacheFlag(env, state);
-    reportWrite(receipt, `Saved: ${key}`);
+    if (!(draft.request && showProposal(receipt, true))) {
+      reportWrite(receipt, `Saved: ${key}`);
+    }
   } catch (e) {
     if (e instanceof ApiError && e.code === "CONFLICT") {
       await refresh(env, key).catch(() => undefined); // if this fails, the conflict is reported below
@@ -120,6 +124,7 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       </ul>
       {touched && <Impact flag={flag} answer={touched} />}
       {overtaken && <ConcurrentEdit env={env} draft={draft} state={state} />}
+      <EditedRequestNote request={draft.request} />
       <div class="field">
         <label for="why">Reason for the change</label>
         <input id="why" autocomplete="off" value={draft.comment ?? ""} onInput={(e) => keepDraft(env, key, { ...draft, comment: e.currentTarget.value })} />
@@ -134,7 +139,7 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
           Discard
         </button>
         <button class="btn primary" aria-busy={busy} aria-disabled={overtaken || open.length > 0} aria-describedby={overtaken ? "merge" : open.length > 0 ? "mend" : undefined}>
-          {isProtected(env) ? "Propose" : "Save"}
+          {draft.request || isProtected(env) ? "Propose" : "Save"}
         </button>
       </div>
       {open.length > 0 && (

@@ -1,0 +1,58 @@
+// Opens a flag or segment of a change request as a draft, and proposes that draft in the same request.
+import { navigate, screen } from "./address";
+import { api } from "./api";
+import type { ChangedItemJson, ChangeJson } from "./api/hoist/v1/change_pb";
+import type { FlagJson } from "./api/hoist/v1/flag_pb";
+import type { SegmentJson } from "./api/hoist/v1/segment_pb";
+import { decodeRecord } from "./diff";
+import { draftOf, type EditedRequest, keepDraft, keepSegment, segmentDraftOf } from "./draft";
+import { mergeFlag, mergeSegment } from "./merge";
+import { toast } from "./parts/dialog";
+import { allows } from "./review-status";
+import { cacheFlag } from "./store";
+import type { Proposal } from "./write";
+
+/** editableItems returns the items that can be opened as a draft. For a request that was not applied and has ended, the draft is a new proposal. */
+export function editableItems(change: ChangeJson): ChangedItemJson[] {
+  const items = change.items ?? [];
+  // A conflict is resolved by replacing the whole content, which would drop the other items.
+  const keepsOtherItems = items.length === 1 || !change.blockers?.some((b) => b.code === "CONFLICT");
+  if (change.kind !== "edit" || !(allows(change, "edit") ? keepsOtherItems : ["REJECTED", "FAILED", "CANCELLED"].includes(change.status ?? ""))) {
+    return [];
+  }
+  return items.filter((item) => ["flag", "config", "segment"].includes(item.kind ?? "") && item.before && item.after && !items.some((other) => other !== item && other.key === item.key && other.kind === item.kind));
+}
+
+/** editItem merges an item with the current version, and goes to the draft. If they conflict, the draft's merge notice shows both sides. */
+export async function editItem(change: ChangeJson, { kind, key = "", ...item }: ChangedItemJson): Promise<void> {
+  const { id = "", title = "", diffHash, environment: env = "", baseRevision } = change;
+  const request = allows(change, "edit") ? { id, title, diffHash, whole: change.items?.length === 1 } : undefined;
+  const existing = kind === "segment" ? segmentDraftOf(env, key) : draftOf(env, key);
+  if (existing) {
+    toast.value = existing.request?.id === id ? undefined : { harm: true, text: `${key} has unsaved edits. Save or discard them, and then edit the request.` };
+  } else if (kind === "segment") {
+    const { state = {} } = await api.read("SegmentService/Get", { environment: env, key });
+    const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<SegmentJson>(record));
+    const { merged, conflicts } = mergeSegment(before, after, state.segment ?? {});
+    keepSegment(env, key, conflicts.length === 0 ? { segment: merged, base: state, request } : { segment: after, base: { segment: before, revision: baseRevision }, request });
+  } else {
+    const { state = {} } = await api.read("FlagService/Get", { environment: env, key });
+    const [before = {}, after = {}] = [item.before, item.after].map((record) => decodeRecord<FlagJson>(record));
+    const { merged, conflicts } = mergeFlag(before, after, state.flag ?? {});
+    cacheFlag(env, state);
+    keepDraft(env, key, { ...(conflicts.length === 0 ? { flag: merged, base: state } : { flag: after, base: { flag: before, revision: baseRevision } }), problems: [], request });
+  }
+  navigate(screen(kind === "segment" ? { env, at: "segments", segment: key } : { env, flag: key }));
+}
+
+/** proposalFor returns how a draft is proposed. It fails if the draft's request has changed, so that no other edit is overwritten. */
+export async function proposalFor(request: EditedRequest | undefined, title: string): Promise<Proposal> {
+  if (!request) {
+    return title;
+  }
+  const { change = {} } = await api.read("ChangeService/Get", { id: request.id });
+  if (change.diffHash !== request.diffHash || !allows(change, "edit")) {
+    throw new Error("Nothing was proposed: the request was edited, scheduled or closed after you opened this draft. Discard the draft, and open the request again.");
+  }
+  return { replaces: request.id, whole: request.whole };
+}

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-4N6XVF2N.js";import"./chunk-ZYUJU7YZ.js";import"./chunk-HPHYWCVO.js";import"./chunk-SHR6N5UI.js";import"./chunk-6LHS2FUN.js";import"./chunk-XWJMEBWP.js";import"./chunk-RJLNPLTJ.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-65ZAP4YE.js";import"./chunk-RQQAVX6E.js";import"./chunk-IT665YXN.js";import"./chunk-ZVBPP2TB.js";import"./chunk-RNAPGURK.js";import"./chunk-PQOSUS5D.js";import"./chunk-W7NFXJ2C.js";import"./chunk-6LHS2FUN.js";import"./chunk-XWJMEBWP.js";import"./chunk-RJLNPLTJ.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-4SN7VKKV.js";import"./chunk-2MCTM76V.js";import"./chunk-77JMF3BS.js";import"./chunk-6CMSEHGP.js";import"./chunk-XWJMEBWP.js";import"./chunk-RJLNPLTJ.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

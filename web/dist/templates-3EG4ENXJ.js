@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-3LSS43E7.js";import"./chunk-HPHYWCVO.js";import"./chunk-N3X3VWT6.js";import"./chunk-5A3UWDK4.js";import"./chunk-SHR6N5UI.js";import"./chunk-6LHS2FUN.js";import"./chunk-XWJMEBWP.js";import"./chunk-RJLNPLTJ.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

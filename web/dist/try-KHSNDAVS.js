@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-45ISNG47.js";import"./chunk-7U6CGQLT.js";import"./chunk-3DR2YGKI.js";import"./chunk-PQOSUS5D.js";import"./chunk-W7NFXJ2C.js";import"./chunk-6LHS2FUN.js";import"./chunk-XWJMEBWP.js";import"./chunk-RJLNPLTJ.js";export{f as Try,e as TryPanel,d as describeOutcome,a as typedContext,b as unmetReason,c as useExplanation};

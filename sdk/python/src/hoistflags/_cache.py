@@ -16,10 +16,10 @@ from pathlib import Path
 
 from ._background import Stop
 from ._evaluator import SCHEMA_VERSION, Draft, Flag, Segment, Snapshot
-from ._identity import VERSION
 from ._json import Fields, each, get, parse
 from ._live import Live, State, log
 from ._pacing import chunks, paced
+from ._version import VERSION
 
 if sys.platform != "win32":
     import fcntl

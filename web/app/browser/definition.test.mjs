@@ -3,22 +3,24 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { launch, serve, visit } from "./hoist.mjs";
 import { typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off" };
 const byShop = { by: "shop_id", missing: "off", salt: "shops", weights: [{ variant: "on", weight: 5000 }, { variant: "off", weight: 95_000 }] };
+const definitions = {
+  segments: [{ key: "testers", include: ["user-1", "user-2"] }],
+  flags: [
+    { ...boolean, key: "by-shop", default: { split: byShop } },
+    { ...boolean, key: "by-salt", default: { split: { salt: "shared", weights: byShop.weights } } },
+    { ...boolean, key: "needs", default: { variant: "on" }, rules: [{ id: "r", if: [{ attribute: "by-shop", operator: "prerequisite", negate: true, ifMissing: true }], then: { variant: "off" } }] },
+    { ...boolean, key: "old", archived: true, default: { variant: "on" } },
+    { key: "max-items", kind: "config", type: "number", value: 99, tags: ["a, b"], annotations: { from: "file" } },
+  ],
+};
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({
-    segments: [{ key: "testers", include: ["user-1", "user-2"] }],
-    flags: [
-      { ...boolean, key: "by-shop", default: { split: byShop } },
-      { ...boolean, key: "by-salt", default: { split: { salt: "shared", weights: byShop.weights } } },
-      { ...boolean, key: "needs", default: { variant: "on" }, rules: [{ id: "r", if: [{ attribute: "by-shop", operator: "prerequisite", negate: true, ifMissing: true }], then: { variant: "off" } }] },
-      { ...boolean, key: "old", archived: true, default: { variant: "on" } },
-      { key: "max-items", kind: "config", type: "number", value: 99, tags: ["a, b"], annotations: { from: "file" } },
-    ],
-  });
+  hoist = await serve(definitions);
   browser = await launch();
 });
 
@@ -27,12 +29,12 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(definitions, () => browser);
 const open = (t, address) => visit(t, browser, hoist.url, hoist.admin, address);
-const stored = async (key, environment = "dev") => (await hoist.call("FlagService/Get", { environment, key })).state.flag;
 
-test("config: editing the value and owner keeps the other fields", async (t) => {
+testWrite("config: editing the value and owner keeps the other fields", async (_, { visit, stored, save }) => {
   const was = await stored("max-items");
-  const { page } = await open(t, "?env=dev&flag=max-items");
+  const { page } = await visit("flag=max-items");
   await page.getByRole("button", { name: "Edit the value" }).click();
   await typeInto(page.getByLabel("Value", { exact: true }), "20 items");
   await page.getByRole("button", { name: "Done" }).click();
@@ -41,32 +43,29 @@ test("config: editing the value and owner keeps the other fields", async (t) => 
   await page.getByRole("button", { name: "Done" }).click();
   await page.getByRole("navigation", { name: "Flag" }).getByRole("link", { name: "Settings" }).click();
   await typeInto(page.getByLabel("Owner", { exact: true }), "growth");
-  await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("Saved: max-items").waitFor();
+  await save(page, "max-items");
   assert.deepEqual(await stored("max-items"), { ...was, value: 0, owner: "growth" });
 });
 
-test("split editor: keeps the bucketing settings when a percentage is cleared and retyped", async (t) => {
+testWrite("split editor: keeps the bucketing settings when a percentage is cleared and retyped", async (_, { visit, stored, save }) => {
   for (const key of ["by-shop", "by-salt"]) {
     const was = (await stored(key)).default.split;
-    const { page } = await open(t, `?env=dev&flag=${key}`);
+    const { page } = await visit(`flag=${key}`);
     await page.getByRole("button", { name: "Edit the percentages" }).click();
     await typeInto(page.getByLabel("Percentage of on"), "");
     await typeInto(page.getByLabel("Percentage of on"), "20");
-    await page.getByRole("button", { name: "Save" }).click();
-    await page.getByText(`Saved: ${key}`).waitFor();
+    await save(page, key);
     const is = (await stored(key)).default.split;
     assert.deepEqual([is.by, is.missing, is.salt, is.weights[0].weight], [was.by, was.missing, was.salt, 20_000]);
   }
 });
 
-test("save: accepts an imported clause without values", async (t) => {
+testWrite("save: accepts an imported clause without values", async (_, { visit, stored, save }) => {
   const was = await stored("needs");
-  const { page } = await open(t, "?env=dev&flag=needs");
+  const { page } = await visit("flag=needs");
   await page.getByRole("button", { name: "Edit the percentages" }).click();
   await typeInto(page.getByLabel("Percentage of on"), "0");
-  await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("Saved: needs").waitFor();
+  await save(page, "needs");
   assert.deepEqual(await stored("needs"), { ...was, default: { variant: "off" } });
 });
 
@@ -82,25 +81,12 @@ test("default environment: skips environments added after the protected one", as
   assert.equal(await page.locator("th.here").innerText(), "production");
 });
 
-test("archived flag: can be unarchived", async (t) => {
-  const { page } = await open(t, "?env=dev&flag=old");
+testWrite("archived flag: can be unarchived", async (_, { hoist, visit, applied }) => {
+  const { page } = await visit("flag=old");
   await page.getByRole("button", { name: "Unarchive" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Unarchive" }).click();
-  await page.getByText("Unarchived old in dev.").waitFor();
+  await applied(page, "Unarchived old in dev.");
   assert.equal(await hoist.served("old"), "on");
-});
-
-test("history: restoring a version in a protected environment opens a change request", async (t) => {
-  const policy = (guarded) => hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { protected: guarded }, fields: ["protected"] });
-  for (const variant of ["off", "on"]) {
-    await hoist.call("FlagService/Put", { environment: "staging", flag: { ...boolean, key: "guarded", default: { variant } } });
-  }
-  await policy(true);
-  const { page } = await open(t, "?env=staging&flag=guarded&tab=history");
-  await page.getByRole("button", { name: "Restore" }).click();
-  await page.keyboard.press("Enter");
-  await page.getByRole("status").getByText("Change request opened.").waitFor();
-  assert.equal((await stored("guarded", "staging")).default.variant, "on");
 });
 
 test("new segment: derives its key, is created or proposed in every environment, and opens its editor", async (t) => {

@@ -3,17 +3,23 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { launch, serve, visit } from "./hoist.mjs";
 import { typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const colours = ["red", "blue", "green"].map((key) => ({ key, value: key }));
 const button = { type: "string", enabled: true, variants: colours.slice(0, 2), default: { variant: "red" } };
 let hoist, browser;
 
-before(async () => {
-  hoist = await serve({ flags: [{ ...button, key: "button" }, { ...button, key: "headline", variants: colours }] });
-  browser = await launch();
-  await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "returns", event: "return", kind: "rate", good: "down", window: "1h", margin: 1 } });
+async function startServer() {
+  const server = await serve({ flags: [{ ...button, key: "button" }, { ...button, key: "headline", variants: colours }] });
+  await server.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "returns", event: "return", kind: "rate", good: "down", window: "1h", margin: 1 } });
   const arms = colours.map(({ key }, i) => ({ variant: key, weight: i === 0 ? 34 : 33 }));
-  await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "words", name: "Which words?", flag: "headline", arms, metric: "returns" } });
+  await server.call("ExperimentService/Put", { environment: "dev", experiment: { key: "words", name: "Which words?", flag: "headline", arms, metric: "returns" } });
+  return server;
+}
+
+before(async () => {
+  hoist = await startServer();
+  browser = await launch();
 });
 
 after(async () => {
@@ -21,12 +27,22 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(startServer, () => browser);
 const open = (t, address, options) => visit(t, browser, hoist.url, options?.token ?? hoist.admin, address, options);
 
-const everybody = async () => new Set(await Promise.all(Array.from({ length: 40 }, (_, i) => hoist.served("button", { targetingKey: `user-${i}` }))));
+/** settleAndReturn applies the change request that the UI has moved to, if the mode needs one, and returns to its experiment. */
+async function settleAndReturn(page, { mode, hoist }) {
+  if (mode.protected) {
+    await page.waitForURL(/review=/);
+    await mode.settle(hoist);
+    await page.getByRole("link", { name: "View experiment" }).click();
+  }
+}
 
-test("experiment lifecycle: create, pause, resume and ship", async (t) => {
-  const { page } = await open(t, "?env=dev&flag=button");
+const everybody = async (hoist) => new Set(await Promise.all(Array.from({ length: 40 }, (_, i) => hoist.served("button", { targetingKey: `user-${i}` }))));
+
+testWrite("experiment lifecycle: create, pause, resume and ship", async (_, { hoist, mode, visit }) => {
+  const { page } = await visit("flag=button");
   await page.getByRole("link", { name: "Create experiment" }).click();
   await page.getByRole("button", { name: "New metric" }).click();
   await typeInto(page.getByLabel("Name, such as"), "Orders");
@@ -43,22 +59,24 @@ test("experiment lifecycle: create, pause, resume and ship", async (t) => {
   await page.getByRole("link", { name: "Which words?" }).waitFor();
   await page.goBack();
   assert.equal(await page.getByLabel("Question").inputValue(), "Does blue sell more?");
-  await page.getByRole("button", { name: "Start now" }).click();
+  await page.getByRole("button", { name: mode.label("Start now") }).click();
+  await settleAndReturn(page, { mode, hoist });
   await page.getByRole("heading", { name: "Does blue sell more?" }).waitFor();
   await page.getByText("No users counted yet").waitFor();
-  assert.deepEqual(await everybody(), new Set(["red", "blue"]));
-  const act = async (name) => {
+  assert.deepEqual(await everybody(hoist), new Set(["red", "blue"]));
+  const act = async (name, action = name) => {
     await page.getByRole("button", { name, exact: true }).click();
-    await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+    await page.getByRole("dialog").getByRole("button", { name: action, exact: true }).click();
   };
   await act("Pause");
   await page.getByRole("button", { name: "Resume" }).waitFor();
-  assert.deepEqual(await everybody(), new Set(["red"]));
+  assert.deepEqual(await everybody(hoist), new Set(["red"]));
   await act("Resume");
   await page.getByRole("button", { name: "Pause" }).waitFor();
-  await act("Ship blue");
+  await act("Ship blue", mode.label("Ship blue"));
+  await settleAndReturn(page, { mode, hoist });
   await page.getByText("All users got blue when the experiment ended").waitFor();
-  assert.deepEqual(await everybody(), new Set(["blue"]));
+  assert.deepEqual(await everybody(hoist), new Set(["blue"]));
   const { experiment } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "button" });
   assert.deepEqual([experiment.metric, experiment.guardrails, experiment.winner], ["orders", ["returns"], "blue"]);
 });
@@ -145,8 +163,8 @@ test("ship dialog: preselects a variant only if it is proven better", async (t) 
   assert.ok(await winner.evaluate((select) => select.matches(":invalid:focus")), "the browser asks for the missing choice");
 });
 
-test("experiment draft: can be edited, started with three variants and shipped", async (t) => {
-  const { page } = await open(t, "?env=dev&experiment=words");
+testWrite("experiment draft: can be edited, started with three variants and shipped", async (_, { hoist, mode, visit }) => {
+  const { page } = await visit("experiment=words");
   await page.getByRole("link", { name: "Edit" }).click();
   await typeInto(page.getByLabel("Question"), "Which headline?");
   await page.getByRole("button", { name: "Save as draft" }).click();
@@ -154,9 +172,11 @@ test("experiment draft: can be edited, started with three variants and shipped",
   assert.deepEqual((await hoist.call("ExperimentService/Get", { environment: "dev", key: "words" })).experiment.arms.map((a) => a.weight), [34, 33, 33]);
   await page.getByRole("button", { name: "Start" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Start" }).click();
+  await settleAndReturn(page, { mode, hoist });
   await page.getByRole("button", { name: "Ship …" }).click();
   await page.getByLabel("Winning variant").selectOption("green");
-  await page.getByRole("button", { name: "Ship variant" }).click();
+  await page.getByRole("button", { name: mode.label("Ship variant") }).click();
+  await settleAndReturn(page, { mode, hoist });
   await page.getByText("All users got green when the experiment ended").waitFor();
   assert.equal(await hoist.served("headline"), "green");
 });
@@ -231,6 +251,9 @@ test("metric editor: keeps the counters of a Prometheus metric", async (t) => {
 
 test("experiment screen: shows a viewer the role that each button needs", async (t) => {
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "viewer", owner: "vera", name: "vera" });
+  for (const move of ["start", "keep"]) {
+    await hoist.call("ExperimentService/Move", { environment: "dev", key: "words", move });
+  }
   const { page } = await open(t, "?env=dev&at=experiments", { token: secret });
   await page.getByRole("button", { name: "Create experiment needs editor" }).waitFor();
   await page.getByRole("link", { name: "Which" }).click();

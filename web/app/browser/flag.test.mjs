@@ -4,22 +4,24 @@ import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { launch, serve, visit } from "./hoist.mjs";
 import { pasteInto, refresh, typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "on" } };
 const blocked = { id: "blocked", if: [{ attribute: "country", operator: "in", values: ["XX"] }], then: { variant: "off" } };
 const schema = { type: "object", properties: { retries: { type: "integer", maximum: 5 } } };
+const definitions = {
+  flags: [
+    { ...boolean, key: "payments" },
+    { ...boolean, key: "wallet", prerequisites: [{ flag: "payments", variants: ["on"] }] },
+    { ...boolean, key: "search", rules: [blocked] },
+    ...["shipping", "shared", "unused"].map((key) => ({ ...boolean, key, default: { variant: "off" } })),
+    { key: "limits", type: "object", enabled: true, schema, variants: [1, 2, 3].map((n) => ({ key: `v${n}`, value: { retries: n } })), off: "v1", default: { split: { weights: [{ variant: "v1", weight: 70_000 }, { variant: "v2", weight: 30_000 }] } } },
+  ],
+};
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({
-    flags: [
-      { ...boolean, key: "payments" },
-      { ...boolean, key: "wallet", prerequisites: [{ flag: "payments", variants: ["on"] }] },
-      { ...boolean, key: "search", rules: [blocked] },
-      ...["shipping", "shared", "unused"].map((key) => ({ ...boolean, key, default: { variant: "off" } })),
-      { key: "limits", type: "object", enabled: true, schema, variants: [1, 2, 3].map((n) => ({ key: `v${n}`, value: { retries: n } })), off: "v1", default: { split: { weights: [{ variant: "v1", weight: 70_000 }, { variant: "v2", weight: 30_000 }] } } },
-    ],
-  });
+  hoist = await serve(definitions);
   browser = await launch();
 });
 
@@ -28,6 +30,7 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(definitions, () => browser);
 const open = async (t, address, token = hoist.admin) => (await visit(t, browser, hoist.url, token, `?env=dev&${address}`)).page;
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const field = (page, label) => page.getByLabel(label, { exact: true });
@@ -35,11 +38,6 @@ const tab = (page, name) => page.getByRole("navigation", { name: "Flag" }).getBy
 const confirm = (page, action) => button(page.getByRole("dialog"), action).click();
 const stored = async (key, environment = "dev") => (await hoist.call("FlagService/List", { environment, includeArchived: true })).flags?.find((f) => f.flag.key === key)?.flag;
 const openChanges = async (title) => ((await hoist.call("ChangeService/List", { open: true })).changes ?? []).filter((c) => c.title === title);
-
-async function save(page) {
-  await button(page, "Save").click();
-  await page.getByText("Not saved yet").waitFor({ state: "detached" });
-}
 
 test("new flag: is created in all environments, retries a failure, and is archived and deleted everywhere", async (t) => {
   const page = await open(t, "");
@@ -107,9 +105,9 @@ test("new flag: is created in all environments, retries a failure, and is archiv
   });
 });
 
-test("targeting toggle: confirms with a preview and the dependent flags, and Try names the prerequisite", async (t) => {
+testWrite("targeting toggle: confirms with a preview and the dependent flags, and Try names the prerequisite", async (_, { hoist, mode, open, stored, save, applied }) => {
   await hoist.served("payments");
-  const page = await open(t, "flag=payments");
+  const page = await open("flag=payments");
   await page.getByRole("button", { name: "Add targets" }).click();
   await typeInto(field(page, "Add to Targets of off"), "eve");
   await page.getByRole("switch", { name: "Targeting", checked: true }).press("Space");
@@ -119,11 +117,15 @@ test("targeting toggle: confirms with a preview and the dependent flags, and Try
   await assertAccessible(page);
   await typeInto(field(page, "Reason"), "outage");
   await page.keyboard.press("Enter");
+  await applied(page, "Targeting of payments is off");
   await page.getByRole("switch", { name: "Targeting", checked: false }).waitFor();
   assert.equal((await stored("payments")).rules, undefined, "the draft is not saved with the switch");
-  await save(page);
+  if (mode.protected) {
+    await button(page, "Merge").click(); // the approved switch is a concurrent change to the draft
+  }
+  await save(page, "payments");
   assert.deepEqual([(await stored("payments")).enabled, (await stored("payments")).rules.length], [undefined, 1]);
-  assert.match(JSON.stringify((await hoist.call("AuditService/List", { newest: true, limit: 2 })).rows), /outage/);
+  assert.match(JSON.stringify((await hoist.call("AuditService/List", { newest: true, limit: mode.protected ? 20 : 2 })).rows), /outage/);
 
   await page.getByRole("link", { name: "wallet" }).click();
   await button(page, "Paste JSON").click();
@@ -132,9 +134,9 @@ test("targeting toggle: confirms with a preview and the dependent flags, and Try
   await assertAccessible(page);
 });
 
-test("targeting: individual targets precede the rules, and a rule can be defined fully", async (t) => {
+testWrite("targeting: individual targets precede the rules, and a rule can be defined fully", async (_, { hoist, open, stored, save }) => {
   await hoist.served("search", { country: "NZ" });
-  const page = await open(t, "flag=search");
+  const page = await open("flag=search", { role: "admin" }); // only admins see the values of recent contexts
   await page.getByRole("button", { name: "Add targets" }).click();
   await typeInto(field(page, "Add to Targets of on"), "acme");
   await button(page, "Serve off by default").click();
@@ -151,7 +153,7 @@ test("targeting: individual targets precede the rules, and a rule can be defined
   await typeInto(field(page, "Percentage of on"), "25");
   await typeInto(field(page, "Bucket by"), "shop");
   await assertAccessible(page);
-  await save(page);
+  await save(page, "search");
   const flag = await stored("search");
   const { then, ...rule } = flag.rules[2];
   assert.deepEqual(rule, { id: "eu", description: "Pilot", if: [{ attribute: "country", operator: "in", values: ["de", "fr"], ignoreCase: true }] });
@@ -161,13 +163,13 @@ test("targeting: individual targets precede the rules, and a rule can be defined
   await button(page, "Add a prerequisite").click();
   await typeInto(field(page, "Flag key"), "shipping");
   await page.keyboard.press("Enter");
-  await save(page);
+  await save(page, "search");
   assert.equal(await hoist.served("search", { targetingKey: "acme" }), "off");
 });
 
-test("variants: values are validated against the schema, and renaming keeps the buckets", async (t) => {
+testWrite("variants: values are validated against the schema, and renaming keeps the buckets", async (_, { open, stored, save }) => {
   const was = await stored("limits");
-  const page = await open(t, "flag=limits&tab=variants");
+  const page = await open("flag=limits&tab=variants");
   const rejected = async (label, text) => {
     await confirm(page, "Done");
     await page.locator(".field", { has: field(page, label) }).getByText(text).waitFor();
@@ -188,21 +190,22 @@ test("variants: values are validated against the schema, and renaming keeps the 
   assert.equal(await button(page, "Remove the variant patient").getAttribute("aria-disabled"), "true");
   await tab(page, "Targeting");
   await page.getByLabel("Off variant").selectOption("patient");
-  await save(page);
+  await save(page, "limits");
   const is = await stored("limits");
   assert.deepEqual([is.variants.map((v) => [v.key, v.value.retries]), is.off, is.schema], [[["v1", 1], ["patient", 5]], "patient", { required: ["retries"] }]);
   assert.equal(JSON.stringify(is.default), JSON.stringify(was.default).replaceAll("v2", "patient"));
 });
 
-test("settings: keep a concurrent save, and are read-only outside the token's scope", async (t) => {
+testWrite("settings: keep a concurrent save, and are read-only outside the token's scope", async (t, { hoist, mode, stored, save, writeAsColleague }) => {
   const { secret } = await hoist.call("TokenService/Create", { kind: "adm", role: "editor", owner: "editor", name: "editor", scope: ["key:shared"] });
-  const page = await open(t, "flag=shared&tab=settings", secret);
+  await mode.configure(hoist);
+  const { page } = await visit(t, browser, hoist.url, secret, "?env=dev&flag=shared&tab=settings");
   await typeInto(field(page, "Owner"), "web team");
   await field(page, "Available to client-side SDKs").check();
-  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...(await stored("shared")), description: "theirs" } });
+  await writeAsColleague("FlagService/Put", { flag: { ...(await stored("shared")), description: "theirs" } });
   await refresh(page);
   await button(page, "Merge").click();
-  await save(page);
+  await save(page, "shared");
   const { owner, description, clientVisible } = await stored("shared");
   assert.deepEqual([owner, description, clientVisible], ["web team", "theirs", true]);
 

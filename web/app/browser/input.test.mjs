@@ -4,26 +4,28 @@ import { readdirSync, readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { launch, serve, visit } from "./hoist.mjs";
 import { pasteInto, refresh, typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
 const countries = (...values) => ({ attribute: "country", operator: "in", values });
 const german = (...values) => ({ id: "german", if: [countries(...values)], then: { variant: "on" } });
 const oddKeys = ["cn=ann,ou=sales", "Acme, Inc.", " padded ", "tab\there", "two\nlines"];
+const definitions = {
+  segments: [
+    { key: "partners", include: oddKeys, exclude: ["Globex, Ltd."] },
+    ...["fields", "shared", "rejected", "slow"].map((key) => ({ key, rules: [{ if: [countries("DE")] }] })),
+  ],
+  flags: [
+    ...["check", "checkout", "guarded", "earlier", "attribute", "slow"].map((key) => ({ ...boolean, key })),
+    ...["fields", "shared", "contested"].map((key) => ({ ...boolean, key, rules: [german("DE", "AT")] })),
+    { key: "layout", type: "object", enabled: true, tags: ["a, b"], variants: [{ key: "a", value: { shop: 1 } }], default: { variant: "a" } },
+    { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
+  ],
+};
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({
-    segments: [
-      { key: "partners", include: oddKeys, exclude: ["Globex, Ltd."] },
-      ...["fields", "shared", "rejected", "slow"].map((key) => ({ key, rules: [{ if: [countries("DE")] }] })),
-    ],
-    flags: [
-      ...["check", "checkout", "guarded", "earlier", "attribute", "slow"].map((key) => ({ ...boolean, key })),
-      ...["fields", "shared", "contested"].map((key) => ({ ...boolean, key, rules: [german("DE", "AT")] })),
-      { key: "layout", type: "object", enabled: true, tags: ["a, b"], variants: [{ key: "a", value: { shop: 1 } }], default: { variant: "a" } },
-      { key: "footer", kind: "config", type: "string", value: "one\r\ntwo" },
-    ],
-  });
+  hoist = await serve(definitions);
   const metrics = [{ name: "errors", interval: "1h", failureCondition: "result[0] > 0.05", prometheus: { address: hoist.url, query: 'errors{variant="{{args.cohort}}"}' } }];
   const plan = { name: "earlier", flag: "earlier", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }], analysis: { background: { startingStep: 1, metrics } } };
   await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
@@ -35,10 +37,11 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(definitions, () => browser);
 const open = async (t, address, options) => (await visit(t, browser, hoist.url, hoist.admin, `?env=dev&${address}`, options)).page;
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const storedFlag = async (key) => (await hoist.call("FlagService/Get", { environment: "dev", key })).state.flag;
-const storedSegment = async (key) => (await hoist.call("SegmentService/Get", { environment: "dev", key })).state.segment;
+const storedSegment = async (key, server = hoist) => (await server.call("SegmentService/Get", { environment: "dev", key })).state.segment;
 
 async function save(page, key) {
   await button(page, "Save").click();
@@ -115,13 +118,13 @@ test("text fields: every field of every screen keeps its text and focus across r
   }
 });
 
-test("rule editor: saves the typed attribute while the field still has the focus", async (t) => {
-  const page = await open(t, "flag=attribute");
+testWrite("rule editor: saves the typed attribute while the field still has the focus", async (t, { hoist, open, applied }) => {
+  const page = await open("flag=attribute");
   await button(page, "Add a rule").click();
   await typeInto(page.getByLabel("Add to Values"), "pro");
   await typeInto(page.getByLabel("Attribute", { exact: true }), "subscription_plan");
   await page.keyboard.press("Enter");
-  await page.getByText("Saved: attribute").waitFor();
+  await applied(page, "Saved: attribute");
   assert.equal(await hoist.served("attribute", { subscription_plan: "pro" }), "on");
 
   await t.test("Discard resets a typed percentage", async () => {
@@ -168,35 +171,35 @@ test("experiment form: typing past another flag's key keeps the other fields", a
   await page.locator("#missing", { hasText: "Choose a flag." }).waitFor();
 });
 
-test("merge: two edits of one list are both kept", async (t) => {
-  const page = await open(t, "flag=shared");
+testWrite("merge: two edits of one list are both kept", async (t, { hoist, mode, open, stored, save, writeAsColleague }) => {
+  const page = await open("flag=shared");
   await button(page, "Edit rule 1").click();
   await typeInto(page.getByLabel("Add to Values"), "LU");
-  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...boolean, key: "shared", rules: [german("DE", "AT", "LI")] } });
+  await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "shared", rules: [german("DE", "AT", "LI")] } });
   await refresh(page);
   await button(page, "Merge").click();
   await save(page, "shared");
-  assert.deepEqual((await storedFlag("shared")).rules, [german("DE", "AT", "LI", "LU")]);
+  assert.deepEqual((await stored("shared")).rules, [german("DE", "AT", "LI", "LU")]);
 
   await t.test("in a segment", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&at=segments&segment=shared`);
     await typeInto(page.getByLabel("Add to Values"), "LU");
-    await hoist.call("SegmentService/Put", { environment: "dev", segment: { key: "shared", rules: [{ if: [countries("DE", "LI")] }] } });
-    await button(page, "Save").click();
+    await writeAsColleague("SegmentService/Put", { segment: { key: "shared", rules: [{ if: [countries("DE", "LI")] }] } });
+    await button(page, mode.label("Save")).click();
     await button(page, "Merge").click();
     await save(page, "shared");
-    assert.deepEqual((await storedSegment("shared")).rules, [{ if: [countries("DE", "LI", "LU")] }]);
+    assert.deepEqual((await storedSegment("shared", hoist)).rules, [{ if: [countries("DE", "LI", "LU")] }]);
   });
 });
 
-test("merge: contradicting edits show both values and need a choice", async (t) => {
-  const page = await open(t, "flag=contested");
+testWrite("merge: contradicting edits show both values and need a choice", async (_, { open, stored, save, writeAsColleague }) => {
+  const page = await open("flag=contested");
   await button(page, "Edit rule 1").click();
   await typeInto(page.getByLabel("Add to Values"), "Grand-Duchy-of-Luxembourg"); // its chip wraps the line, which must not swallow the next click
   await page.getByRole("button", { name: "Edit the percentages" }).click();
   await typeInto(page.getByLabel("Percentage of on"), "10");
   const rules = [{ ...german(), if: [{ ...countries("DE", "AT"), negate: true }] }];
-  await hoist.call("FlagService/Put", { environment: "dev", flag: { ...boolean, key: "contested", rules, default: { variant: "on" } } });
+  await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "contested", rules, default: { variant: "on" } } });
   await refresh(page);
   await page.getByRole("group", { name: "Default" }).getByLabel("Saved: on").check();
   await button(page, "Merge").click({ force: true });
@@ -206,12 +209,12 @@ test("merge: contradicting edits show both values and need a choice", async (t) 
   await button(page, "Merge").click();
   assert.equal(await page.getByLabel("Percentage of on").inputValue(), "100");
   await save(page, "contested");
-  const flag = await storedFlag("contested");
+  const flag = await stored("contested");
   assert.deepEqual([flag.rules, flag.default], [[german("DE", "AT", "Grand-Duchy-of-Luxembourg")], { variant: "on" }]);
 });
 
-test("lists: a line is one item, and untouched lines are saved unchanged", async (t) => {
-  const page = await open(t, "at=segments&segment=partners");
+testWrite("lists: a line is one item, and untouched lines are saved unchanged", async (t, { hoist, open, stored, save }) => {
+  const page = await open("at=segments&segment=partners");
   const append = async (label, line) => pasteInto(page.getByLabel(label), `${await page.getByLabel(label).inputValue()}\n${line}`);
   const row = '"00123";ann@shop.example;free';
   await append("Included", "user-9");
@@ -221,14 +224,14 @@ test("lists: a line is one item, and untouched lines are saved unchanged", async
   await page.getByRole("link", { name: "Flags" }).click(); // the draft outlives the screen
   await page.goBack();
   await save(page, "partners");
-  const { include, exclude } = await storedSegment("partners");
+  const { include, exclude } = await storedSegment("partners", hoist);
   assert.deepEqual([include.sort(), exclude.sort()], [[...oddKeys, "user-9"].sort(), [row, "Globex, Ltd."]]);
 
   await t.test("tags", async () => {
     await page.goto(`${hoist.url}/ui/?env=dev&flag=layout&tab=settings`);
     await typeInto(page.getByLabel("Add to Tags"), "c");
     await save(page, "layout");
-    assert.deepEqual((await storedFlag("layout")).tags, ["a, b", "c"]);
+    assert.deepEqual((await stored("layout")).tags, ["a, b", "c"]);
   });
 
   await t.test("a string with carriage returns", async () => {
@@ -238,7 +241,7 @@ test("lists: a line is one item, and untouched lines are saved unchanged", async
     await typeInto(field, (await field.inputValue()).replace("two", "2"));
     await button(page, "Done").click();
     await save(page, "footer");
-    assert.equal((await storedFlag("footer")).value, "one\r\n2");
+    assert.equal((await stored("footer")).value, "one\r\n2");
   });
 });
 

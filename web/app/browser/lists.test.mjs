@@ -5,21 +5,23 @@ import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { launch, serve, visit } from "./hoist.mjs";
 import { refresh, typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
 const rules = [{ if: [{ attribute: "plan", operator: "in", values: ["team"] }] }];
+const definitions = {
+  segments: [{ key: "customers", owner: "sales", exclude: ["000007"], rules }],
+  flags: [
+    flag("invoices", { owner: "pay ments", tags: ["billing"], rules: [{ id: "customers", if: [{ operator: "segment", values: ["customers"] }], then: { variant: "on" } }] }),
+    flag("refunds", { owner: "pay", tags: ["billing", "q3"] }),
+    flag("banner", { default: { split: { weights: [{ variant: "on", weight: 30_000 }, { variant: "off", weight: 70_000 }] } } }),
+  ],
+};
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({
-    segments: [{ key: "customers", owner: "sales", exclude: ["000007"], rules }],
-    flags: [
-      flag("invoices", { owner: "pay ments", tags: ["billing"], rules: [{ id: "customers", if: [{ operator: "segment", values: ["customers"] }], then: { variant: "on" } }] }),
-      flag("refunds", { owner: "pay", tags: ["billing", "q3"] }),
-      flag("banner", { default: { split: { weights: [{ variant: "on", weight: 30_000 }, { variant: "off", weight: 70_000 }] } } }),
-    ],
-  });
+  hoist = await serve(definitions);
   browser = await launch();
 });
 
@@ -28,6 +30,7 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(definitions, () => browser);
 const open = async (t, address) => (await visit(t, browser, hoist.url, hoist.admin, address)).page;
 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
@@ -106,12 +109,14 @@ test("segment: proposes an upload in a protected environment, edits the owner, a
   assert.equal((await hoist.call("SegmentService/List", { environment: "staging" })).segments, undefined);
 });
 
-test("experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet", async (t) => {
+testWrite("experiment form: replaces a split, plans the size, saves every option, and shows a working track snippet", async (_, { hoist, mode, open, applied }) => {
   await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "24h" } });
-  const page = await open(t, "?env=dev&compare=banner");
+  const page = await open("compare=banner");
   await button(page, "Choose the control").click();
-  await button(page, "Replace split").click();
+  await button(page.getByRole("dialog"), mode.label("Replace split")).click();
   await page.getByRole("dialog").waitFor({ state: "detached" });
+  await mode.settle(hoist);
+  await refresh(page);
   await typeInto(page.getByLabel("Percentage of off"), "80");
   await page.getByRole("alert").getByText("add up to 130").waitFor();
   await button(page, "Sample size calculator").click();
@@ -122,8 +127,10 @@ test("experiment form: replaces a split, plans the size, saves every option, and
   await page.keyboard.press("Enter");
   await button(page, "Use: With a final test").click();
   await assertAccessible(page);
-  await button(page, "Start now").click();
-  await page.getByText("No users counted yet").waitFor();
+  await button(page, mode.label("Start now")).click();
+  await applied(page, "No users counted yet");
+  await (mode.protected && page.getByRole("link", { name: "View experiment" }).click());
+  await page.getByRole("heading", { name: "No users counted yet" }).waitFor();
   const { experiment: x } = await hoist.call("ExperimentService/Get", { environment: "dev", key: "b2" });
   const { plannedEnd } = await hoist.call("ExperimentService/Plan", { environment: "dev", rate: 4, change: 10, treatments: 1, weights: [80, 20] });
   assert.deepEqual(
@@ -141,11 +148,11 @@ test("experiment form: replaces a split, plans the size, saves every option, and
 
 const rowKeys = (page) => page.locator("tr.flag th a").allInnerTexts();
 
-test("flag list: filters, sorts, and tags, promotes, archives and unarchives a selection", async (t) => {
+testWrite("flag list: filters, sorts, and tags, promotes, archives and unarchives a selection", async (_, { hoist, open, applied }) => {
   await hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { requiredApprovals: 0 }, fields: ["requiredApprovals"] });
-  const page = await open(t, "?env=dev");
+  const page = await open("");
   const dialog = page.getByRole("dialog");
-  const stored = async (environment) => ((await hoist.call("FlagService/List", { environment })).flags ?? []).map((f) => f.flag);
+  const flagsIn = async (environment) => ((await hoist.call("FlagService/List", { environment })).flags ?? []).map((f) => f.flag);
   await button(page, "Owner").click();
   await page.locator("th[aria-sort=ascending]", { hasText: "Owner" }).waitFor();
   assert.deepEqual(await rowKeys(page), ["refunds", "invoices", "banner"]);
@@ -161,8 +168,8 @@ test("flag list: filters, sorts, and tags, promotes, archives and unarchives a s
   await typeInto(dialog.getByLabel("Tags to add"), "q4");
   await dialog.getByLabel("q3").check();
   await button(dialog, "Save").click();
-  await page.getByText("Tags saved in dev.").waitFor();
-  assert.deepEqual((await stored("dev")).map((f) => f.tags), [undefined, ["billing", "q4"], ["billing", "q4"]]);
+  await applied(page, "Tags saved in dev.");
+  assert.deepEqual((await flagsIn("dev")).map((f) => f.tags), [undefined, ["billing", "q4"], ["billing", "q4"]]);
 
   await page.getByLabel("Filter by owner").selectOption("pay");
   await page.getByLabel("Select all 1").check();
@@ -171,17 +178,19 @@ test("flag list: filters, sorts, and tags, promotes, archives and unarchives a s
   await assertAccessible(page);
   await button(dialog, "Promote").click();
   await page.getByText("refunds promoted to staging.").waitFor();
-  assert.deepEqual((await stored("staging")).map((f) => f.key), ["refunds"]);
+  assert.deepEqual((await flagsIn("staging")).map((f) => f.key), ["refunds"]);
 
   await page.getByLabel("Select refunds").check();
   await button(page, "Archive 1 flag").click();
   await button(dialog, "Archive").click();
+  await applied(page, "Archived refunds in dev.");
   await page.getByRole("link", { name: "Archived 1" }).click();
   await page.getByLabel("Select refunds").check();
   await button(page, "Unarchive 1 flag").click();
   await button(dialog, "Unarchive").click();
+  await applied(page, "Unarchived refunds in dev.");
   await page.getByRole("link", { name: "Archived 0" }).waitFor();
-  assert.equal((await stored("dev")).length, 3);
+  assert.equal((await flagsIn("dev")).length, 3);
 });
 
 test("flag list: remembers 12 environment columns, and does not count what it could not load", async (t) => {

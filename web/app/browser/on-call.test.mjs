@@ -5,24 +5,26 @@ import { OFREPProvider } from "@openfeature/ofrep-provider";
 import { OpenFeature } from "@openfeature/server-sdk";
 import { launch, serve, visit } from "./hoist.mjs";
 import { typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" }, ...more });
 const on = { default: { variant: "on" } };
 const phone = { viewport: { width: 375, height: 720 }, hasTouch: true };
 const countries = (values) => ({ rules: [{ id: "countries", if: [{ attribute: "country", operator: "in", values }], then: { variant: "on" } }] });
+const definitions = {
+  segments: [{ key: "large", rules: [{ if: [{ attribute: "/account/seats", operator: "gte", values: [50] }] }] }],
+  flags: [
+    ...["rolled", "compared", "night-sale", "routed"].map((key) => flag(key)),
+    ...["first", "second", "missed", "plain-http", "by-keys", "payments", "vault", "with-a-rather-long-key"].map((key) => flag(key, on)),
+    flag("checkout", { ...on, prerequisites: [{ flag: "payments", variants: ["on"] }] }),
+    flag("reports", { rules: [{ id: "large", if: [{ operator: "segment", values: ["large"] }], then: { variant: "on" } }] }),
+    flag("delivery", countries(["DE", "AT", "NL", "BE", "FR", "IT"])),
+  ],
+};
 let hoist, browser;
 
 before(async () => {
-  hoist = await serve({
-    segments: [{ key: "large", rules: [{ if: [{ attribute: "/account/seats", operator: "gte", values: [50] }] }] }],
-    flags: [
-      ...["rolled", "compared", "night-sale", "routed"].map((key) => flag(key)),
-      ...["first", "second", "missed", "plain-http", "by-keys", "payments", "vault", "with-a-rather-long-key"].map((key) => flag(key, on)),
-      flag("checkout", { ...on, prerequisites: [{ flag: "payments", variants: ["on"] }] }),
-      flag("reports", { rules: [{ id: "large", if: [{ operator: "segment", values: ["large"] }], then: { variant: "on" } }] }),
-      flag("delivery", countries(["DE", "AT", "NL", "BE", "FR", "IT"])),
-    ],
-  });
+  hoist = await serve(definitions);
   browser = await launch();
 });
 
@@ -31,17 +33,18 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(definitions, () => browser);
 const open = (t, address, options) => visit(t, browser, hoist.url, options?.token ?? hoist.admin, address, options);
 const tokenOf = async (owner, role, more) => (await hoist.call("TokenService/Create", { kind: "adm", role, owner, ...more })).secret;
 const row = (page, key) => page.getByRole("row", { name: key }).last();
 
-test("rollout screen: a kill takes 2 steps and reaches a stock OpenFeature client", async (t) => {
+testWrite("rollout screen: a kill takes 2 steps and reaches a stock OpenFeature client", async (t, { hoist, visit }) => {
   const plan = { name: "rolled", flag: "rolled", target: { variant: "on" }, steps: [{ setWeight: 100 }, { hold: "1h30m" }], analysis: "none" };
   const { rollout } = await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(plan) });
   await OpenFeature.setProviderAndWait(new OFREPProvider({ baseUrl: hoist.url, headers: [["Authorization", `Bearer ${hoist.backend}`]] }));
   t.after(() => OpenFeature.close());
   const answer = async () => (await OpenFeature.getClient().getBooleanDetails("rolled", false, { targetingKey: "user-1" })).variant;
-  const { page, click, steps } = await open(t, `?env=dev&rollout=${rollout.id}`);
+  const { page, click, steps } = await visit(`rollout=${rollout.id}`);
   await page.getByRole("list", { name: "Steps" }).getByText("1 h 30 min").waitFor();
   assert.equal(await answer(), "on");
   await click(page.getByRole("button", { name: "Kill rolled" }));
@@ -51,11 +54,11 @@ test("rollout screen: a kill takes 2 steps and reaches a stock OpenFeature clien
   assert.ok(steps() <= 2);
 });
 
-test("experiment screen: can kill the flag", async (t) => {
+testWrite("experiment screen: can kill the flag", async (_, { hoist, visit }) => {
   await hoist.call("ExperimentService/PutMetric", { environment: "dev", metric: { key: "orders", event: "purchase", kind: "rate", good: "up", window: "1h" } });
   await hoist.call("ExperimentService/Put", { environment: "dev", experiment: { key: "x", flag: "compared", arms: ["off", "on"].map((variant) => ({ variant, weight: 50 })), metric: "orders" } });
   await hoist.call("ExperimentService/Move", { environment: "dev", key: "x", move: "start" });
-  const { page } = await open(t, "?env=dev&experiment=x");
+  const { page } = await visit("experiment=x");
   await page.getByRole("button", { name: "Kill compared" }).click();
   await page.keyboard.press("Enter");
   await page.getByText("compared is killed in dev.").waitFor();

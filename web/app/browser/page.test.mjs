@@ -7,6 +7,7 @@ import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { binary, launch, newContext, serve, signIn, visit } from "./hoist.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const markup = `<img src=x onerror=document.title=1> "it's" שלום`;
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
@@ -39,6 +40,7 @@ after(async () => {
   hoist?.stop();
 });
 
+const testWrite = writeTests(flags, () => browser);
 const open = (t, address, options) => visit(t, browser, url, options?.token ?? admin, address, options);
 
 test("sign-in: the link that hoist dev prints works", async (t) => {
@@ -118,56 +120,59 @@ test("Try: explain a result in 1 step", async (t) => {
   assert.match(await page.locator(".decides").innerText(), /email ends with @shop.example/);
 });
 
-test("split editor: serve 10 % in 2 steps", async (t) => {
-  const { page, click, fill, steps } = await open(t, "?env=dev&flag=checkout");
+testWrite("split editor: serve 10 % in 2 steps", async (_, { hoist, visit, applied }) => {
+  const { page, click, fill, steps } = await visit("flag=checkout");
   await click(page.getByRole("button", { name: "Edit the percentages" }));
   await fill(page.getByLabel("Percentage of on"), "10");
   await page.keyboard.press("Enter");
-  await page.getByText("Saved: checkout").waitFor();
+  await applied(page, "Saved: checkout");
   assert.ok(steps() <= 2);
   let on = 0;
   for (let i = 0; i < 300; i++) {
-    on += (await served("checkout", { targetingKey: `user-${i}` })) === "on";
+    on += (await hoist.served("checkout", { targetingKey: `user-${i}` })) === "on";
   }
   assert.ok(on > 5 && on < 70, `${on} of 300`);
 });
 
-test("individual targets: target one user in 3 steps", async (t) => {
-  const { page, click, fill, steps } = await open(t, "?env=dev&flag=search");
+testWrite("individual targets: target one user in 3 steps", async (_, { hoist, mode, visit, applied }) => {
+  const { page, click, fill, steps } = await visit("flag=search");
   await click(page.getByRole("button", { name: "Add targets" }));
   await fill(page.getByLabel("Add to Targets of on"), "acme");
-  await click(page.getByRole("button", { name: "Save" }));
-  await page.getByText("Saved: search").waitFor();
+  await click(page.getByRole("button", { name: mode.label("Save") }));
+  await applied(page, "Saved: search");
   assert.ok(steps() <= 3);
-  assert.deepEqual([await served("search", { targetingKey: "acme" }), await served("search")], ["on", "off"]);
+  assert.deepEqual([await hoist.served("search", { targetingKey: "acme" }), await hoist.served("search")], ["on", "off"]);
 });
 
-test("schedules: schedule a change in 4 steps", async (t) => {
-  const { page, click, fill, steps } = await open(t, "?env=dev&flag=search");
+testWrite("schedules: schedule a change in 4 steps", async (_, { hoist, mode, visit, applied }) => {
+  const { page, click, fill, steps } = await visit("flag=search");
   const friday = new Date();
   friday.setDate(friday.getDate() + 1 + ((11 - friday.getDay()) % 7));
   await click(page.getByRole("button", { name: "Schedule a change" }));
   await fill(page.getByLabel("From"), `${friday.toLocaleDateString("sv")}T18:00`);
-  await click(page.getByRole("button", { name: "Create schedule" }));
+  await click(page.getByRole("button", { name: mode.label("Create schedule") }));
+  await applied(page, "The default serves on");
   await page.getByRole("cell", { name: "The default serves on" }).waitFor();
   assert.ok(steps() <= 4);
-  const { schedules } = await call("ScheduleService/List", { environment: "dev", flag: "search" });
+  const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "search" });
   assert.equal(new Date(schedules[0].start).getHours(), 18);
   await page.getByRole("button", { name: "Remove", exact: true }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Remove", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: mode.label("Remove"), exact: true }).click();
+  if (mode.protected) {
+    await applied(page);
+  }
   await page.getByRole("cell", { name: "The default serves on" }).waitFor({ state: "detached" });
 });
 
-test("rule editor: reorders by keyboard and merges a concurrent save", async (t) => {
-  const { page } = await open(t, "?env=dev&flag=ordered");
+testWrite("rule editor: reorders by keyboard and merges a concurrent save", async (_, { hoist, visit, save, writeAsColleague }) => {
+  const { page } = await visit("flag=ordered");
   await page.getByRole("button", { name: "Move rule 2" }).press("Alt+ArrowUp");
   await page.locator(".rule").first().getByText("second.example").waitFor();
-  await call("FlagService/SetEnabled", { environment: "dev", key: "ordered", enabled: false });
-  await page.getByText("admin changed this flag while you were editing: Turned off").waitFor();
+  await writeAsColleague("FlagService/SetEnabled", { key: "ordered", enabled: false });
+  await page.getByText(/admin.* changed this flag while you were editing: Turned off/).waitFor();
   await page.getByRole("button", { name: "Merge" }).click();
-  await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("Saved: ordered").waitFor();
-  const { state } = await call("FlagService/Get", { environment: "dev", key: "ordered" });
+  await save(page, "ordered");
+  const { state } = await hoist.call("FlagService/Get", { environment: "dev", key: "ordered" });
   assert.deepEqual(state.flag.rules.map((r) => r.id), ["second", "first"]);
   assert.equal(state.flag.enabled ?? false, false);
 });
@@ -180,42 +185,56 @@ test("rule editor: shows a validation problem at its field", async (t) => {
   await page.locator(".rule.open").getByText("not a semantic version").waitFor();
 });
 
-test("rollout: start with a guard in 4 steps, then pause, resume, advance, abort and retry", async (t) => {
+testWrite("rollout: start with a guard in 4 steps, then pause, resume, advance, abort and retry", async (t, { hoist, mode, visit }) => {
   const numbers = createServer((_, answer) => answer.end('{"errorRate": 0.01}'));
   await new Promise((done) => numbers.listen(0, "127.0.0.1", done));
   t.after(() => numbers.close());
   const web = { url: `http://127.0.0.1:${numbers.address().port}/?variant={{args.cohort}}`, jsonPath: "$.errorRate" };
   const analysis = { background: { startingStep: 1, metrics: [{ name: "error-rate", interval: "1s", failureCondition: "result > 0.05", web }] } };
   const before = { kind: "RolloutPlan", name: "before", flag: "rolled-before", target: { variant: "on" }, steps: [{ setWeight: 5 }, { hold: "1h" }, { setWeight: 100 }, { hold: "1h" }], analysis };
-  await call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(before) });
+  await hoist.call("RolloutService/Start", { environment: "dev", plan: JSON.stringify(before) });
 
-  const { page, click, steps } = await open(t, "?env=dev&flag=rolled");
+  const { page, click, steps } = await visit("flag=rolled");
+  /** settleAndReturn applies the change request that the UI shows, if any, and goes to the rollout. */
+  const settleAndReturn = async () => {
+    if (page.url().includes("review=")) {
+      await mode.settle(hoist);
+      const [{ id }] = (await hoist.call("RolloutService/List", { environment: "dev", flag: "rolled" })).rollouts;
+      await page.goto(`${hoist.url}/ui/?env=dev&rollout=${id}`);
+    }
+  };
   await click(page.getByRole("link", { name: "Roll out" }));
   await click(page.getByLabel("Quick"));
   await page.getByRole("checkbox", { name: "Watch error-rate" }).waitFor();
-  await click(page.getByRole("button", { name: "Start now" }));
+  await click(page.getByRole("button", { name: mode.label("Start now") }));
+  await page.waitForURL(/rollout=|review=/);
+  await settleAndReturn();
   await page.getByRole("heading", { name: "Running at 10 %" }).waitFor();
   assert.ok(steps() <= 4);
   await page.getByRole("img", { name: "error-rate: new 0.01, limit 0.05" }).waitFor();
   for (const [button, state] of [["Pause", "Paused at 10 %"], ["Resume", "Running at 10 %"], ["Next step", "Running at 50 %"], ["Abort", "Aborted"], ["Retry", "Running at 10 %"]]) {
     await page.getByRole("main").getByRole("button", { name: button }).click();
     await page.getByRole("dialog").getByRole("button", { name: button }).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    assert.equal(page.url().includes("review="), mode.protected && ["Next step", "Retry"].includes(button), button);
+    await settleAndReturn();
     await page.getByRole("heading", { name: state, exact: true }).waitFor();
   }
 });
 
-test("flag list: kill in 2 steps, then unkill", async (t) => {
-  const { page, click, steps } = await open(t);
-  assert.equal(await served("banner"), "on");
-  await click(page.getByRole("button", { name: "Kill banner", exact: true }));
+testWrite("flag list: kill in 2 steps, then unkill", async (_, { hoist, visit, applied }) => {
+  const { page, click, steps } = await visit("");
+  assert.equal(await hoist.served("banner"), "on");
+  await click(page.getByRole("button", { name: "Kill banner", exact: true }).last());
   await page.keyboard.press("Enter");
-  await page.getByText("killed by admin").waitFor();
-  assert.equal(await served("banner"), "off");
+  await page.getByText("killed by ann").last().waitFor();
+  assert.equal(await hoist.served("banner"), "off");
   assert.ok(steps() <= 2);
-  await page.getByRole("button", { name: "Unkill banner" }).click();
+  await page.getByRole("button", { name: "Unkill banner" }).last().click();
   await page.keyboard.press("Enter");
-  await page.getByRole("button", { name: "Kill banner", exact: true }).waitFor();
-  assert.equal(await served("banner"), "on");
+  await applied(page, "banner serves its rules again");
+  await page.getByRole("button", { name: "Kill banner", exact: true }).last().waitFor();
+  assert.equal(await hoist.served("banner"), "on");
 });
 
 test("flag list: compare environments in 1 step", async (t) => {
@@ -267,20 +286,20 @@ test("flag list: archive ten stale flags in 4 steps", async (t) => {
   }
 });
 
-test("history: revert a change in 3 steps", async (t) => {
-  await call("FlagService/SetEnabled", { environment: "dev", key: "undone", enabled: false });
-  assert.equal(await served("undone"), "off");
-  const { page, click, steps } = await open(t, "?env=dev&flag=undone&tab=history");
+testWrite("history: revert a change in 3 steps", async (_, { hoist, mode, visit, applied }) => {
+  await hoist.call("FlagService/SetEnabled", { environment: "dev", key: "undone", enabled: false });
+  assert.equal(await hoist.served("undone"), "off");
+  const { page, click, steps } = await visit("flag=undone&tab=history");
   await click(page.getByRole("button", { name: "Restore" }).first());
-  await click(page.getByRole("dialog").getByRole("button", { name: "Restore" }));
-  await page.getByText("undone is restored").waitFor();
+  await click(page.getByRole("dialog").getByRole("button", { name: mode.label("Restore") }));
+  await applied(page, "undone is restored");
   assert.ok(steps() <= 3);
-  assert.equal(await served("undone"), "on");
+  assert.equal(await hoist.served("undone"), "on");
 });
 
 test("dialog: opens before the next key event", async (t) => {
   const { page } = await open(t);
-  const button = page.getByRole("button", { name: "Kill banner", exact: true });
+  const button = page.getByRole("button", { name: "Kill banner", exact: true }).last();
   const asks = await button.evaluate(async (b) => {
     b.click();
     await Promise.resolve().then(() => {}); // flush microtasks without waiting for a frame

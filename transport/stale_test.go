@@ -112,7 +112,7 @@ func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
 		warnings := withoutGaps(done.GetReceipt().GetWarnings())
 		require.Len(t, warnings, 11)
 		require.Contains(t, warnings[0], "in use: flag f988")
-		require.Equal(t, "in use: 2 more warning(s) are not shown", warnings[10])
+		require.Equal(t, "in use: 2 more warnings not shown", warnings[10])
 	})
 }
 

@@ -95,7 +95,7 @@ func withoutGaps(warnings []string) (others []string) {
 }
 
 func TestWarnings_RemovingFlagInUse(t *testing.T) {
-	const inUse = `in use: flag checkout is evaluated by "shop" (2 evaluation(s) in 24h`
+	const inUse = `in use: flag checkout is evaluated by "shop" (2 evaluations in 24h`
 	for name, write := range map[string]func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error){
 		"delete": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
 			done, err := f.flagService().Delete(f.t.Context(), &hoistv1.DeleteFlagRequest{Key: "checkout", Write: o})
@@ -223,7 +223,7 @@ func TestWarnings_Attributes(t *testing.T) {
 
 		time.Sleep(time.Minute) // writes reuse the list of clients for a while
 		f.request("GET", "b/api/client/features", "", "Unleash-Appname", "legacy")
-		require.Regexp(t, `reads "tier", .* but 1 connected client\(s\) cannot report attributes .*legacy`,
+		require.Regexp(t, `reads "tier", .* but 1 connected client cannot report attributes .*legacy`,
 			f.putWarnings(offFlag("tiered", onWhen(`{"attribute":"tier","operator":"in","values":["gold"]}`)))[0])
 	})
 }
@@ -240,7 +240,7 @@ func TestWarnings_UnreadableForConnectedClients(t *testing.T) {
 		// The rollout waits before its first weight, so the flag is still readable when the write returns.
 		started := f.request("POST", "a/api/v1/rollouts?environment=dev",
 			`{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none","steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]}`)
-		require.Regexp(t, `unreadable: 1 connected client\(s\) cannot read flag banner \(.*legacy.*cannot be translated for unleash`, started.Header.Get("Hoist-Warning"))
+		require.Regexp(t, `unreadable: 1 connected client cannot read flag banner \(.*legacy.*cannot be translated for unleash`, started.Header.Get("Hoist-Warning"))
 		require.Empty(t, f.putWarnings(offFlag("plain", onWhen(`{"attribute":"plan","operator":"in","values":["pro"]}`))))
 
 		time.Sleep(2 * time.Minute) // the Unleash client is gone

@@ -63,7 +63,7 @@ func (u Use) describeReaders() string {
 	for _, r := range u.Readers {
 		names = append(names, r.Name())
 	}
-	return "possibly used by " + summarize(slices.Compact(names)) + ", which read(s) flags in bulk without reporting usage"
+	return "possibly used by " + summarize(slices.Compact(names)) + " through bulk reads without usage reports"
 }
 
 // Use returns the part of a flag's verdict that depends on evaluations. The flag must exist.

@@ -77,7 +77,7 @@ func TestAdvisor_Verdict(t *testing.T) {
 		"split with missing":    {flag: `"enabled":true,"default":{"split":{"missing":"on",` + split + `}}`, want: Unused, keep: "on"},
 		"split without missing": {flag: `"enabled":true,"default":{"split":{"by":"org",` + split + `}}`, want: Unused, reason: "without org can get the default"},
 
-		"another variant served": {evidence: Evidence{Counts: served("on", "off")}, want: Review, reason: "also got off 1 time(s)"},
+		"another variant served": {evidence: Evidence{Counts: served("on", "off")}, want: Review, reason: "also got off 1 time"},
 		"errors served":          {evidence: Evidence{Counts: served("on", "")}, want: Review, reason: "also got the default"},
 		"killed":                 {env: fakeEnvironment{overrides: []model.Override{{Owner: model.OwnerKill}}}, want: Review, reason: "killed"},
 		"killed in the period":   {evidence: Evidence{LastOverride: killedAt(recently)}, want: Review, reason: "was killed"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -40,8 +41,8 @@ func (v view) noteOutOfScope(c *hoistv1.UsageCoverage, state *fsm.State) {
 	if len(found) > maxOutOfScope {
 		list += ", …"
 	}
-	addGap(c, gapScope, "", nil, "%d key(s) are omitted because they are flags, but applications got FLAG_NOT_FOUND for them, "+
-		"probably because they are outside the scope of their SDK key: %s", len(found), list)
+	addGap(c, gapScope, "", nil, "applications got FLAG_NOT_FOUND for %s, "+
+		"probably because of the scope of their SDK key; the list omits %s", sentence.Counted(len(found), "existing flag"), list)
 }
 
 // creationTime returns when a flag was created, in unix ms, or 0 if that version is no longer retained.

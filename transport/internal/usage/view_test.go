@@ -171,6 +171,6 @@ func TestList_ReportsFlagsThatAScopeHid(t *testing.T) {
 		c.Put(t, apitest.SimpleFlag("created-later", "on"))
 		c.Token(t, "shop", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Scope: model.Selector{"key:checkout"}})
 		require.Len(t, gaps(), 1)
-		require.Regexp(t, `^1 key.*: search \(shop\)$`, gaps()[0].GetMessage())
+		require.Regexp(t, `FLAG_NOT_FOUND for 1 existing flag, .* omits search \(shop\)$`, gaps()[0].GetMessage())
 	})
 }

@@ -62,7 +62,7 @@ func TestFlagUsage_ReportsFlagsOutsideTheScopeOfAnSDKKey(t *testing.T) {
 	require.NotContains(t, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr, "warning", "pay was only evaluated before it existed")
 
 	evaluate("rank")
-	require.Regexp(t, `warning: .*1 key.*outside the scope.*: rank \(shop\)\n`, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr)
+	require.Regexp(t, `warning: .*FLAG_NOT_FOUND for 1 existing flag.*scope of their SDK key.* rank \(shop\)\n`, hoisttest.Run(t, "flag", "usage", "--unknown").Stderr)
 	require.Contains(t, mustRun(t, "flag", "usage", "--unknown", "-o", "json"), `"scope"`)
 	require.NotContains(t, hoisttest.Run(t, "flag", "usage").Stderr, "warning")
 }

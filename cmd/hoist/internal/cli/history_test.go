@@ -119,7 +119,7 @@ func TestEnvRevert_DryRunAndApproverSeeWarnings(t *testing.T) {
 	}
 	mustRun(t, "flag", "kill", "killed")
 	mustRun(t, "token", "create", "--kind", "trigger", "--action", "kill", "--flag", "added", "--name", "errors")
-	const trigger = "trigger: flag added is named by 1 trigger token(s)"
+	const trigger = "trigger: flag added is named by 1 trigger token"
 	for _, verb := range []string{"delete", "archive"} {
 		require.Contains(t, hoist(t, "flag", verb, "added", "--dry-run").Stderr, trigger)
 		require.NotContains(t, hoist(t, "flag", verb, "kept", "--dry-run").Stderr, "trigger")

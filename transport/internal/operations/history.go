@@ -128,7 +128,8 @@ func (s History) Revert(ctx context.Context, req Request, scope model.Scope, poi
 	if err != nil {
 		return nil, err
 	}
-	req.replaceChange, req.changeNotes, req.objects = true, new(string), allObjects
+	req.replaceChangeContent()
+	req.changeNotes, req.objects = new(string), allObjects
 	var diff *hoistv1.DiffRevertResponse
 	receipt, err := s.write(ctx, req, computedCommand(func(state *fsm.State) (fsm.Command, error) {
 		described, plan, err := s.planRevert(ctx, state, req.Caller.Actor, scope, at)

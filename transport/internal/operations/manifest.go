@@ -28,7 +28,8 @@ func (s Manifests) Apply(ctx context.Context, req Request, r *hoistv1.ApplyReque
 	if err != nil {
 		return nil, err
 	}
-	req.replaceChange, req.objects = true, objectsOfContent(content)
+	req.replaceChangeContent()
+	req.objects = objectsOfContent(content)
 	if r.GetPrune() {
 		req.objects = withPruned(req.objects)
 	}

@@ -20,9 +20,8 @@ type Request struct {
 	Options   *hoistv1.WriteOptions // may be nil
 	MustExist bool                  // a put of a flag or segment fails instead of creating it
 
-	fingerprint   []byte
-	anonymous     bool // no token is required, because the first token is being created
-	replaceChange bool // with the id of an open change request: replace its content instead of adding to it
+	fingerprint []byte
+	anonymous   bool // no token is required, because the first token is being created
 
 	changeNotes *string // notes for the approvers if the write becomes a change request; set by the command builder, and may be nil
 
@@ -103,4 +102,11 @@ func (r *Request) setDefaultComment(comment string) {
 	}
 	comment, _ = freetext.Normalize(comment, freetext.Comment)
 	r.Options.Comment = cmp.Or(r.Options.GetComment(), comment)
+}
+
+// replaceChangeContent makes a write that names a change request replace the request's content instead of adding to it.
+func (r *Request) replaceChangeContent() {
+	if r.Options.GetChangeId() != "" {
+		r.Options.ReplaceChange = true
+	}
 }

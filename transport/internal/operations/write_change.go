@@ -6,7 +6,7 @@ import (
 )
 
 // asChange wraps cmd in a new or an existing change request if the caller asked for one. A write is normally merged with the request's
-// existing content, but a manifest or the option replace_change replaces it.
+// existing content, but the option replace_change replaces it.
 func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, error) {
 	title, id := req.Options.GetChangeTitle(), req.Options.GetChangeId()
 	if req.Options.GetReplaceChange() && id == "" {
@@ -19,7 +19,7 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		return cmd, nil // the manifest changes nothing, so there is nothing to review
 	}
 	env, held, ok := state.Change(req.Caller.Tenant, id)
-	if ok && !req.replaceChange && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() && req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
+	if ok && !req.Options.GetReplaceChange() && held.Kind == fsm.ChangeEdit && held.Open() && req.Caller.May(auth.Permission{Verb: fsm.VerbReadConfig}, env.Key()) == nil {
 		var err error
 		if cmd, err = held.With(env, cmd); err != nil {
 			return nil, err

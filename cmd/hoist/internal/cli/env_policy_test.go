@@ -180,6 +180,7 @@ func TestEditChange_AddsAFlagEditToARolloutStart(t *testing.T) {
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
 	id := openRequest(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	mustFail(t, failure.ExitFailed, "skip the steps", "flag", "set", "beta", "--default", "on", "--edit-change", id)
 	mustRun(t, "flag", "set", "beta", "--owner", "web", "--edit-change", id)
 	mustRun(t, "change", "apply", id)
 	require.Contains(t, mustRun(t, "flag", "get", "beta", "-o", "json"), `"web"`)

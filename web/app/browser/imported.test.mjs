@@ -1,30 +1,34 @@
 // Imported flags are shown as sentences, and an edit changes only the edited fields.
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import { launch, serve, visit } from "./hoist.mjs";
+import { after, before } from "node:test";
+import { launch } from "./hoist.mjs";
 import { typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
-test("imported flag: clause groups, clause options and fall-through weights survive an edit", async (t) => {
-  const conditions = (countries) => [
-    { operator: "any", clauses: [{ attribute: "country", operator: "in", values: countries, scalar: true }, { attribute: "orders", operator: "gt", values: [2], as: "size" }] },
-    { attribute: "zip", operator: "in", values: ["10115"], negate: true, ifMissing: true },
-  ];
-  const then = { split: { weights: [{ variant: "on", weight: 10_000 }, { variant: "", weight: 90_000 }] } };
-  const hoist = await serve({ flags: [{ key: "checkout", type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }],
-    off: "off", rules: [{ id: "some", if: conditions(["DE"]), then }], default: { variant: "off" } }] });
-  t.after(hoist.stop);
-  const browser = await launch();
-  const { page } = await visit(t, browser, hoist.url, hoist.admin, "?env=dev&flag=checkout").finally(() => t.after(() => browser.close()));
+const conditions = (countries) => [
+  { operator: "any", clauses: [{ attribute: "country", operator: "in", values: countries, scalar: true }, { attribute: "orders", operator: "gt", values: [2], as: "size" }] },
+  { attribute: "zip", operator: "in", values: ["10115"], negate: true, ifMissing: true },
+];
+const then = { split: { weights: [{ variant: "on", weight: 10_000 }, { variant: "", weight: 90_000 }] } };
+const variants = [{ key: "on", value: true }, { key: "off", value: false }];
+const flag = { key: "checkout", type: "boolean", enabled: true, variants, off: "off", rules: [{ id: "some", if: conditions(["DE"]), then }], default: { variant: "off" } };
+let browser;
+
+before(async () => (browser = await launch()));
+after(() => browser?.close());
+
+const testWrite = writeTests({ flags: [flag] }, () => browser);
+
+testWrite("imported flag: clause groups, clause options and fall-through weights survive an edit", async (_, { open, save, stored }) => {
+  const page = await open("flag=checkout");
   await page.getByText("If (country is DE or the number of orders is more than 2) and zip is not 10115 (or is missing)").waitFor();
   await page.getByRole("img", { name: /the result of the next rule 90/ }).waitFor();
 
   await page.getByRole("button", { name: /^(Change|Edit) rule 1/ }).click();
   await typeInto(page.getByLabel("Add to Values of country"), "AT");
   await typeInto(page.getByLabel("Percentage of on"), "25");
-  const saved = page.waitForResponse(/FlagService\/Put/);
-  await page.getByRole("button", { name: /^Save/ }).click();
-  await saved;
-  const [rule] = (await hoist.call("FlagService/Get", { key: "checkout" })).state.flag.rules;
+  await save(page, "checkout");
+  const [rule] = (await stored("checkout")).rules;
   assert.deepEqual(rule.if, conditions(["DE", "AT"]));
   assert.deepEqual(rule.then.split.weights, [{ variant: "on", weight: 25_000 }, { weight: 75_000 }]);
 });

@@ -8,6 +8,7 @@ import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { launch, serve, visit } from "./hoist.mjs";
 import { pasteInto, typeInto } from "./typing.mjs";
+import { writeTests } from "./write-tests.mjs";
 
 const dev = { environment: "dev" };
 const boolean = { type: "boolean", enabled: true, variants: [{ key: "on", value: true }, { key: "off", value: false }], off: "off", default: { variant: "off" } };
@@ -255,4 +256,38 @@ test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {
   await confirm(page, "Kill urgent", "Kill now");
   await page.getByRole("heading", { name: "Aborted" }).waitFor();
   assert.equal((await hoist.call("FlagService/Get", { ...dev, key: "urgent" })).state.killed, true);
+});
+
+const testWrite = writeTests({ flags: [{ ...boolean, key: "checkout" }] }, () => browser);
+
+testWrite("templates and rollout actions: each write takes effect", async (_, { hoist, mode, open, applied }) => {
+  await hoist.call("ExperimentService/PutMetric", { ...dev, metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
+  const analysis = { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } };
+  const plan = { name: "checkout", flag: "checkout", target: { variant: "on" }, steps: [10, 50].flatMap((setWeight) => [{ setWeight }, { hold: "1h" }]), analysis };
+  const { id } = (await hoist.call("RolloutService/Start", { ...dev, plan: JSON.stringify(plan) })).rollout;
+  const templates = async () => ((await hoist.call("TemplateService/List", dev)).templates ?? []).map((t) => [t.key, t.description]);
+  const page = await open("template=");
+  for (const description of ["First", "Second"]) {
+    await (description === "First" ? typeInto(field(page, "Key"), "fast") : page.getByRole("link", { name: "Edit" }).click());
+    await typeInto(field(page, "Description"), description);
+    await button(page, mode.label("Save")).click();
+    await applied(page, "Saved: template fast");
+    assert.deepEqual(await templates(), [["fast", description]]);
+    await show(page, "env=dev&template=fast");
+  }
+  await confirm(page, "Delete", mode.label("Delete"));
+  await applied(page, "Deleted: template fast");
+  assert.deepEqual(await templates(), []);
+
+  // A pause never needs approval.
+  const rollout = async () => (await hoist.call("RolloutService/Get", { ...dev, id })).rollout;
+  await show(page, `env=dev&rollout=${id}`);
+  await confirm(page, "Pause");
+  assert.equal((await rollout()).phase, "paused");
+  await confirm(page, "Resume");
+  await applied(page, "checkout: Running");
+  await show(page, `env=dev&rollout=${id}`);
+  await confirm(page, "Next step");
+  await applied(page, "checkout: Running");
+  assert.equal((await rollout()).weight, 50);
 });

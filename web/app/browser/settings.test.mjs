@@ -202,6 +202,19 @@ test("environments: clone with kills, reorder, budget, freeze and delete", async
   assert.equal(await environment("qa"), undefined);
 });
 
+test("environments: a clone into a protected environment is proposed", async () => {
+  await hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: false }, fields: ["protected"] });
+  await hoist.call("EnvironmentService/Delete", { key: "production" });
+  await show("environment=dev");
+  await page.getByRole("heading", { name: "dev", exact: true }).waitFor();
+  await click("Clone");
+  await fill({ Key: "production" });
+  await submit("Clone");
+  await page.getByText("production is protected, so a change request with the copy was opened.").waitFor();
+  const [{ id }] = (await hoist.call("ChangeService/List", { environment: "production", open: true })).changes;
+  assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.items.map((item) => item.key).sort(), ["checkout", "search", "vip"]);
+});
+
 test("integrations: add, test, repair and delete a signed webhook", async () => {
   await show("section=integrations");
   await click("Add integration");

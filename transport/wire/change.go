@@ -16,6 +16,9 @@ func EncodeChange(env *fsm.Environment, c *fsm.Change, detail bool) *hoistv1.Cha
 		ExecutedAt: optionalMillis(c.ExecutedAt), ExecutedRevision: c.Executed, Cause: fsm.Reword(c.Cause), CorrelationId: c.Correlation,
 		Revision: c.Revision, Allowed: c.ActionNames(), Guard: EncodeChangeGuard(env, c), Reviewers: c.Reviewers,
 	}
+	for _, editor := range c.Editors {
+		m.Editors = append(m.Editors, EncodeActor(editor))
+	}
 	if detail {
 		m.Events = encodeChangeEvents(c)
 	}

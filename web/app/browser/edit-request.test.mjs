@@ -1,9 +1,9 @@
-// Editing a change request as a draft of its flag or segment.
+// Editing a change request: as a draft of its flag or segment, in the form that made it, or by proposing it again.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertAccessible } from "./accessibility.mjs";
 import { launch, serve, visit } from "./hoist.mjs";
-import { typeInto } from "./typing.mjs";
+import { refresh, typeInto } from "./typing.mjs";
 
 const variants = [{ key: "on", value: true }, { key: "off", value: false }];
 const flag = (key, more) => ({ key, type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" }, ...more });
@@ -14,6 +14,12 @@ const tokenOf = async (owner, role) => (await hoist.call("TokenService/Create", 
 const button = (scope, name) => scope.getByRole("button", { name, exact: true });
 const propose = async (procedure, request) => (await hoist.call(procedure, { ...request, write: { changeTitle: "Pilot" } }, ann)).receipt.changeId;
 const open = async (t, id, token = ann) => (await visit(t, browser, hoist.url, token, `?env=dev&review=${id}`)).page;
+
+function proposeRollout(key) {
+  const analysis = { background: { metrics: [{ name: "crashes", interval: "1m", outcomes: { metric: "crashes" } }] } };
+  const plan = { name: key, flag: key, target: { variant: "on" }, steps: [{ setWeight: 40 }, { hold: "1h" }], analysis, resalt: true };
+  return propose("RolloutService/Start", { plan: JSON.stringify(plan), enable: true });
+}
 
 async function apply(id) {
   await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
@@ -27,9 +33,11 @@ async function update(page, id) {
 }
 
 before(async () => {
-  hoist = await serve({ flags: ["returned", "conflict", "rejected", "first", "second"].map((key) => flag(key)), segments: [{ key: "vip", include: ["a"] }] });
+  hoist = await serve({ flags: [...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested"].map((key) => flag(key)), ...["launch", "guarded"].map((key) => flag(key, { enabled: false, default: { variant: "on" } }))], segments: [{ key: "vip", include: ["a"] }] });
   [ann, bob] = [await tokenOf("ann", "editor"), await tokenOf("bob", "approver")];
-  await hoist.call("EnvironmentService/SetPolicy", { environment: "dev", policy: { protected: true, requiredApprovals: 1 }, fields: ["protected", "requiredApprovals"] });
+  await hoist.call("ExperimentService/PutMetric", { metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
+  const policy = { protected: true, requiredApprovals: 1, rollouts: "approval" };
+  await hoist.call("EnvironmentService/SetPolicy", { environment: "dev", policy, fields: Object.keys(policy) });
   browser = await launch();
 });
 
@@ -39,7 +47,7 @@ after(async () => {
 });
 
 test("edit: merges a returned request with a later write, and keeps the discussion", async (t) => {
-  const id = await propose("FlagService/Put", { flag: flag("returned", pilot("pro")) });
+  const id = (await hoist.call("FlagService/Put", { flag: flag("returned", pilot("pro")), write: { changeTitle: "returned: Earlier summary" } }, ann)).receipt.changeId;
   await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Add team" }, bob);
   await apply(await propose("FlagService/Put", { flag: flag("returned", { description: "Later" }) }));
   const page = await open(t, id);
@@ -51,6 +59,7 @@ test("edit: merges a returned request with a later write, and keeps the discussi
   await assertAccessible(page);
   await update(page, id);
   await page.getByText("bob requested changes: “Add team”").waitFor();
+  await page.getByRole("heading", { level: 1, name: /^returned: .*rule/i }).waitFor();
   await apply(id);
   assert.deepEqual([await hoist.served("returned", { plan: "pro" }), await hoist.served("returned", { plan: "team" })], ["on", "on"]);
   assert.equal((await hoist.call("FlagService/Get", { key: "returned" })).state.flag.description, "Later");
@@ -66,7 +75,9 @@ test("edit: lets the author resolve a conflict, and excludes every editor from a
   await page.getByLabel(/^Yours/).check();
   await button(page, "Merge").click();
   await update(page, id);
-  await (await open(t, id, cid)).getByText("You cannot approve a request that you opened or edited.").waitFor();
+  const editorsPage = await open(t, id, cid);
+  await editorsPage.getByText("You cannot approve a request that you opened or edited.").waitFor();
+  assert.equal(await editorsPage.locator("nav.nav").getByRole("link", { name: /^Reviews/ }).textContent(), "Reviews", "an edited request is not counted");
   await assert.rejects(hoist.call("ChangeService/Move", { id, move: "approve" }, cid), /cannot approve/);
   await apply(id);
   assert.equal((await hoist.call("FlagService/Get", { key: "conflict" })).state.flag.description, "Mine too");
@@ -101,4 +112,83 @@ test("edit: proposes a rejected request again", async (t) => {
   await page.getByText("Change request opened").waitFor();
   await apply((await hoist.call("ChangeService/List", { open: true })).changes[0].id);
   assert.equal(await hoist.served("rejected", { plan: "pro" }), "on");
+});
+
+test("edit: reopens the form of a rollout, a schedule and a new flag with its values", async (t) => {
+  const rollout = await proposeRollout("launch");
+  const schedule = await propose("ScheduleService/Create", { schedule: { environment: "dev", flag: "timed", action: "SET_VALUE", targetValue: "on", start: "2040-01-01T12:00:00Z", end: "2040-03-01T12:00:00Z" } });
+  const created = await propose("FlagService/Put", { flag: flag("created", { enabled: false, description: "Kept", type: "number", variants: [{ key: "on", value: 1 }, { key: "off", value: 0 }] }) });
+  const { page } = await visit(t, browser, hoist.url, ann, "?env=dev&flag=created");
+  await page.getByRole("list", { name: "Pending change requests" }).getByRole("link", { name: "Pilot" }).waitFor();
+  const edit = async (id, change) => {
+    await hoist.call("ChangeService/Move", { id, move: "request-changes", comment: "Not like this" }, bob);
+    await page.goto(`${hoist.url}/ui/?env=dev&review=${id}`);
+    await button(page, "Edit").click();
+    await page.getByText("keeps its discussion").waitFor();
+    await change();
+    await assertAccessible(page);
+    await update(page, id);
+    await page.getByText("ann edited it").waitFor();
+    await page.getByText("bob requested changes: “Not like this”").waitFor();
+    await apply(id);
+  };
+
+  await edit(rollout, async () => {
+    await button(page, "Change the steps").click();
+    await typeInto(page.getByLabel("Percentage of step 1"), "5");
+  });
+  const [{ id }] = (await hoist.call("RolloutService/List", { live: true })).rollouts;
+  const started = (await hoist.call("RolloutService/Get", { id })).rollout;
+  assert.deepEqual([started.weight, started.plan.resalt, started.plan.analysis.background.metrics[0].name], [5, true, "crashes"]);
+
+  await edit(schedule, () => typeInto(page.getByLabel("From"), "2040-02-01T09:00"));
+  const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "timed" });
+  assert.deepEqual(schedules.map((s) => [s.targetValue, Date.parse(s.start), Date.parse(s.end)]), [["on", Date.parse("2040-02-01T09:00"), Date.parse("2040-03-01T12:00:00Z")]]);
+  assert.match((await hoist.call("ChangeService/Get", { id: schedule })).change.title, /2040-02-01 09:00/);
+
+  await edit(created, () => typeInto(page.getByLabel("Value of variant 1"), "7"));
+  const { description, variants: values } = (await hoist.call("FlagService/Get", { key: "created" })).state.flag;
+  assert.deepEqual([description, values.map((v) => v.value)], ["Kept", [7, 0]]);
+});
+
+test("edit: cannot make a request skip its rollout", async (t) => {
+  const id = await proposeRollout("guarded");
+  await hoist.call("FlagService/Put", { flag: flag("guarded", { description: "More than the start form has" }), write: { changeId: id } }, ann);
+  const { page } = await visit(t, browser, hoist.url, ann, `?env=dev&review=${id}`, { viewport: { width: 375, height: 750 } });
+  await button(page, "Edit guarded").click();
+  await button(page, "Serve on by default").click();
+  await page.locator('.act > p[data-effect$="After: “on” for everyone."]').waitFor();
+  await button(page, "Propose").click();
+  await page.getByRole("alert").getByText("skip the steps").waitFor();
+  await hoist.call("ChangeService/Move", { id, move: "approve" }, bob);
+  await hoist.call("ChangeService/Move", { id, move: "schedule", scheduledAt: "2040-01-01T00:00:00Z" }, bob);
+  await page.goto(`${hoist.url}/ui/?env=dev&at=activity`);
+  await page.getByRole("complementary", { name: "Upcoming" }).getByRole("link", { name: "Pilot" }).waitFor();
+  await hoist.call("ChangeService/Move", { id, move: "cancel" }, ann);
+});
+
+test("propose again: resolves the conflicts of several items, of a deletion and of an experiment", async (t) => {
+  const id = await propose("FlagService/Put", { flag: flag("kept", { ...pilot("pro"), description: "Mine" }) });
+  await hoist.call("FlagService/Delete", { key: "deleted", write: { changeId: id } }, ann);
+  await apply(await propose("FlagService/Put", { flag: flag("kept", { description: "Theirs", owner: "search" }) }));
+  await apply(await propose("FlagService/Put", { flag: flag("deleted", { description: "Later" }) }));
+  const page = await open(t, id);
+  await button(page, "Propose again").click();
+  await page.getByText("It then overwrites later edits of kept (Description).").waitFor();
+  await assertAccessible(page);
+  await update(page, id);
+  await apply(id);
+  const { description, owner } = (await hoist.call("FlagService/Get", { key: "kept" })).state.flag;
+  assert.deepEqual([description, owner, await hoist.served("kept", { plan: "pro" }), await hoist.served("deleted")], ["Mine", "search", "on", undefined]);
+
+  const draft = (on) => hoist.call("ExperimentService/Put", { experiment: { key: "tested", flag: "tested", metric: "crashes", arms: [{ variant: "off", weight: 100 - on }, { variant: "on", weight: on }] } }, ann);
+  await draft(50);
+  const start = await propose("ExperimentService/Move", { key: "tested", move: "start" });
+  await page.goto(`${hoist.url}/ui/?env=dev&review=${start}`);
+  await draft(10);
+  await refresh(page);
+  await button(page, "Propose again").click();
+  await update(page, start);
+  await apply(start);
+  assert.equal((await hoist.call("ExperimentService/Get", { key: "tested" })).experiment.state, "RUNNING");
 });

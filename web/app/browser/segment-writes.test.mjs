@@ -59,6 +59,8 @@ for (const mode of [...modes, teamApproval]) {
     await button(page, "Upload CSV").click();
     await dialog.getByLabel("CSV file").setInputFiles({ name: "keys.csv", mimeType: "text/csv", buffer: Buffer.from("id\ndan\n") });
     await dialog.getByText("to add, 0 to remove").waitFor();
+    await dialog.locator(".effect", { hasText: /rank.*dan|dan.*rank/ }).waitFor();
+    await assertAccessible(page);
     await submit(dialog, mode.label("Add keys"));
     assert.equal(await served("dan"), "on");
 
@@ -71,12 +73,14 @@ for (const mode of [...modes, teamApproval]) {
     // The keys of a large segment.
     await show("&segment=large");
     await button(page, "Remove k0").click();
+    await dialog.locator(".effect", { hasText: "k0" }).waitFor();
     await submit(dialog, mode.label("Remove"));
     await button(page, "Remove k0").waitFor({ state: "detached" });
     assert.deepEqual([await served("k0"), await served("k1")], ["off", "on"]);
     await button(page, "Add or remove keys").click();
     await typeInto(dialog.getByLabel("Keys, one per line"), "eve");
     await dialog.getByLabel("Action").selectOption("replace");
+    await dialog.locator("[aria-busy=false] .effect", { hasText: "k1" }).waitFor();
     await submit(dialog, mode.label("Replace all keys"));
     assert.deepEqual([await served("k1"), await served("eve")], ["off", "on"]);
 

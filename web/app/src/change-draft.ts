@@ -12,12 +12,21 @@ import { allows } from "./review-status";
 import { cacheFlag } from "./store";
 import type { Proposal } from "./write";
 
-/** editableItems returns the items that can be opened as a draft. For a request that was not applied and has ended, the draft is a new proposal. */
+/** isEditable reports whether a request can be edited. For a request that was not applied and has ended, the edit is a new proposal. */
+export const isEditable = (change: ChangeJson): boolean => change.kind === "edit" && (allows(change, "edit") || ["REJECTED", "FAILED", "CANCELLED"].includes(change.status ?? ""));
+
+/** requestOf returns the request that an edit updates, or undefined if the edit is a new proposal. */
+export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | undefined {
+  const { id = "", title = "", diffHash } = change;
+  return allows(change, "edit") ? { id, title, diffHash, whole } : undefined;
+}
+
+/** editableItems returns the items that can be opened as a draft. */
 export function editableItems(change: ChangeJson): ChangedItemJson[] {
   const items = change.items ?? [];
   // A conflict is resolved by replacing the whole content, which would drop the other items.
   const keepsOtherItems = items.length === 1 || !change.blockers?.some((b) => b.code === "CONFLICT");
-  if (change.kind !== "edit" || !(allows(change, "edit") ? keepsOtherItems : ["REJECTED", "FAILED", "CANCELLED"].includes(change.status ?? ""))) {
+  if (!isEditable(change) || (allows(change, "edit") && !keepsOtherItems)) {
     return [];
   }
   return items.filter((item) => ["flag", "config", "segment"].includes(item.kind ?? "") && item.before && item.after && !items.some((other) => other !== item && other.key === item.key && other.kind === item.kind));
@@ -25,8 +34,8 @@ export function editableItems(change: ChangeJson): ChangedItemJson[] {
 
 /** editItem merges an item with the current version, and goes to the draft. If they conflict, the draft's merge notice shows both sides. */
 export async function editItem(change: ChangeJson, { kind, key = "", ...item }: ChangedItemJson): Promise<void> {
-  const { id = "", title = "", diffHash, environment: env = "", baseRevision } = change;
-  const request = allows(change, "edit") ? { id, title, diffHash, whole: change.items?.length === 1 } : undefined;
+  const { id = "", environment: env = "", baseRevision } = change;
+  const request = requestOf(change, change.items?.length === 1);
   const existing = kind === "segment" ? segmentDraftOf(env, key) : draftOf(env, key);
   if (existing) {
     toast.value = existing.request?.id === id ? undefined : { harm: true, text: `${key} has unsaved edits. Save or discard them, and then edit the request.` };
@@ -45,8 +54,11 @@ export async function editItem(change: ChangeJson, { kind, key = "", ...item }: 
   navigate(screen(kind === "segment" ? { env, at: "segments", segment: key } : { env, flag: key }));
 }
 
-/** proposalFor returns how a draft is proposed. It fails if the draft's request has changed, so that no other edit is overwritten. */
-export async function proposalFor(request: EditedRequest | undefined, title: string): Promise<Proposal> {
+/**
+ * proposalFor returns how a draft is proposed. It fails if the draft's request has changed, so that no other edit is overwritten.
+ * Set rename if the title repeats values that the edit can change.
+ */
+export async function proposalFor(request: EditedRequest | undefined, title: string, rename = false): Promise<Proposal> {
   if (!request) {
     return title;
   }
@@ -54,5 +66,5 @@ export async function proposalFor(request: EditedRequest | undefined, title: str
   if (change.diffHash !== request.diffHash || !allows(change, "edit")) {
     throw new Error("Nothing was proposed: the request was edited, scheduled or closed after you opened this draft. Discard the draft, and open the request again.");
   }
-  return { replaces: request.id, whole: request.whole };
+  return { replaces: request.id, whole: request.whole, title: rename ? title : undefined };
 }

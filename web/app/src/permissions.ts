@@ -27,6 +27,7 @@ export const roles = {
   "change.approve": "approver",
   "change.request-changes": "approver",
   "change.reject": "approver",
+  "change.edit": "editor",
   "change.apply": "editor",
   "change.request-review": "editor",
   "change.schedule": "editor",

@@ -4,8 +4,8 @@ import type { ProblemJson } from "./api/hoist/v1/common_pb";
 /** The name of one item, by the list that holds it. */
 const itemNames = new Map(Object.entries({ rules: "rule", if: "clause", clauses: "clause", values: "value", variants: "variant", tags: "tag", prerequisites: "prerequisite", weights: "weight", steps: "step", metrics: "metric", arms: "variant", groups: "group", origins: "origin", include: "included key", exclude: "excluded key" }));
 
-/** fieldPath removes the request's field from a JSON pointer, so that it points into the flag or segment. */
-export const fieldPath = (p: ProblemJson): string => (p.field ?? "").replace(/^\/(flag|segment)(?=\/)/, "");
+/** fieldPath removes the request's field, and the command of a change request, from a JSON pointer, so that it points into the flag or segment. */
+export const fieldPath = (p: ProblemJson): string => (p.field ?? "").replace(/^(\/commands\/\d+(?=\/))?(\/(flag|segment)(?=\/))?/, "");
 
 /** problemsAt returns the problems of a field and of everything in it. */
 export const problemsAt = (problems: ProblemJson[], field: string): ProblemJson[] => problems.filter((p) => `${fieldPath(p)}/`.startsWith(`${field}/`));
@@ -17,6 +17,7 @@ export const messageAt = (problems: ProblemJson[], field: string): string => pro
 export function describeProblem(p: ProblemJson): string {
   const location = fieldPath(p)
     .replace(/\/([A-Za-z]+)\/(\d+)(?=\/|$)/g, (_, list: string, index: string) => `/${itemNames.get(list) ?? list} ${Number(index) + 1}`)
+    .replace(/^\/url$/, "/URL")
     .slice(1)
     .replaceAll("/", ", ");
   return location ? `${location.charAt(0).toUpperCase()}${location.slice(1)}: ${p.message}` : (p.message ?? "");

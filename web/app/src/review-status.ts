@@ -60,7 +60,7 @@ export function approvalObstacle(c: ChangeJson, me: SelfResponseJson | undefined
   if (!me?.actor) {
     return "";
   }
-  if (samePerson(c.author, me.actor) || c.events?.some((e) => e.move === "edit" && samePerson(e.actor, me.actor))) {
+  if ([c.author, ...(c.editors ?? [])].some((actor) => samePerson(actor, me.actor))) {
     return "You cannot approve a request that you opened or edited.";
   }
   const groups = policy?.approvers ?? [];
@@ -99,5 +99,5 @@ export function describeBlocker(message = ""): string {
   }
   const [stale, source, sourceNow, sourceThen, target, targetNow, targetThen] = /(\S+) is at revision (\d+), validated at (\d+); (\S+) is at revision (\d+), validated at (\d+); validate again/.exec(message) ?? [];
   const changed = [sourceNow !== sourceThen && source, targetNow !== targetThen && target].filter(Boolean).join(" and ") || "an environment";
-  return stale ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.` : withoutCommands(message);
+  return stale ? `This promotion is out of date because ${changed} changed after it was validated. Validate it again and review the new diff.` : withoutCommands(message).replace(/^the /, "The ");
 }

@@ -6,6 +6,7 @@ import { percent } from "./served";
 /** The stored form of a schedule, which differs from the API's message. Weights are in thousandths of a percent. */
 export interface StoredSchedule {
   name?: string;
+  flag?: string;
   rule?: string;
   action?: string;
   variant?: string;

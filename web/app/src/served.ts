@@ -91,7 +91,8 @@ function summarizeBoolean(flag: FlagJson, served: Share[]): ServedSummary {
   if (on > 0) {
     return { shape: "share", share: on, text: `${percent(on)} on${flag.rules?.length ? ` + ${counted(flag.rules.length, "rule")}` : ""}` };
   }
-  return winners.length > 0 ? { shape: "some", text: nameRules(winners) ? `${nameRules(winners)} only` : `on for ${counted(winners.length, "rule")}` } : { shape: "none", text: "off" };
+  const partly = winners.some((r) => shares(r.then).some((s) => !isOn(flag, s.variant))) ? "partly " : "";
+  return winners.length > 0 ? { shape: "some", text: nameRules(winners) ? `${nameRules(winners)} only` : `${partly}on for ${counted(winners.length, "rule")}` } : { shape: "none", text: "off" };
 }
 
 function formatShares(served: Share[]): string {

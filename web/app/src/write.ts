@@ -25,7 +25,7 @@ type Proposable = Extract<
 >;
 
 /** Proposal describes the change request that a write opens or replaces. A string is its title. */
-export type Proposal = string | { title: string; /** Opens a request even if the write needs no approval. */ always?: boolean } | { replaces: string; /** Drops the other writes of the request, and its conflicts. */ whole?: boolean };
+export type Proposal = string | { title: string; /** Opens a request even if the write needs no approval. */ always?: boolean } | { replaces: string; /** Renames the request. */ title?: string; /** Drops the other writes of the request, and its conflicts. */ whole?: boolean };
 
 /** Written is added to every response. A dry run opens no request, so its receipt does not show whether the write needs one. */
 export interface Written {
@@ -43,6 +43,12 @@ function editsEnvironment(procedure: WriteProcedure, { move, enable }: { move?: 
 
 const maxTitleLength = 120;
 
+/** shortenTitle ends a title that is too long after a word, with an ellipsis. */
+function shortenTitle(title: string): string {
+  const characters = [...title];
+  return characters.length <= maxTitleLength ? title : `${characters.slice(0, maxTitleLength - 1).join("").replace(/[;,:]? \S{0,30}$/, "")}…`;
+}
+
 /** write applies a write or proposes it. The compiler requires a proposal for every write that can need approval. */
 export async function write<P extends WriteProcedure>(procedure: P, request: Procedures[P]["request"], ...[proposal]: P extends Proposable ? [Proposal] : []): Promise<Procedures[P]["response"] & Written> {
   const fields = request as { environment?: string; schedule?: { environment?: string }; move?: string; enable?: boolean; write?: WriteOptionsJson };
@@ -51,9 +57,10 @@ export async function write<P extends WriteProcedure>(procedure: P, request: Pro
   if (!wanted) {
     return send();
   }
+  const changeTitle = wanted.title && shortenTitle(wanted.title);
   if ("replaces" in wanted) {
     // Several writes have no single revision. The server rejects an addition if any of their objects has changed since the request was made.
-    return send({ changeId: wanted.replaces, ...(wanted.whole ? { replaceChange: true } : { expectedRevision: undefined }) });
+    return send({ changeId: wanted.replaces, changeTitle, ...(wanted.whole ? { replaceChange: true } : { expectedRevision: undefined }) });
   }
   if (!wanted.always && !(isProtected(fields.environment ?? fields.schedule?.environment ?? "") && editsEnvironment(procedure, fields))) {
     try {
@@ -65,7 +72,7 @@ export async function write<P extends WriteProcedure>(procedure: P, request: Pro
       }
     }
   }
-  return send({ changeTitle: [...wanted.title].slice(0, maxTitleLength).join("") });
+  return send({ changeTitle });
 }
 
 /** dryRun checks a write as write would send it, without applying or proposing it. The receipt has the write's effect. */

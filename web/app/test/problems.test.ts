@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutCommands, withoutOperation } from "../src/problems";
+import { describeProblem, withoutCommands, withoutOperation } from "../src/problems";
 
 test("withoutCommands: removes only the remedies that the web UI offers too", () => {
   assert.equal(withoutCommands("route not found; `hoist route list` shows them"), "route not found");
@@ -12,4 +12,10 @@ test("withoutOperation: keeps the object and the reason", () => {
   assert.equal(withoutOperation('flag.put flag "a.b" in default/dev: it is locked: ask ann'), 'Flag "a.b": it is locked: ask ann');
   assert.equal(withoutOperation("environment.delete environment default/staging: it is protected"), "Environment staging: it is protected");
   assert.equal(withoutOperation("example.com is unreachable: try again"), "example.com is unreachable: try again");
+});
+
+test("describeProblem: has the same location in a change request as in a direct write", () => {
+  for (const prefix of ["", "/segment", "/commands/0", "/commands/0/segment"]) {
+    assert.equal(describeProblem({ field: `${prefix}/rules/0/if/1`, message: "is empty" }), "Rule 1, clause 2: is empty");
+  }
 });

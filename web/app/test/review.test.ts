@@ -19,7 +19,7 @@ test("awaitsApprovalBy: excludes everyone whose approval would not count", () =>
   assert.equal(awaitsApprovalBy(pending, approver("bob"), { approvers: ["release"] }), false);
   assert.equal(awaitsApprovalBy(pending, approver("Ann"), {}), false);
   assert.equal(awaitsApprovalBy(pending, { actor: { id: "bob" } }, {}), false);
-  assert.equal(awaitsApprovalBy({ ...pending, events: [{ move: "edit", actor: { id: "bob" } }] }, approver("bob"), {}), false);
+  assert.equal(awaitsApprovalBy({ ...pending, editors: [{ id: "bob" }] }, approver("bob"), {}), false);
   assert.equal(awaitsApprovalBy({ ...pending, approvals: [{ by: { id: "bob" } }] }, approver("bob"), {}), false);
   assert.equal(awaitsApprovalBy({ ...pending, blockers: [{ code: "CONFLICT" }] }, approver("bob"), {}), false);
 });

@@ -60,6 +60,8 @@ type Change struct {
 	Warnings []string `protobuf:"bytes,24,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	// The users and approver groups whose review was requested. The policy alone decides whose approval counts.
 	Reviewers []string `protobuf:"bytes,25,rep,name=reviewers,proto3" json:"reviewers,omitempty"`
+	// The actors other than the author who edited its content. They cannot approve it.
+	Editors []*Actor `protobuf:"bytes,26,rep,name=editors,proto3" json:"editors,omitempty"`
 	// The guard that was requested for it, or that it started. Absent if there is neither.
 	Guard *ChangeGuard `protobuf:"bytes,30,opt,name=guard,proto3" json:"guard,omitempty"`
 	// What applying it now would do to users, or what it did. Only Get sets it.
@@ -269,6 +271,13 @@ func (x *Change) GetWarnings() []string {
 func (x *Change) GetReviewers() []string {
 	if x != nil {
 		return x.Reviewers
+	}
+	return nil
+}
+
+func (x *Change) GetEditors() []*Actor {
+	if x != nil {
+		return x.Editors
 	}
 	return nil
 }
@@ -1066,7 +1075,7 @@ var File_hoist_v1_change_proto protoreflect.FileDescriptor
 
 const file_hoist_v1_change_proto_rawDesc = "" +
 	"\n" +
-	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xf9\a\n" +
+	"\x15hoist/v1/change.proto\x12\bhoist.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x15hoist/v1/common.proto\x1a\x16hoist/v1/rollout.proto\"\xa4\b\n" +
 	"\x06Change\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -1095,7 +1104,8 @@ const file_hoist_v1_change_proto_rawDesc = "" +
 	"\x06events\x18\x16 \x03(\v2\x15.hoist.v1.ChangeEventR\x06events\x123\n" +
 	"\bblockers\x18\x17 \x03(\v2\x17.hoist.v1.ChangeBlockerR\bblockers\x12\x1a\n" +
 	"\bwarnings\x18\x18 \x03(\tR\bwarnings\x12\x1c\n" +
-	"\treviewers\x18\x19 \x03(\tR\treviewers\x12+\n" +
+	"\treviewers\x18\x19 \x03(\tR\treviewers\x12)\n" +
+	"\aeditors\x18\x1a \x03(\v2\x0f.hoist.v1.ActorR\aeditors\x12+\n" +
 	"\x05guard\x18\x1e \x01(\v2\x15.hoist.v1.ChangeGuardR\x05guard\x12(\n" +
 	"\x06effect\x18( \x01(\v2\x10.hoist.v1.EffectR\x06effect\"m\n" +
 	"\vChangeGuard\x12\x1a\n" +
@@ -1202,34 +1212,35 @@ var file_hoist_v1_change_proto_depIdxs = []int32{
 	13, // 5: hoist.v1.Change.executed_at:type_name -> google.protobuf.Timestamp
 	5,  // 6: hoist.v1.Change.events:type_name -> hoist.v1.ChangeEvent
 	2,  // 7: hoist.v1.Change.blockers:type_name -> hoist.v1.ChangeBlocker
-	1,  // 8: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
-	14, // 9: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
-	15, // 10: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
-	12, // 11: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
-	13, // 12: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
-	13, // 13: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
-	12, // 14: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
-	16, // 15: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 16: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
-	17, // 17: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
-	16, // 18: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
-	0,  // 19: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
-	17, // 20: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
-	13, // 21: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	18, // 22: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
-	0,  // 23: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
-	19, // 24: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
-	6,  // 25: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
-	8,  // 26: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
-	10, // 27: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
-	7,  // 28: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
-	9,  // 29: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
-	11, // 30: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
-	28, // [28:31] is the sub-list for method output_type
-	25, // [25:28] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	12, // 8: hoist.v1.Change.editors:type_name -> hoist.v1.Actor
+	1,  // 9: hoist.v1.Change.guard:type_name -> hoist.v1.ChangeGuard
+	14, // 10: hoist.v1.Change.effect:type_name -> hoist.v1.Effect
+	15, // 11: hoist.v1.ChangedItem.steps:type_name -> hoist.v1.RolloutStep
+	12, // 12: hoist.v1.ChangeApproval.by:type_name -> hoist.v1.Actor
+	13, // 13: hoist.v1.ChangeApproval.at:type_name -> google.protobuf.Timestamp
+	13, // 14: hoist.v1.ChangeEvent.at:type_name -> google.protobuf.Timestamp
+	12, // 15: hoist.v1.ChangeEvent.actor:type_name -> hoist.v1.Actor
+	16, // 16: hoist.v1.GetChangeRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 17: hoist.v1.GetChangeResponse.change:type_name -> hoist.v1.Change
+	17, // 18: hoist.v1.GetChangeResponse.position:type_name -> hoist.v1.Position
+	16, // 19: hoist.v1.ListChangesRequest.read:type_name -> hoist.v1.ReadOptions
+	0,  // 20: hoist.v1.ListChangesResponse.changes:type_name -> hoist.v1.Change
+	17, // 21: hoist.v1.ListChangesResponse.position:type_name -> hoist.v1.Position
+	13, // 22: hoist.v1.MoveChangeRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	18, // 23: hoist.v1.MoveChangeRequest.write:type_name -> hoist.v1.WriteOptions
+	0,  // 24: hoist.v1.MoveChangeResponse.change:type_name -> hoist.v1.Change
+	19, // 25: hoist.v1.MoveChangeResponse.receipt:type_name -> hoist.v1.Receipt
+	6,  // 26: hoist.v1.ChangeService.Get:input_type -> hoist.v1.GetChangeRequest
+	8,  // 27: hoist.v1.ChangeService.List:input_type -> hoist.v1.ListChangesRequest
+	10, // 28: hoist.v1.ChangeService.Move:input_type -> hoist.v1.MoveChangeRequest
+	7,  // 29: hoist.v1.ChangeService.Get:output_type -> hoist.v1.GetChangeResponse
+	9,  // 30: hoist.v1.ChangeService.List:output_type -> hoist.v1.ListChangesResponse
+	11, // 31: hoist.v1.ChangeService.Move:output_type -> hoist.v1.MoveChangeResponse
+	29, // [29:32] is the sub-list for method output_type
+	26, // [26:29] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_hoist_v1_change_proto_init() }

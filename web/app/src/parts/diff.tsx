@@ -79,7 +79,7 @@ export function Diff({ kind, before, after }: { kind: DefinitionKind; before: De
   const parts = useMemo(() => differences.map((d) => <Part key={d.label} difference={d} before={before} after={after} />), [differences]);
   return (
     <div class="diff" role="group" aria-label="Diff" tabIndex={0}>
-      {!before && after && <p class="diff-note">Created with this definition:</p>}
+      {!before && after && <p class="diff-note">{differences.length > 0 ? "Created with this definition:" : "Created, with an empty definition."}</p>}
       {before && !after && <p class="diff-note">Deleted. Its last definition:</p>}
       {differences.length === 0 && Boolean(before) === Boolean(after) && <p class="diff-note">The definitions are identical.</p>}
       {parts}

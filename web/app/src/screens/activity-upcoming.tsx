@@ -1,4 +1,4 @@
-// The upcoming changes of Activity: the next steps of rollouts and the next runs of schedules.
+// The upcoming changes of Activity: the next steps of rollouts, the next runs of schedules, and scheduled change requests.
 import type { ComponentChildren } from "preact";
 import { api } from "../api";
 import type { RolloutJson } from "../api/hoist/v1/rollout_pb";
@@ -10,19 +10,21 @@ import { ActionButton } from "../parts/act";
 import { actorName, formatSpan, When } from "../parts/basics";
 import { errorText, toast } from "../parts/dialog";
 import { LoadState } from "../parts/load-state";
-import { environment, rollouts } from "../store";
+import { reviewStatus } from "../review-status";
+import { environment, reviews, rollouts } from "../store";
 import { reportWrite, write } from "../write";
 import { describeSchedule } from "./schedules";
 import { confirmMove } from "./rollout-actions";
 
 interface Entry {
   id: string;
-  flag: string;
+  /** The flag, or the title of a change request. */
+  name: string;
+  href: string;
   at: string;
   what: ComponentChildren;
   about: ComponentChildren;
-  verb: "rollout.pause" | "schedule.pause";
-  pause: () => void;
+  pause?: { verb: "rollout.pause" | "schedule.pause"; run: () => void };
 }
 
 const maxEntries = 8;
@@ -40,7 +42,8 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
       const share = Number(next?.weight ?? 100);
       return {
         id: `next-${r.id}`,
-        flag: r.flag ?? "",
+        name: r.flag ?? "",
+        href: screen({ flag: r.flag }),
         at: r.holdEnd ?? "",
         what: (
           <>
@@ -48,8 +51,7 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
           </>
         ),
         about: `${until(r.holdEnd ?? "")}, if its metrics pass`,
-        verb: "rollout.pause",
-        pause: () => confirmMove(r, "pause", () => undefined),
+        pause: { verb: "rollout.pause", run: () => confirmMove(r, "pause", () => undefined) },
       };
     });
   const planned = plans
@@ -65,9 +67,15 @@ function upcomingChanges(env: string, running: RolloutJson[], plans: ScheduleJso
           toast.value = { text: errorText(e), harm: true };
         }
       };
-      return { id: `plan-${s.id}`, flag: s.flag ?? "", at, what: <b>{describeSchedule(s)}</b>, about: `${until(at)}, scheduled by ${actorName(s.createdBy)}`, verb: "schedule.pause", pause: () => void pause() };
+      return { id: `plan-${s.id}`, name: s.flag ?? "", href: screen({ flag: s.flag }), at, what: <b>{describeSchedule(s)}</b>, about: `${until(at)}, scheduled by ${actorName(s.createdBy)}`, pause: { verb: "schedule.pause", run: () => void pause() } };
     });
-  return [...steps, ...planned].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  const requests = reviews.value
+    .filter((c) => c.environment === env && c.status === "SCHEDULED")
+    .map(({ id, title = "", scheduledAt: at = "", ...c }): Entry => {
+      const what = <b>{reviewStatus(c) === "Scheduled" ? "The request is applied" : reviewStatus(c)}</b>;
+      return { id: `request-${id}`, name: title, href: screen({ review: id }), at, what, about: `${until(at)}, proposed by ${actorName(c.author)}` };
+    });
+  return [...steps, ...planned, ...requests].sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
 }
 
 export function Upcoming({ env }: { env: string }) {
@@ -83,13 +91,15 @@ export function Upcoming({ env }: { env: string }) {
           <li key={e.id}>
             <When at={e.at} />
             <div>
-              <a href={screen({ flag: e.flag })}>{e.flag}</a>
+              <a href={e.href}>{e.name}</a>
               <p>{e.what}</p>
               <p class="small muted">{e.about}</p>
             </div>
-            <ActionButton verb={e.verb} env={env} class="btn quiet" label={`Pause ${e.flag}`} onClick={e.pause}>
-              Pause
-            </ActionButton>
+            {e.pause && (
+              <ActionButton verb={e.pause.verb} env={env} class="btn quiet" label={`Pause ${e.name}`} onClick={e.pause.run}>
+                Pause
+              </ActionButton>
+            )}
           </li>
         ))}
       </ol>

@@ -4,6 +4,8 @@ import { ApiError } from "../api";
 import type { ProblemJson } from "../api/hoist/v1/common_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { navigate, screen } from "../address";
+import { proposalFor } from "../change-draft";
+import type { EditedRequest } from "../draft";
 import { validateFlag } from "../flag-editor";
 import { keyFromName, uniqueName } from "../flag-edits";
 import { Icon } from "../parts/basics";
@@ -15,7 +17,8 @@ import { whyNotAllowed } from "../permissions";
 import { messageAt } from "../problems";
 import { cacheFlag, environments, flags, loadReviews, self } from "../store";
 import { checkKey, parseValue } from "../values";
-import { write } from "../write";
+import { isProtected, showProposal, write } from "../write";
+import { EditedRequestNote } from "./edited-request";
 import { DetailFields } from "./flag-details";
 
 interface Form {
@@ -63,9 +66,9 @@ function parseForm(form: Form): { flag: FlagJson; problems: ProblemJson[] } {
   if (form.config) {
     return { flag: { ...common, kind: "config", value: attempt("/value", () => parseValue(form.type, form.value)) }, problems };
   }
-  const variants = form.variants.map((v, i) => {
+  const variants = form.variants.map(({ text, ...v }, i) => {
     attempt(`/variants/${i}/key`, () => checkKey(v.key.trim()));
-    return { key: v.key.trim(), value: attempt(`/variants/${i}/value`, () => parseValue(form.type, v.text)) };
+    return { ...v, key: v.key.trim(), value: attempt(`/variants/${i}/value`, () => parseValue(form.type, text)) };
   });
   return { flag: { ...common, variants, off: variants[form.off]?.key, default: { variant: variants[form.on]?.key } }, problems };
 }
@@ -134,9 +137,9 @@ function defaultOwner(): string | undefined {
   return terms.find((term) => term.startsWith("owner:"))?.slice("owner:".length) ?? actor?.id;
 }
 
-async function create(env: string, flag: FlagJson) {
+async function create(env: string, flag: FlagJson, request?: EditedRequest) {
   try {
-    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: "0" } }, `New ${flag.kind ?? "flag"} ${flag.key}`);
+    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: "0" } }, await proposalFor(request, `New ${flag.kind ?? "flag"} ${flag.key}`, true));
     cacheFlag(env, state);
     return receipt;
   } catch (e) {
@@ -154,6 +157,54 @@ async function findProblems(form: Form, envs: string[]): Promise<ProblemJson[]> 
   return problems.length > 0 ? problems : validateFlag(envs[0] ?? "", flag);
 }
 
+/** checkForm shows the problems of a form at their fields, and fails if there are any. */
+async function checkForm(form: Form, envs: string[], change: Change): Promise<void> {
+  const problems = await findProblems(form, envs);
+  if (problems.length > 0) {
+    change({ problems });
+    throw new ApiError("", "", problems);
+  }
+}
+
+function Fields({ form, change, disabled }: { form: Form; change: Change; disabled?: boolean }) {
+  return (
+    <fieldset class="flag-form" disabled={disabled}>
+      <Definition form={form} change={change} />
+      <DetailFields flag={form.details} problems={form.problems} change={(fields) => change({ details: { ...form.details, ...fields } })} />
+    </fieldset>
+  );
+}
+
+/** editNewFlag opens the dialog with the flag that a change request creates. */
+export function editNewFlag(env: string, { key, kind, type = "boolean", value, variants, off, default: serve, ...details }: FlagJson, request: EditedRequest | undefined, done: () => void): void {
+  const textOf = (v: unknown) => (v === undefined ? "" : typeof v === "string" ? v : JSON.stringify(v));
+  const indexOf = (variant: string | undefined) => variants?.findIndex((v) => v.key === variant) ?? 0;
+  const rows = variants ? { variants: variants.map((v) => ({ ...v, key: v.key ?? "", text: textOf(v.value) })), on: indexOf(serve?.variant), off: indexOf(off) } : initialVariants(type);
+  const form = signal<Form>({ details, key, config: kind === "config", type, value: textOf(value), ...rows, envs: [env], problems: [] });
+  const change: Change = (fields) => (form.value = { ...form.value, problems: [], ...fields });
+  openDialog({
+    title: `New flag in ${env}`,
+    text: "A flag starts with targeting off and serves its off variant.",
+    wide: true,
+    more: () => (
+      <>
+        <Fields form={form.value} change={change} />
+        <EditedRequestNote request={request} />
+      </>
+    ),
+    action: request || isProtected(env) ? "Propose" : "Create",
+    act: async () => {
+      const sent = form.value;
+      await checkForm(sent, [env], change);
+      const { flag } = parseForm(sent);
+      if (!showProposal(await create(env, flag, request), Boolean(request))) {
+        navigate(screen({ env, flag: flag.key }));
+      }
+      done();
+    },
+  });
+}
+
 /** newFlag opens the dialog. Afterwards it shows the flag, in the environment current if it was created there. */
 export function newFlag(current: string): void {
   const options = () => environments.value.map(({ key: env = "" }) => ({ env, unavailable: whyNotAllowed("flag.put", env) }));
@@ -169,10 +220,7 @@ export function newFlag(current: string): void {
     more: () => (
       <>
         {/* A retry must create the same flag as in the environments that succeeded. */}
-        <fieldset class="flag-form" disabled={started()}>
-          <Definition form={form.value} change={change} />
-          <DetailFields flag={form.value.details} problems={form.value.problems} change={(fields) => change({ details: { ...form.value.details, ...fields } })} />
-        </fieldset>
+        <Fields form={form.value} change={change} disabled={started()} />
         <EnvironmentChoice options={options()} selected={form.value.envs} change={(envs) => change({ envs })} outcomes={outcomes.value} done="Created" />
       </>
     ),
@@ -186,11 +234,7 @@ export function newFlag(current: string): void {
         if (envs.length === 0) {
           throw new Error("Select at least one environment.");
         }
-        const problems = await findProblems(sent, envs);
-        if (problems.length > 0) {
-          change({ problems });
-          throw new ApiError("", "", problems);
-        }
+        await checkForm(sent, envs, change);
       }
       const { flag } = parseForm(sent);
       await writeInEach(envs, outcomes, (env) => create(env, flag));

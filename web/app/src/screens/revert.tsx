@@ -32,7 +32,7 @@ async function loadItem(env: string, plan: DiffRevertResponseJson, change: Manif
 export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
   const plan = await api.read("HistoryService/DiffRevert", { environment: env, at });
   const items = await Promise.all((plan.changes ?? []).map((change, i) => loadItem(env, plan, change, i)));
-  const notes = (plan.notes ?? []).map((n) => withoutCommands(n.message ?? ""));
+  const notes = [...new Set((plan.notes ?? []).map((n) => withoutCommands(n.message ?? "")))];
   const time = formatInstant(at);
   if (items.length === 0) {
     toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };

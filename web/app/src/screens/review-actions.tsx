@@ -60,6 +60,9 @@ function confirmSchedule(change: ChangeJson, done: () => void): void {
       if (!scheduledAt) {
         throw new Error(`That time does not exist in ${localZone()}. Choose another one.`);
       }
+      if (Date.parse(scheduledAt) <= Date.now()) {
+        throw new Error("Enter a time in the future.");
+      }
       await write("ChangeService/Move", { id: change.id, move: "schedule", scheduledAt, timezone: localZone(), diffHash: change.diffHash });
       toast.value = { text: `Scheduled for ${formatInstant(scheduledAt)}: ${change.title}` };
       done();
@@ -197,7 +200,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         </div>
       )}
       <div class="btns pair">
-        <Remedies change={change} />
+        <Remedies change={change} done={done} />
         {needsApproval(change) && !missingRole("change.request-review", env) && (
           <button class="btn" type="button" onClick={() => confirmReviewers(change, done)}>
             Choose reviewers

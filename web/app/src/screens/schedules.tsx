@@ -3,8 +3,11 @@ import { signal } from "@preact/signals";
 import { api } from "../api";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import type { ScheduleJson } from "../api/hoist/v1/schedule_pb";
+import { proposalFor } from "../change-draft";
+import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
-import { localZone } from "../local-time";
+import { localZone, toLocalInput } from "../local-time";
+import type { StoredSchedule } from "../schedule-text";
 import { percent, shares, valueText as text } from "../served";
 import { ActionButton } from "../parts/act";
 import { actorName, When } from "../parts/basics";
@@ -12,7 +15,8 @@ import { openDialog } from "../parts/dialog";
 import { ErrorMessage } from "../parts/fields";
 import { LoadState } from "../parts/load-state";
 import { environment } from "../store";
-import { dryRun, isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
+import { EditedRequestNote } from "./edited-request";
 import { WriteEffect } from "./effect";
 
 /** describeSchedule describes the effect of a schedule. */
@@ -30,19 +34,18 @@ export function describeSchedule(s: ScheduleJson): string {
   }
 }
 
-/** toLocalInput formats a time for a datetime-local input. */
-const toLocalInput = (at: Date) => new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
-
-export function newSchedule(env: string, flag: FlagJson, then: () => void): void {
+/** newSchedule opens the dialog. With proposed, it starts from the schedule of a change request. */
+export function newSchedule(env: string, flag: FlagJson, then: () => void, proposed?: { schedule: StoredSchedule; request?: EditedRequest }): void {
+  const { schedule: given, request } = proposed ?? {};
   const defaultShares = shares(flag.default);
-  const variants = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => defaultShares.length > 1 || v !== defaultShares[0]?.variant);
+  const variants = (flag.variants ?? []).map((v) => v.key ?? "").filter((v) => defaultShares.length > 1 || v === given?.variant || v !== defaultShares[0]?.variant);
   const choices: [string, ScheduleJson][] = [
     ...variants.map((v): [string, ScheduleJson] => [`the default serves ${v}`, { action: "SET_VALUE", targetValue: v }]),
-    flag.enabled ? ["targeting is off", { action: "DISABLE" }] : ["targeting is on", { action: "ENABLE" }],
+    given?.action === "DISABLE" || (flag.enabled && given?.action !== "ENABLE") ? ["targeting is off", { action: "DISABLE" }] : ["targeting is on", { action: "ENABLE" }],
   ];
-  const what = signal(String(flag.enabled ? 0 : choices.length - 1));
-  const start = signal("");
-  const end = signal("");
+  const what = signal(String(given ? choices.findIndex(([, s]) => s.action === given.action && s.targetValue === given.variant) : flag.enabled ? 0 : choices.length - 1));
+  const start = signal(toLocalInput(given?.start));
+  const end = signal(toLocalInput(given?.end));
   const chosen = () => choices[Number(what.value)] ?? ["", {}];
   const buildSchedule = (): ScheduleJson => ({
     ...chosen()[1],
@@ -65,11 +68,11 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
       <>
         <div class="field">
           <label for="plan-start">From</label>
-          <input id="plan-start" type="datetime-local" required autofocus min={toLocalInput(new Date())} value={start.value} onInput={(e) => (start.value = e.currentTarget.value)} />
+          <input id="plan-start" type="datetime-local" required autofocus min={toLocalInput(new Date().toISOString())} value={start.value} onInput={(e) => (start.value = e.currentTarget.value)} />
         </div>
         <div class="field">
           <label for="plan-what">Change</label>
-          <select id="plan-what" value={what.value} onChange={(e) => (what.value = e.currentTarget.value)}>
+          <select id="plan-what" required value={what.value} onChange={(e) => (what.value = e.currentTarget.value)}>
             {choices.map(([words], i) => (
               <option key={words} value={String(i)}>
                 {words}
@@ -81,13 +84,17 @@ export function newSchedule(env: string, flag: FlagJson, then: () => void): void
           <label for="plan-end">Until (leave empty for a permanent change)</label>
           <input id="plan-end" type="datetime-local" min={start.value} value={end.value} onInput={(e) => (end.value = e.currentTarget.value)} />
         </div>
+        <EditedRequestNote request={request} />
       </>
     ),
-    action: isProtected(env) ? "Propose" : "Create schedule",
+    action: request || isProtected(env) ? "Propose" : "Create schedule",
     act: async () => {
       const [[words], schedule] = [chosen(), buildSchedule()];
-      const { receipt } = await write("ScheduleService/Create", { schedule }, `${flag.key}: ${words} from ${start.value.replace("T", " ")} ${schedule.timezone}`);
-      reportWrite(receipt, `Scheduled: ${words}.`);
+      const title = `${flag.key}: ${words} from ${start.value.replace("T", " ")} ${schedule.timezone}`;
+      const { receipt } = await write("ScheduleService/Create", { schedule }, await proposalFor(request, title, true));
+      if (!(proposed && showProposal(receipt, Boolean(request)))) {
+        reportWrite(receipt, `Scheduled: ${words}.`);
+      }
       then();
     },
   });

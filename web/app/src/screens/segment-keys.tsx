@@ -10,7 +10,8 @@ import { editMembers, listNames, type MemberAction, type MemberEdit, type Member
 import { Fact } from "../parts/basics";
 import { errorText, openDialog } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
-import { isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, write } from "../write";
+import { WriteEffect } from "./effect";
 
 const maxFileBytes = 256 << 20;
 
@@ -131,18 +132,24 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
   const edit = computed(() => editMembers(state.value.segment ?? {}, list.value, action.value, source.report.value?.keys ?? [], move.value));
   const inputError = () => source.fileError.value || source.table.value?.error || source.report.value?.error;
 
-  const send = () => {
+  const send = (submit: typeof write | typeof dryRun) => {
     const { segment, keys, overlap } = edit.value;
     // EditMembers cannot conflict with a colleague's edit, but it changes only the include list.
     const incremental = list.value === "include" && action.value !== "replace" && !(move.value && overlap.length > 0);
     const title = `${actions[action.value]}: segment ${key}`;
     return incremental
-      ? write("SegmentService/EditMembers", { environment: env, key, [action.value]: keys }, title)
-      : write("SegmentService/Put", { environment: env, segment, write: { expectedRevision: state.value.revision } }, title);
+      ? submit("SegmentService/EditMembers", { environment: env, key, [action.value]: keys }, title)
+      : submit("SegmentService/Put", { environment: env, segment, write: { expectedRevision: state.value.revision } }, title);
   };
 
   openDialog({
     title: fromFile ? `Upload CSV to ${key}` : `Add or remove keys of ${key}`,
+    effect: () =>
+      !inputError() && source.report.value?.keys.length ? (
+        <WriteEffect dryRun={async () => (edit.value.added + edit.value.removed > 0 ? send(dryRun) : { proposed: false })} inputs={[edit.value]} />
+      ) : (
+        <p class="previewed muted">{fromFile ? "Choose a file and its column" : "Enter keys"} to see the effect.</p>
+      ),
     text: `Keys are compared with ${opened.segment?.by || "the targeting key"}. Rules are kept.${isProtected(env) ? ` ${env} is protected, so this opens a change request.` : ""}`,
     wide: true,
     more: () => (
@@ -196,7 +203,7 @@ export function editKeys(env: string, opened: SegmentStateJson, fromFile: boolea
         throw new Error("These keys would not change the segment.");
       }
       try {
-        const { receipt } = await send();
+        const { receipt } = await send(write);
         reportWrite(receipt, `${key}: ${counted(added, "key")} added, ${removed.toLocaleString("en")} removed.`);
       } catch (e) {
         const current = e instanceof ApiError && e.code === "CONFLICT" ? await reload() : undefined;

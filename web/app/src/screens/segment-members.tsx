@@ -8,7 +8,8 @@ import { ActionButton } from "../parts/act";
 import { Icon } from "../parts/basics";
 import { openDialog } from "../parts/dialog";
 import { TextField } from "../parts/fields";
-import { isProtected, reportWrite, write } from "../write";
+import { dryRun, isProtected, reportWrite, write } from "../write";
+import { WriteEffect } from "./effect";
 
 const pageSize = 20;
 
@@ -34,15 +35,16 @@ function Membership({ segment, member }: { segment: SegmentJson; member: string 
 
 function confirmRemoval(env: string, state: SegmentStateJson, list: MemberList, member: string, reload: () => Promise<unknown>): void {
   const { segment = {}, revision } = state;
+  const edit = { environment: env, key: segment.key, remove: [member] };
+  const put = () => ({ environment: env, segment: { ...segment, exclude: segment.exclude?.filter((key) => key !== member) }, write: { expectedRevision: revision } });
   openDialog({
     title: `Remove ${member}?`,
+    effect: () => <WriteEffect dryRun={() => (list === "include" ? dryRun("SegmentService/EditMembers", edit) : dryRun("SegmentService/Put", put()))} />,
     text: `The key is removed from the ${listNames[list]} keys of ${segment.key} in ${env}.`,
     action: isProtected(env) ? "Propose" : "Remove",
     act: async () => {
       const title = `Remove a key: segment ${segment.key}`;
-      const { receipt } = await (list === "include"
-        ? write("SegmentService/EditMembers", { environment: env, key: segment.key, remove: [member] }, title)
-        : write("SegmentService/Put", { environment: env, segment: { ...segment, exclude: segment.exclude?.filter((key) => key !== member) }, write: { expectedRevision: revision } }, title));
+      const { receipt } = await (list === "include" ? write("SegmentService/EditMembers", edit, title) : write("SegmentService/Put", put(), title));
       reportWrite(receipt, `Removed: ${member}`);
       await reload();
     },

@@ -22,7 +22,7 @@ import { dryRun, isProtected, reportWrite, showProposal, write } from "../write"
 import { WriteEffect } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
-import { EditedRequestNote } from "./review-remedies";
+import { EditedRequestNote } from "./edited-request";
 import { deleteSegment, editDetails, findSegment } from "./segment-dialogs";
 import { MemberSearch } from "./segment-members";
 import { SegmentRules } from "./segment-rules";

@@ -4,6 +4,8 @@ import { useState } from "preact/hooks";
 import { api } from "../api";
 import type { StartRolloutRequestJson } from "../api/hoist/v1/rollout_pb";
 import { navigate, screen } from "../address";
+import { proposalFor } from "../change-draft";
+import type { EditedRequest } from "../draft";
 import { formatInstant, fromLocalInput, localZone, toLocalInput } from "../local-time";
 import { ActionButton } from "../parts/act";
 import { Fact } from "../parts/basics";
@@ -12,19 +14,21 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import type { Owned } from "../scope";
 import { environment } from "../store";
 import { showProposal, write } from "../write";
+import { EditedRequestNote } from "./edited-request";
 
-async function startNow(request: StartRolloutRequestJson, title: string): Promise<void> {
-  const { rollout, receipt, warnings = [] } = await write("RolloutService/Start", request, title);
-  if (!showProposal(receipt)) {
+async function startNow(request: StartRolloutRequestJson, title: string, edited?: EditedRequest): Promise<void> {
+  const { rollout, receipt, warnings = [] } = await write("RolloutService/Start", request, await proposalFor(edited, title, true));
+  if (!showProposal(receipt, Boolean(edited))) {
     toast.value = { text: [rollout ? `The rollout of ${rollout.flag} has started.` : "No rollout started, because the flag already serves this.", ...warnings.map((w) => `Warning: ${w}`)].join("\n"), harm: !rollout || warnings.length > 0 };
     navigate(screen(rollout ? { rollout: rollout.id } : { at: "rollouts" }));
   }
 }
 
 /** startLater opens a change request and schedules it. One that needs approval can only be scheduled afterwards, so its title has the time. */
-async function startLater(request: StartRolloutRequestJson, title: string, at: string): Promise<void> {
+async function startLater(request: StartRolloutRequestJson, title: string, at: string, edited?: EditedRequest): Promise<void> {
   const when = formatInstant(at);
-  const { receipt } = await write("RolloutService/Start", request, { title: `${[...title].slice(0, 80).join("")} on ${when}`, always: true });
+  const timed = `${[...title].slice(0, 80).join("")} on ${when}`;
+  const { receipt } = await write("RolloutService/Start", request, edited ? await proposalFor(edited, timed, true) : { title: timed, always: true });
   const id = receipt?.changeId;
   try {
     const { change } = await api.read("ChangeService/Get", { id, read: { minRevision: receipt?.revision } });
@@ -32,10 +36,10 @@ async function startLater(request: StartRolloutRequestJson, title: string, at: s
       await write("ChangeService/Move", { id, move: "schedule", scheduledAt: at, timezone: localZone() });
       toast.value = { text: `The rollout is scheduled for ${when}.` };
     } else {
-      toast.value = { text: `Change request opened. The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`, harm: true };
+      toast.value = { text: `Change request ${edited ? "updated" : "opened"}. The rollout is not scheduled yet: schedule the request for ${when} once it is approved.`, harm: true };
     }
   } catch (e) {
-    toast.value = { text: `The change request was opened, but it is not scheduled. ${errorText(e)}`, harm: true };
+    toast.value = { text: `The change request was ${edited ? "updated" : "opened"}, but it is not scheduled. ${errorText(e)}`, harm: true };
   }
   navigate(screen({ review: id }));
 }
@@ -50,6 +54,8 @@ interface Props {
   blocker: string;
   /** Whether starting now opens a change request. */
   proposes: boolean;
+  /** The change request that the form replaces. */
+  edited?: EditedRequest;
   /** The typed start time, or undefined to start now. */
   later: string | undefined;
   setLater: (later: string | undefined) => void;
@@ -64,7 +70,7 @@ interface Props {
   children?: ComponentChildren;
 }
 
-export function StartPanel({ env, of, title, blocker: given, proposes, later, setLater, reason: [comment, setComment], submitted, attempt, request, children }: Props) {
+export function StartPanel({ env, of, title, blocker: given, proposes, edited, later, setLater, reason: [comment, setComment], submitted, attempt, request, children }: Props) {
   const [error, setError] = useState("");
   const [busy, setBusy] = useState(false);
   const at = fromLocalInput(later ?? "") ?? "";
@@ -80,7 +86,7 @@ export function StartPanel({ env, of, title, blocker: given, proposes, later, se
     setError("");
     try {
       const start = { ...(await request()), environment: env, write: { comment: comment.trim() } };
-      await (later === undefined ? startNow(start, title) : startLater(start, title, at));
+      await (later === undefined ? startNow(start, title, edited) : startLater(start, title, at, edited));
       submitted();
     } catch (err) {
       setError(errorText(err));
@@ -96,6 +102,7 @@ export function StartPanel({ env, of, title, blocker: given, proposes, later, se
           <Fact icon="lock">{reviewed ? `A later start is a change request, which needs approval in ${env}. Schedule it once it is approved.` : `This rollout needs approval in ${env}. It starts when the change request is applied, so all times shift.`}</Fact>
         </ul>
       )}
+      <EditedRequestNote request={edited} />
       <TextField id="why" label="Reason" value={comment} change={setComment} />
       <label class="plan-check">
         <input type="checkbox" checked={later !== undefined} onChange={(e) => setLater(e.currentTarget.checked ? toLocalInput(new Date(Date.now() + 3_600_000).toISOString()) : undefined)} />
@@ -110,7 +117,7 @@ export function StartPanel({ env, of, title, blocker: given, proposes, later, se
       <ErrorMessage text={error} reveal />
       <div class="act">
         <ActionButton verb="rollout.start" env={env} of={of} class="btn primary" type="submit" busy={busy} disabled={Boolean(blocker)} describedBy={blocker ? "blocker" : undefined}>
-          {reviewed ? "Propose" : later !== undefined ? "Schedule" : proposes ? "Propose" : "Start now"}
+          {reviewed ? "Propose" : later !== undefined ? "Schedule" : proposes || edited ? "Propose" : "Start now"}
         </ActionButton>
         {blocker && (
           <span class="small muted" id="blocker">

@@ -1,9 +1,14 @@
 // The form that starts a rollout: audience, steps and guardrail metrics, or a template.
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { api } from "../api";
+import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { query, screen } from "../address";
+import { requestOf } from "../change-draft";
+import { proposedRollout } from "../change-forms";
+import { decodeRecord } from "../diff";
 import { same } from "../draft";
 import { counted } from "../format";
 import { useLoaded } from "../loaded";
@@ -104,9 +109,28 @@ function useTarget({ flag = {} }: FlagStateJson, draft: FormDraft<Input>): { tar
 /** selection returns the state of the form while it starts from a template. */
 const selection = (template: TemplateJson) => ({ template, form: planFormOf(template), args: analysisOf(planFormOf(template).base.plan).args ?? {} });
 
-function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: Catalog; recent: PlanMetric[] }) {
+/** inputOf returns the state of the form for the rollout of a change request. */
+function inputOf(change: ChangeJson): Input {
+  const { after, steps } = proposedRollout(change)?.item ?? {};
+  const { seat, ...plan } = decodeRecord<{ seat?: string; target?: { variant?: string; value?: unknown } }>(after) ?? {};
+  const { variant, value } = plan.target ?? {};
+  const to = value === undefined ? variant : typeof value === "string" ? value : JSON.stringify(value);
+  return { controls: seat || "default", to, custom: planFormOf({ plan: plan as TemplateJson["plan"], expandedSteps: steps }), comment: "" };
+}
+
+/** loadRequest returns the change request whose rollout of a flag the form edits. */
+async function loadRequest(id: string, env: string, flag: string): Promise<ChangeJson> {
+  const { change = {} } = await api.read("ChangeService/Get", { id });
+  if (change.environment !== env || proposedRollout(change)?.flag !== flag) {
+    throw new Error(`The change request ${id} is not a rollout of ${flag} in ${env}.`);
+  }
+  return change;
+}
+
+function StartForm({ state, catalog, recent, change }: { state: FlagStateJson; catalog: Catalog; recent: PlanMetric[]; change?: ChangeJson }) {
   const { env, templates } = catalog;
-  const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? ""], () => ({ controls: "", custom: newPlanForm(recent), chosen: templates.filter((t) => t.default).map(selection).at(0), comment: "" }));
+  const edited = change && requestOf(change, true);
+  const draft = useFormDraft<Input>(["rollout", env, state.flag?.key ?? "", change?.id ?? "", change?.diffHash ?? ""], () => (change ? inputOf(change) : { controls: "", custom: newPlanForm(recent), chosen: templates.filter((t) => t.default).map(selection).at(0), comment: "" }));
   const { target, error: targetError, fields } = useTarget(state, draft);
   const [custom, setCustom] = draft.field("custom");
   const [chosen, setChosen] = draft.field("chosen");
@@ -137,7 +161,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
     chosen ? "" : planError(form),
     watched.length === 0 && policy?.protected && `${env} is protected, so a rollout needs at least one guardrail metric.`,
     running && !supersede && "Another rollout controls this audience. Supersede it, or abort it first.",
-    freezes.length > 0 && later === undefined && !proposes && "No rollout starts during a freeze. Select “Start later”.",
+    freezes.length > 0 && later === undefined && !proposes && !edited && "No rollout starts during a freeze. Select “Start later”.",
   ];
   const finishedPlan = async () => planOf(await createOutcomeMetrics(env, custom));
   return (
@@ -232,6 +256,7 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
             title={`Roll out ${target.flag}: ${target.variant ?? valueText(target.value)}`}
             blocker={String(blockers.find(Boolean) ?? "")}
             proposes={proposes}
+            edited={edited}
             later={later}
             setLater={(time) => setLater(time && later === undefined && Number.isFinite(thaw) ? toLocalInput(new Date(thaw + 60_000).toISOString()) : time)}
             reason={draft.field("comment")}
@@ -265,8 +290,8 @@ function StartForm({ state, catalog, recent }: { state: FlagStateJson; catalog: 
   );
 }
 
-function StartFlag({ env, flagKey }: { env: string; flagKey: string }) {
-  const loaded = useLoaded(() => Promise.all([loadCatalog(env), loadRecentMetrics(env)]), env);
+function StartFlag({ env, flagKey, request }: { env: string; flagKey: string; request: string | null }) {
+  const loaded = useLoaded(() => Promise.all([loadCatalog(env), loadRecentMetrics(env), request ? loadRequest(request, env, flagKey) : undefined]), env);
   const all = flags.value.get(env);
   const state = all?.get(flagKey);
   if (all && !state) {
@@ -299,12 +324,12 @@ function StartFlag({ env, flagKey }: { env: string; flagKey: string }) {
         </p>
       )}
       <LoadState of={{ ...loaded, data: state && loaded.data }} what="the templates and metrics" />
-      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} recent={loaded.data[1]} />}
+      {state && loaded.data && <StartForm state={state} catalog={loaded.data[0]} recent={loaded.data[1]} change={loaded.data[2]} />}
     </>
   );
 }
 
 export function Start() {
-  const [env, key] = [currentEnv(), query.value.get("start") ?? ""];
-  return key ? <StartFlag key={`${env}/${key}`} env={env} flagKey={key} /> : query.value.has("plan") ? <StartFromFile key={env} env={env} /> : <ChooseFlag env={env} />;
+  const [env, key, request] = [currentEnv(), query.value.get("start") ?? "", query.value.get("request")];
+  return key ? <StartFlag key={`${env}/${key}/${request}`} env={env} flagKey={key} request={request} /> : query.value.has("plan") ? <StartFromFile key={env} env={env} /> : <ChooseFlag env={env} />;
 }

@@ -17,7 +17,7 @@ import { isProtected, reportWrite, showProposal, write } from "../write";
 import { MergeNotice } from "./merge-notice";
 import { PreviewedEffect } from "./effect";
 import { Impact, useImpactPreview } from "./impact";
-import { EditedRequestNote } from "./review-remedies";
+import { EditedRequestNote } from "./edited-request";
 
 /** save writes the draft, or proposes it if it needs approval. A failure is stored in the draft. Edits made during the request are kept. */
 export async function save(env: string, key: string): Promise<void> {
@@ -27,10 +27,11 @@ export async function save(env: string, key: string): Promise<void> {
   }
   const flag = finalizeDraft(draft);
   const comment = draft.comment?.trim() ?? "";
-  const what = comment || `${key}: ${summarizeDiff("flag", draft.base.flag, flag).join("; ")}`;
+  const hasGeneratedTitle = draft.request?.whole && draft.request.title.startsWith(`${key}: `); // it lists the earlier changes
+  const generated = `${key}: ${summarizeDiff("flag", draft.base.flag, flag).join("; ")}`;
   keepDraft(env, key, { ...draft, problems: [], error: undefined });
   try {
-    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } }, await proposalFor(draft.request, what));
+    const { state, receipt } = await write("FlagService/Put", { environment: env, flag, write: { expectedRevision: draft.base.revision, comment } }, await proposalFor(draft.request, draft.request ? generated : comment || generated, hasGeneratedTitle));
     const current = draftOf(env, key);
     if (!current || current.flag === draft.flag) {
       keepDraft(env, key, undefined);
@@ -131,7 +132,8 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       </div>
       <ErrorMessage text={draft.error} reveal />
       <div class="act">
-        <p>
+        {/* On a phone the buttons are fixed and the panel is often off screen, so the stylesheet repeats the effect here. */}
+        <p data-effect={preview.pending || overtaken || open.length > 0 ? undefined : touched?.effect?.summary?.replace(/`([^`]*)`/g, "“$1”")}>
           <b>{changes.length}</b> {changes.length === 1 ? "change" : "changes"} not saved
           {touched?.people ? `, affecting ${touched.changed ?? 0} of ${touched.people} users` : ""}
         </p>

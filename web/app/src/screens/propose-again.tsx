@@ -1,0 +1,94 @@
+// Replaces the content of a change request with the same writes, based on the current versions. That resolves its conflicts.
+import { api, ApiError } from "../api";
+import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
+import type { FlagJson } from "../api/hoist/v1/flag_pb";
+import { decodeRecord } from "../diff";
+import { counted } from "../format";
+import { type MergeResult, mergeFlag, mergeSegment, type Side } from "../merge";
+import { errorText, openDialog } from "../parts/dialog";
+import { definitionKind } from "./differences";
+import { proposalFor, requestOf } from "../change-draft";
+import { type Proposal, showProposal, write, type Written } from "../write";
+
+interface RebuiltWrite {
+  send: (proposal: Proposal) => Promise<Written>;
+  /** The later edits that the write undoes. */
+  overwrites?: string[];
+}
+
+type Merge<T> = (base: T, mine: T, theirs: T, choices?: ReadonlyMap<string, Side>) => MergeResult<T>;
+
+/** mergeItem applies an item's edits to the current version. The item wins a conflict. */
+async function mergeItem<T extends object>(item: ChangedItemJson, merge: Merge<T>, load: Promise<T | undefined>): Promise<[T, string[]]> {
+  const [before, after] = [item.before, item.after].map((record) => decodeRecord<T>(record) ?? ({} as T)) as [T, T];
+  const current = await load.catch((e: unknown) => {
+    if (!(e instanceof ApiError && e.code.endsWith("NOT_FOUND"))) {
+      throw e;
+    }
+  });
+  if (!current) {
+    return [after, item.before ? ["its deletion"] : []];
+  }
+  const labels = merge(before, after, current).conflicts.map((c) => c.label);
+  return [merge(before, after, current, new Map(labels.map((label) => [label, "mine"]))).merged, labels];
+}
+
+/** rebuilder returns a function that rebuilds the write of an item, or undefined if the item does not contain all of that write. */
+function rebuilder(environment: string, item: ChangedItemJson): (() => RebuiltWrite | Promise<RebuiltWrite>) | undefined {
+  const [kind, target, line] = [definitionKind(item.kind), { environment, key: item.key }, item.lines?.[0] ?? ""];
+  const [, move, variant, reason] = /^([\w-]+)(?: ([^\s:]+))?(?:: (.*))?$/s.exec(line) ?? [];
+  if (kind && item.change === "removed") {
+    return () => ({ send: (p) => write(kind === "flag" ? "FlagService/Delete" : "SegmentService/Delete", target, p) });
+  }
+  if (kind === "flag" && item.after) {
+    return async () => {
+      const [flag, overwrites] = await mergeItem<FlagJson>(item, mergeFlag, api.read("FlagService/Get", target).then((r) => r.state?.flag));
+      return { overwrites, send: (p) => write("FlagService/Put", { environment, flag }, p) };
+    };
+  }
+  if (kind === "segment" && item.after) {
+    return async () => {
+      const [segment, overwrites] = await mergeItem(item, mergeSegment, api.read("SegmentService/Get", target).then((r) => r.state?.segment));
+      return { overwrites, send: (p) => write("SegmentService/Put", { environment, segment }, p) };
+    };
+  }
+  if (kind === "flag" && line === "no longer killed") {
+    return () => ({ send: (p) => write("FlagService/Unkill", target, p) });
+  }
+  if (item.kind === "experiment" && move) {
+    return () => ({ send: (p) => write("ExperimentService/Move", { ...target, move, variant, reason }, p) });
+  }
+  if (item.kind === "rollout" && item.change !== "added" && move) {
+    return () => ({ send: (p) => write("RolloutService/Move", { environment, id: item.key, move, reason }, p) });
+  }
+}
+
+/** canProposeAgain requires one item per object, because each item is merged with the current version on its own. */
+export const canProposeAgain = ({ environment = "", items = [] }: ChangeJson): boolean =>
+  items.length > 0 && items.every((item) => rebuilder(environment, item)) && new Set(items.map((item) => `${item.kind}/${item.key}`)).size === items.length;
+
+export async function proposeAgain(change: ChangeJson, done: () => void): Promise<void> {
+  const { id = "", environment = "", items = [] } = change;
+  const writes = await Promise.all(items.map(async (item) => ({ key: item.key, ...(await rebuilder(environment, item)?.()) })));
+  const overwritten = writes.filter((w) => w.overwrites?.length).map((w) => `${w.key} (${w.overwrites?.join("; ")})`);
+  let sent = 0;
+  openDialog({
+    title: "Propose this request again?",
+    text: `The request is updated to the current ${items.length === 1 ? "version of its item" : "versions of its items"}. It keeps its discussion and loses its approvals.${overwritten.length > 0 ? ` It then overwrites later edits of ${overwritten.join(", ")}.` : ""}`,
+    action: "Propose",
+    act: async () => {
+      try {
+        // The first write replaces the content, and the others are added to it. A retry continues after the last success.
+        for (const { send } of writes.slice(sent)) {
+          await send?.(sent === 0 ? await proposalFor(requestOf(change, true), "") : { replaces: id });
+          sent++;
+        }
+      } catch (e) {
+        throw sent === 0 ? e : new Error(`${errorText(e)} The request now lacks ${counted(writes.length - sent, "item")}: ${writes.slice(sent).map((w) => w.key).join(", ")}. Choose Propose to retry.`, { cause: e });
+      } finally {
+        done();
+      }
+      showProposal({ changeId: id }, true);
+    },
+  });
+}

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-AKINWBMD.js";import"./chunk-5M4KXGOY.js";import"./chunk-SXLW3QMK.js";import"./chunk-QMQR7HIR.js";import"./chunk-SNAT7KYX.js";import"./chunk-5AYOK3E6.js";import"./chunk-4KC7A65A.js";export{b as Checklist,a as NewFlagButton};

@@ -1,1 +1,0 @@
-import{a}from"./chunk-55LDFPWA.js";import"./chunk-YTWSIUKY.js";import"./chunk-JLCINLYQ.js";import"./chunk-RPPFMZXS.js";import"./chunk-YJ2ZX45B.js";import"./chunk-FW3OIVTC.js";import"./chunk-W7NFXJ2C.js";import"./chunk-SNAT7KYX.js";import"./chunk-5AYOK3E6.js";import"./chunk-4KC7A65A.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-VF5TJNU4.js";import"./chunk-COY64C7W.js";import"./chunk-6SVF6376.js";import"./chunk-GDFJBAJ7.js";import"./chunk-5AYOK3E6.js";import"./chunk-4KC7A65A.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

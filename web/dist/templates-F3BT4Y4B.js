@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-PR7TYGO7.js";import"./chunk-SXLW3QMK.js";import"./chunk-PZSXVLLY.js";import"./chunk-Q42Y5GFX.js";import"./chunk-QMQR7HIR.js";import"./chunk-SNAT7KYX.js";import"./chunk-5AYOK3E6.js";import"./chunk-4KC7A65A.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

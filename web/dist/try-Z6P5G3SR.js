@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-7ME5KWUL.js";import"./chunk-JYHILUJE.js";import"./chunk-IV7WDMNX.js";import"./chunk-FW3OIVTC.js";import"./chunk-W7NFXJ2C.js";import"./chunk-SNAT7KYX.js";import"./chunk-5AYOK3E6.js";import"./chunk-4KC7A65A.js";export{f as Try,e as TryPanel,d as describeOutcome,a as typedContext,b as unmetReason,c as useExplanation};

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -17,8 +18,17 @@ func ChangedItems(state *fsm.State, env *fsm.Environment, c *fsm.Change) []*hois
 	for _, item := range state.Items(env, c) {
 		out = append(out, ChangedItem(item))
 	}
-	for _, command := range c.Commands() {
-		out = append(out, DescribeProposal(env, c, command))
+	commands := c.Commands()
+	var skipped []int
+	if c.Open() {
+		skipped, _ = skippedRollouts(state, env, c.Author, commands) // the request's blockers report the error
+	}
+	for i, command := range commands {
+		item := DescribeProposal(env, c, command)
+		if slices.Contains(skipped, i) {
+			item.Lines, item.Steps = []string{"no rollout starts, because the flag already serves its target"}, nil
+		}
+		out = append(out, item)
 	}
 	return out
 }

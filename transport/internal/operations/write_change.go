@@ -1,11 +1,7 @@
 package operations
 
 import (
-	"cmp"
-	"fmt"
-
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport/auth"
 )
 
@@ -45,34 +41,6 @@ func asChange(state *fsm.State, cmd fsm.Command, req Request) (fsm.Command, erro
 		}
 	}
 	return cmd, err
-}
-
-// checkRolloutsStart rejects a change request whose other writes leave one of its rollouts nothing to roll out. Applying it would skip
-// the rollout and serve the new variant to all users at once, although the approver reviewed steps and metrics.
-func checkRolloutsStart(state *fsm.State, env *fsm.Environment, actor model.Actor, commands []fsm.Command) error {
-	var plans []*model.Plan
-	var others []fsm.Command
-	for _, c := range commands {
-		if start, ok := c.(fsm.StartRollout); ok && start.Plan != nil {
-			plans = append(plans, start.Plan)
-		} else {
-			others = append(others, c)
-		}
-	}
-	if len(plans) == 0 || len(others) == 0 {
-		return nil
-	}
-	after, err := state.AfterCommands(env, actor, others)
-	if err != nil {
-		return err
-	}
-	for _, p := range plans {
-		if record, ok := after.Flag(p.Flag); ok && p.Target.ServedBy(record.Flag(), cmp.Or(p.Seat, model.TargetDefault)) {
-			return &model.Error{Kind: model.KindInvalid, Detail: fmt.Sprintf("this change request rolls out %s, but its other writes would "+
-				"serve the rollout's target at once and skip the steps; keep what the flag serves now, or cancel the request", p.Flag)}
-		}
-	}
-	return nil
 }
 
 // changeRequestID returns the ID of the change request that a write opened or extended, or "".

@@ -187,6 +187,19 @@ func TestEditChange_AddsAFlagEditToARolloutStart(t *testing.T) {
 	require.Contains(t, mustRun(t, "rollout", "list", "--live"), "beta-")
 }
 
+func TestChangeGet_OmitsThePlanOfARolloutThatWouldNotStart(t *testing.T) {
+	t.Parallel()
+	dev(t)
+	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
+	mustRun(t, "env", "policy", "--rollouts", "approval")
+	id := openRequest(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	require.Contains(t, mustRun(t, "change", "get", id), "setWeight")
+	mustRun(t, "flag", "set", "beta", "--default", "on")
+	review := mustRun(t, "change", "get", id)
+	require.Contains(t, review, "no rollout starts")
+	require.NotContains(t, review, "setWeight")
+}
+
 func TestEnvPolicy_ApproverGroupWithCommas(t *testing.T) {
 	t.Parallel()
 	dev(t)

@@ -114,7 +114,7 @@ test("edit: proposes a rejected request again", async (t) => {
   assert.equal(await hoist.served("rejected", { plan: "pro" }), "on");
 });
 
-test("edit: reopens the form of a rollout, a schedule and a new flag with its values", async (t) => {
+test("edit: reopens the form of a rollout, a schedule, a template and a new flag with its values", async (t) => {
   const rollout = await proposeRollout("launch");
   const schedule = await propose("ScheduleService/Create", { schedule: { environment: "dev", flag: "timed", action: "SET_VALUE", targetValue: "on", start: "2040-01-01T12:00:00Z", end: "2040-03-01T12:00:00Z" } });
   const created = await propose("FlagService/Put", { flag: flag("created", { enabled: false, description: "Kept", type: "number", variants: [{ key: "on", value: 1 }, { key: "off", value: 0 }] }) });
@@ -145,6 +145,11 @@ test("edit: reopens the form of a rollout, a schedule and a new flag with its va
   const { schedules } = await hoist.call("ScheduleService/List", { environment: "dev", flag: "timed" });
   assert.deepEqual(schedules.map((s) => [s.targetValue, Date.parse(s.start), Date.parse(s.end)]), [["on", Date.parse("2040-02-01T09:00"), Date.parse("2040-03-01T12:00:00Z")]]);
   assert.match((await hoist.call("ChangeService/Get", { id: schedule })).change.title, /2040-02-01 09:00/);
+
+  const template = await propose("TemplateService/Put", { key: "slow", default: true, plan: JSON.stringify({ steps: [{ setWeight: 3 }, { hold: "2h" }], analysis: "none" }) });
+  await edit(template, () => typeInto(page.getByLabel("Description"), "Slow"));
+  const saved = (await hoist.call("TemplateService/Get", { key: "slow" })).template;
+  assert.deepEqual([saved.description, saved.default, saved.expandedSteps[0].weight], ["Slow", true, 3]);
 
   await edit(created, () => typeInto(page.getByLabel("Value of variant 1"), "7"));
   const { description, variants: values } = (await hoist.call("FlagService/Get", { key: "created" })).state.flag;

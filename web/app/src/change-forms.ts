@@ -1,6 +1,7 @@
 // Finds the form that can edit a change request which has no flag or segment to open as a draft.
 import type { ChangedItemJson, ChangeJson } from "./api/hoist/v1/change_pb";
 import type { FlagJson } from "./api/hoist/v1/flag_pb";
+import type { TemplateJson } from "./api/hoist/v1/template_pb";
 import { decodeRecord, summarizeDiff } from "./diff";
 import type { StoredSchedule } from "./schedule-text";
 
@@ -30,4 +31,10 @@ export function proposedSchedule(change: ChangeJson): StoredSchedule | undefined
 export function proposedFlag(change: ChangeJson): FlagJson | undefined {
   const flag = decodeRecord<FlagJson>(soleCreation(change, "flag", "config")?.after);
   return flag && (flag.kind === "config" || (!flag.enabled && !flag.rules?.length && flag.off && flag.default?.variant)) ? flag : undefined;
+}
+
+/** proposedTemplate returns the template that a request creates or edits, if that is all it does. */
+export function proposedTemplate({ items = [] }: ChangeJson): TemplateJson | undefined {
+  const [item] = items;
+  return items.length === 1 && item?.kind === "template" && item.after ? { ...decodeRecord<TemplateJson>(item.after), expandedSteps: item.steps } : undefined;
 }

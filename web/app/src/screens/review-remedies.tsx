@@ -3,7 +3,7 @@ import { navigate, screen } from "../address";
 import { api } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import { editableItems, editItem, isEditable, requestOf } from "../change-draft";
-import { proposedFlag, proposedRollout, proposedSchedule } from "../change-forms";
+import { proposedFlag, proposedRollout, proposedSchedule, proposedTemplate } from "../change-forms";
 import { ActionButton } from "../parts/act";
 import { onDemand } from "../parts/dialog";
 import type { Verb } from "../permissions";
@@ -16,6 +16,9 @@ function formOf(change: ChangeJson, done: () => void): { verb: Verb; open: () =>
   const [rollout, schedule, flag] = [proposedRollout(change), proposedSchedule(change), proposedFlag(change)];
   if (rollout) {
     return { verb: "rollout.start", open: () => navigate(screen({ env, start: rollout.flag, request: change.id })) };
+  }
+  if (proposedTemplate(change)) {
+    return { verb: "template.put", open: () => navigate(screen({ env, template: "", request: change.id })) };
   }
   if (schedule) {
     const open = async () => {

@@ -3,6 +3,8 @@ import { writeWarnings } from "../api";
 import type { ReceiptJson } from "../api/hoist/v1/common_pb";
 import type { PutTemplateRequestJson, TemplateJson } from "../api/hoist/v1/template_pb";
 import { navigate, screen } from "../address";
+import { proposalFor } from "../change-draft";
+import type { EditedRequest } from "../draft";
 import { openDialog, toast } from "../parts/dialog";
 import type { Plan } from "../plan";
 import { checkKey } from "../values";
@@ -16,10 +18,11 @@ function reportTemplate({ receipt, warnings = [] }: { receipt?: ReceiptJson; war
 }
 
 /** putTemplate fails if the template no longer has the revision. The revision "0" creates a template. */
-export async function putTemplate(env: string, template: PutTemplateRequestJson, revision: string): Promise<string | undefined> {
+export async function putTemplate(env: string, template: PutTemplateRequestJson, revision: string, request?: EditedRequest): Promise<string | undefined> {
   checkKey(template.key ?? "");
   const title = `${revision === "0" ? "Create" : "Edit"} template ${template.key}`;
-  return reportTemplate(await write("TemplateService/Put", { ...template, environment: env, write: { expectedRevision: revision } }, title), `Saved: template ${template.key}`);
+  const response = await write("TemplateService/Put", { ...template, environment: env, write: { expectedRevision: revision } }, await proposalFor(request, title, true));
+  return reportTemplate(response, `Saved: template ${template.key}`);
 }
 
 /** saveAsTemplate stores the plan of the start form, and stays on that form. */

@@ -3,6 +3,9 @@ import { useState } from "preact/hooks";
 import { api, ApiError } from "../api";
 import type { TemplateJson } from "../api/hoist/v1/template_pb";
 import { navigate, screen } from "../address";
+import { requestOf } from "../change-draft";
+import { proposedTemplate } from "../change-forms";
+import type { EditedRequest } from "../draft";
 import { useLoaded } from "../loaded";
 import { ActionButton } from "../parts/act";
 import { errorText } from "../parts/dialog";
@@ -10,19 +13,29 @@ import { ErrorMessage, TextField } from "../parts/fields";
 import { RestoredNotice, useFormDraft } from "../parts/form-draft";
 import { LoadState } from "../parts/load-state";
 import { expandSteps, newPlanForm, planError, planFormOf, planOf, presets } from "../plan";
-import { templatesNeedApproval } from "../write";
+import { showProposal, templatesNeedApproval } from "../write";
+import { EditedRequestNote } from "./edited-request";
 import { type Catalog, createOutcomeMetrics, loadCatalog } from "./start-data";
 import { EditMetrics } from "./start-metrics";
 import { PlanCard, PlanOptions, Timeline } from "./start-steps";
 import { putTemplate } from "./template-actions";
 
-function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | undefined }) {
+interface Loaded {
+  catalog: Catalog;
+  stored?: TemplateJson;
+  /** The template of a change request. The form starts from it instead of the stored one. */
+  proposed?: TemplateJson;
+  request?: EditedRequest;
+}
+
+function Form({ catalog, stored, proposed, request }: Loaded) {
   const { env, templates } = catalog;
-  const draft = useFormDraft(["template", env, stored?.key ?? ""], () => ({
-    key: stored?.key ?? "",
-    description: stored?.description ?? "",
-    isDefault: stored ? Boolean(stored.default) : templates.length === 0,
-    form: stored ? planFormOf(stored) : newPlanForm(),
+  const initial = proposed ?? stored;
+  const draft = useFormDraft(["template", env, initial?.key ?? "", request?.id ?? "", request?.diffHash ?? ""], () => ({
+    key: initial?.key ?? "",
+    description: initial?.description ?? "",
+    isDefault: initial ? Boolean(initial.default) : templates.length === 0,
+    form: initial ? planFormOf(initial) : newPlanForm(),
     text: undefined as string | undefined,
     // A restored draft must not overwrite a version that was saved in the meantime.
     revision: stored?.revision ?? "0",
@@ -59,9 +72,11 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
   const save = (e: Event) => {
     e.preventDefault();
     void run(async (plan) => {
-      const review = await putTemplate(env, { key: key.trim(), description: description.trim(), default: isDefault, plan }, draft.values.revision);
+      const review = await putTemplate(env, { key: key.trim(), description: description.trim(), default: isDefault, plan }, draft.values.revision, request);
       draft.discard();
-      navigate(screen(review ? { review } : { template: key.trim() }));
+      if (!showProposal({ changeId: review }, Boolean(request))) {
+        navigate(screen({ template: key.trim() }));
+      }
     });
   };
   return (
@@ -116,6 +131,7 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
             </span>
           </label>
           {templatesNeedApproval(env) && <p class="small muted">Templates in {env} change only through a change request.</p>}
+          <EditedRequestNote request={request} />
           <ErrorMessage text={error} reveal />
           {conflict && (
             <a class="small" href={`./${screen({ template: key })}`} target="_blank" rel="noreferrer">
@@ -124,7 +140,7 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
           )}
           <div class="act">
             <ActionButton verb="template.put" env={env} class="btn primary" type="submit" busy={busy}>
-              {templatesNeedApproval(env) ? "Propose" : "Save"}
+              {request || templatesNeedApproval(env) ? "Propose" : "Save"}
             </ActionButton>
             <a class="btn quiet" href={screen(stored ? { template: key } : { at: "templates" })} onClick={draft.discard}>
               Cancel
@@ -136,16 +152,29 @@ function Form({ catalog, stored }: { catalog: Catalog; stored: TemplateJson | un
   );
 }
 
+async function load(env: string, key: string, request: string | null): Promise<Loaded> {
+  const [catalog, { change }] = await Promise.all([loadCatalog(env), request ? api.read("ChangeService/Get", { id: request }) : { change: undefined }]);
+  if (!change) {
+    return { catalog, stored: key ? (await api.read("TemplateService/Get", { environment: env, key })).template : undefined };
+  }
+  const proposed = proposedTemplate(change);
+  if (!proposed || change.environment !== env) {
+    throw new Error(`The change request ${request} does not hold a template of ${env}.`);
+  }
+  return { catalog, stored: catalog.templates.find((t) => t.key === proposed.key), proposed, request: requestOf(change, true) };
+}
+
 /** TemplateEditor reads the template once, and saves only if it still has that revision. An empty key creates a template. */
-export function TemplateEditor({ env, templateKey: key }: { env: string; templateKey: string }) {
-  const loaded = useLoaded(() => Promise.all([loadCatalog(env), key ? api.read("TemplateService/Get", { environment: env, key }) : undefined]), key);
+export function TemplateEditor({ env, templateKey: key, request }: { env: string; templateKey: string; request: string | null }) {
+  const loaded = useLoaded(() => load(env, key, request), key);
+  const name = loaded.data?.stored?.key ?? key;
   return (
     <>
       <div class="title">
-        <h1>{key ? `Edit template ${key}` : "New template"}</h1>
+        <h1>{name ? `Edit template ${name}` : "New template"}</h1>
       </div>
       <LoadState of={loaded} what="the template" />
-      {loaded.data && <Form catalog={loaded.data[0]} stored={loaded.data[1]?.template} />}
+      {loaded.data && <Form {...loaded.data} />}
     </>
   );
 }

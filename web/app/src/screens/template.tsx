@@ -114,6 +114,6 @@ function StoredTemplate({ env, templateKey }: { env: string; templateKey: string
 }
 
 export function Template() {
-  const [env, key] = [currentEnv(), query.value.get("template") ?? ""];
-  return !key || query.value.has("edit") ? <TemplateEditor key={`${env}/${key}`} env={env} templateKey={key} /> : <StoredTemplate env={env} templateKey={key} />;
+  const [env, key, request] = [currentEnv(), query.value.get("template") ?? "", query.value.get("request")];
+  return !key || query.value.has("edit") ? <TemplateEditor key={`${env}/${key}/${request}`} env={env} templateKey={key} request={request} /> : <StoredTemplate env={env} templateKey={key} />;
 }

@@ -62,7 +62,7 @@ after(async () => {
 });
 
 /** picture opens a URL, waits for ready, and saves a screenshot. */
-async function picture(t, name, address, ready, options = { viewport: { width: 1280, height: 760 } }) {
+async function picture(t, name, address, ready, options = { viewport: { width: 1280, height: 840 } }) {
   const { page } = await visit(t, browser, hoist.url, hoist.admin, address, { ...options, deviceScaleFactor: 1 });
   await ready(page);
   const image = await page.screenshot({ path: join(folder, `${name}.png`), animations: "disabled" });
@@ -74,7 +74,7 @@ test("screenshot: flag list", (t) =>
     await page.getByText("killed by admin").first().waitFor();
     await page.getByRole("row", { name: "size-advice" }).getByText("25 % on").first().waitFor();
     await page.getByText("The server is healthy").first().waitFor();
-  }, { viewport: { width: 1280, height: 560 } }));
+  }, { viewport: { width: 1280, height: 620 } }));
 
 test("screenshot: flag editor", async (t) => {
   for (let i = 0; i < 300; i++) {
@@ -101,4 +101,7 @@ test("screenshot: rollout", async (t) => {
 });
 
 test("screenshot: Activity on a phone in dark mode", (t) =>
-  picture(t, "phone", "?env=production&at=activity", (page) => page.getByText("killed by admin").first().waitFor(), { viewport: { width: 375, height: 720 }, colorScheme: "dark" }));
+  picture(t, "phone", "?env=production&at=activity", async (page) => {
+    await page.getByText("killed by admin").first().waitFor();
+    await page.getByRole("heading", { name: "Recent changes" }).evaluate((heading) => globalThis.scrollBy(0, heading.getBoundingClientRect().top - 72));
+  }, { viewport: { width: 375, height: 720 }, colorScheme: "dark" }));

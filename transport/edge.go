@@ -134,6 +134,10 @@ func (e *edge) Live(tenant, environment string) (*evaluator.Live, bool) {
 	return r.Live(), true
 }
 
+func (e *edge) LiveWithEarlyKills(scope model.Scope) *evaluator.Live {
+	return e.replica(scope).LiveWithEarlyKills()
+}
+
 func (e *edge) At(scope model.Scope) (epoch string, revision uint64) {
 	p := e.replica(scope).Position()
 	return p.Epoch, p.Revision

@@ -103,7 +103,7 @@ func (r *Replica) restore() {
 	k.position.KnownAt = time.Now().Add(-max(0, time.Since(k.position.KnownAt))) // switch to the monotonic clock
 	r.needsSnapshot = k.formatChanged
 	r.setUnreadable(k.unread)
-	r.live.Publish(k.snapshot)
+	r.publish(k.snapshot, k.position.Revision, true)
 	r.setStatus(Status{Position: k.position, Err: errNotYet})
 	r.start.restored = true
 }

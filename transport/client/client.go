@@ -79,7 +79,8 @@ type Config struct {
 
 // Client evaluates the flags of one environment in memory. It is safe for concurrent use.
 type Client struct {
-	live         *evaluator.Live // the snapshot that getters evaluate
+	live         *evaluator.Live // the flags at the served revision
+	evaluated    *evaluator.Live // what getters evaluate: live, and any early kills
 	replica      *Replica        // nil if the client is offline, or the caller of Serving updates live
 	exportedAt   time.Time       // when the offline file was written; zero unless the client is offline
 	warnings     *warnings
@@ -124,7 +125,8 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("Config.Addr %q: %w", cfg.Addr, err)
 	}
 	c := &Client{
-		live: replica.Live(), replica: replica, use: replica.Use(), counter: replica.Reports().Counter(), events: replica.Events(),
+		live: replica.Live(), evaluated: replica.LiveWithEarlyKills(), replica: replica,
+		use: replica.Use(), counter: replica.Reports().Counter(), events: replica.Events(),
 		staleAfter: cmp.Or(cfg.StaleAfter, defaultStaleAfter), whenStale: cfg.WhenStale, hooks: cfg.Hooks, warnings: newWarnings(cfg.Logger),
 	}
 	if cfg.StartEmpty {
@@ -139,7 +141,7 @@ func Open(ctx context.Context, cfg Config) (*Client, error) {
 // Serving returns a client that evaluates against live, which the caller keeps up to date. Its data is never stale. It is intended for test
 // doubles.
 func Serving(live *evaluator.Live, hooks ...func(Exposure)) *Client {
-	return &Client{live: live, hooks: hooks}
+	return &Client{live: live, evaluated: live, hooks: hooks}
 }
 
 // Ready waits for a server's flags, or falls back to the cache file: see Config.CacheWait. When ctx ends first it also falls back, and

@@ -79,6 +79,15 @@ func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
 	return request, a
 }
 
+// publish serves a snapshot that includes all changes up to revision. Evaluations get it first, so that whoever Live wakes can see the
+// change.
+func (r *Replica) publish(s *evaluator.Snapshot, revision uint64, otherHistory bool) {
+	r.kills.advance(s, revision, otherHistory)
+	if s != r.live.Snapshot() {
+		r.live.Publish(s)
+	}
+}
+
 // setUnreadable stores the names of the unreadable flags, and logs those that are new.
 func (r *Replica) setUnreadable(unread []string) {
 	known := r.Unreadable()
@@ -149,8 +158,8 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 	}
 	defer stream.Close() //nolint:errcheck // the stream is over, why is returned
 	reports := r.reports.NewStream()
-	for stream.Receive() {
-		m, sentAt := stream.Msg(), time.Now()
+	ahead := &readAhead{kills: r.kills}
+	for m, sentAt := range ahead.frames(stream, func() { cancel(nil) }) {
 		if firstMark.IsZero() && m.GetProgress() != nil {
 			firstMark = sentAt
 		}
@@ -174,6 +183,9 @@ func (r *Replica) follow(ctx context.Context, node *Services, timeout time.Durat
 				r.needsSnapshot = true
 			}
 			return progressed, 0, err
+		}
+		if published {
+			ahead.published()
 		}
 		reports.Observe(m, published)
 		if published && m.GetProgress() != nil && !confirmed {
@@ -242,9 +254,7 @@ func (r *Replica) applyFrame(a *assembly, m *hoistv1.FollowResponse, covered uin
 		r.setStatus(status)
 	}
 	a.reset, r.needsSnapshot = false, false
-	if a.snapshot != r.live.Snapshot() {
-		r.live.Publish(a.snapshot)
-	}
+	r.publish(a.snapshot, a.revision, otherHistory)
 	r.setUnreadable(a.unread)
 	if before := r.Status(); !before.Connected {
 		r.logger.Info("following", slog.String("epoch", a.epoch), slog.Uint64("revision", a.revision))

@@ -120,7 +120,7 @@ func get[T any](c *Client, key string, otherwise T, about *evaluator.Context, re
 	if about == nil {
 		about = &c.emptyContext
 	}
-	s := c.live.Snapshot()
+	s := c.evaluated.Snapshot()
 	flag, _, known := s.Flag(key)
 	r, evaluated := c.evaluate(s, flag, about)
 	value, variant, typed := otherwise, r.Variant, true

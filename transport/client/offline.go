@@ -26,8 +26,9 @@ func openOffline(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot use the offline file %s: %w", cfg.OfflineFile, err)
 	}
+	live := evaluator.NewLive(snapshot)
 	return &Client{
-		live: evaluator.NewLive(snapshot), exportedAt: exportedAt, staleAfter: cfg.StaleAfter, whenStale: cfg.WhenStale, hooks: cfg.Hooks,
+		live: live, evaluated: live, exportedAt: exportedAt, staleAfter: cfg.StaleAfter, whenStale: cfg.WhenStale, hooks: cfg.Hooks,
 		warnings: newWarnings(cfg.Logger),
 	}, nil
 }

@@ -54,6 +54,7 @@ type Replica struct {
 	nodes       []*Services
 	logger      *slog.Logger
 	live        *evaluator.Live // the served snapshot; published by restore, then only by the stream goroutine
+	kills       *earlyKills     // what evaluations read
 	cache       *cache          // nil: none
 	stop        context.CancelFunc
 	done        chan struct{}                 // closes when all goroutines have ended
@@ -99,6 +100,7 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 		logger: cfg.Logger, live: evaluator.NewLive(evaluator.EmptySnapshot("")),
 		done: make(chan struct{}), start: newStartup(), reconnect: make(chan struct{}, 1),
 	}
+	r.kills = newEarlyKills(r.live.Snapshot())
 	if cfg.HTTPClient == nil {
 		var err error
 		if r.ownedClient, err = NewHTTPClientWith(cfg.TLS); err != nil {
@@ -120,7 +122,7 @@ func OpenReplica(cfg ReplicaConfig) (*Replica, error) {
 		r.use = &Use{}
 		r.reports = r.newUsageReporter(cfg)
 	}
-	r.events = newReporter(r.live, r.failoverOrder, cfg.Logger)
+	r.events = newReporter(r.kills.live, r.failoverOrder, cfg.Logger)
 	r.events.allowed = slices.Clone(cfg.ExposureAttributes)
 	if cfg.CacheFile != "" {
 		r.cache = newCache(cfg)
@@ -165,6 +167,10 @@ func withoutTimeout(c connect.HTTPClient) connect.HTTPClient {
 // Live returns the holder of the current snapshot, which also lets callers wait for the next one. Until flags are available, the snapshot
 // is empty and has no epoch.
 func (r *Replica) Live() *evaluator.Live { return r.live }
+
+// LiveWithEarlyKills is like Live, but its snapshots also have the kills that arrived while an earlier change is still being compiled.
+// They are for evaluation only, because their revisions do not reflect those kills.
+func (r *Replica) LiveWithEarlyKills() *evaluator.Live { return r.kills.live }
 
 // Use returns the set in which to record evaluated flags. Without ReplicaConfig.ReportUse it returns nil, which is a valid no-op.
 func (r *Replica) Use() *Use { return r.use }
@@ -212,7 +218,7 @@ func (r *Replica) Wait(ctx context.Context, epoch string, revision uint64) error
 
 // Evaluate evaluates a flag in memory. Until flags are available, the error code is PROVIDER_NOT_READY.
 func (r *Replica) Evaluate(key string, c *evaluator.Context) evaluator.Result {
-	s := r.live.Snapshot()
+	s := r.kills.live.Snapshot()
 	if s.Epoch() == "" {
 		return evaluator.Result{Reason: evaluator.ReasonError, ErrorCode: evaluator.ErrorProviderNotReady}
 	}

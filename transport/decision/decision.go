@@ -64,7 +64,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	key, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
-	snapshot := env.Live.Snapshot()
+	snapshot := env.SnapshotWithEarlyKills()
 	flag, revision, found := snapshot.Flag(key)
 	// The visitor can set any header, so only the token names the application.
 	application := usage.ApplicationOf(caller.Record(), nil)

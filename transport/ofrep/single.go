@@ -35,7 +35,7 @@ func (o *Handler) serveSingle(w http.ResponseWriter, r *http.Request, v caller, 
 		return
 	}
 	o.stampHeaders(w.Header(), scope)
-	snapshot := p.Live.Snapshot()
+	snapshot := p.SnapshotWithEarlyKills()
 	flag, revision, ok := snapshot.Flag(key)
 	if !ok || !v.Sees(flag) {
 		p.Usage.NotFound(v.application(r), key, flag, &j.context)

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -27,9 +28,22 @@ type ServedEnvironment struct {
 	Cohort  *metrics.Cohorts // counts what rollouts serve
 	Cache   sync.Map         // per-handler data derived from the flags; freed with the environment
 
+	withEarlyKills *evaluator.Live // set on an edge, unless isFiltered
+
 	isFiltered bool   // Live holds only the flags of a scope; see ServedEnvironments.For
 	scopeTag   string // identifies that scope in the usage counts
 	filtered   filteredEnvironments
+}
+
+// SnapshotWithEarlyKills returns the snapshot on which to evaluate a single flag. On an edge it may have kills that its revision does not
+// reflect, so a response with an ETag or a position needs the snapshot of Live.
+func (p *ServedEnvironment) SnapshotWithEarlyKills() *evaluator.Snapshot {
+	return cmp.Or(p.withEarlyKills, p.Live).Snapshot()
+}
+
+// earlyKillSource is a Source on which a kill can overtake a large change.
+type earlyKillSource interface {
+	LiveWithEarlyKills(scope model.Scope) *evaluator.Live
 }
 
 // Count records one evaluation of a flag in the metrics.
@@ -122,6 +136,9 @@ func (s *ServedEnvironments) Find(scope model.Scope) *ServedEnvironment {
 		return p
 	}
 	p := &ServedEnvironment{Use: s.Source.Use(scope), Clients: s.Clients.Environment(scope), Scope: scope, Live: live, Cohort: s.cohort}
+	if source, ok := s.Source.(earlyKillSource); ok {
+		p.withEarlyKills = source.LiveWithEarlyKills(scope)
+	}
 	if s.Usage != nil {
 		p.Usage = s.Usage.Meter(scope)
 	}
@@ -180,7 +197,7 @@ func (s *ServedEnvironments) Exposed(p *ServedEnvironment, flag string, r *evalu
 	if r.Label != "" { // only labelled results can come from an experiment
 		s.exposures.Exposed(p.Scope, flag, r, c)
 	}
-	snapshot := p.Live.Snapshot()
+	snapshot := p.SnapshotWithEarlyKills()
 	if compiled, _, ok := snapshot.Flag(flag); ok && r.ErrorCode == "" {
 		snapshot.VisitPrerequisites(compiled, c, func(prerequisite *evaluator.Compiled, r *evaluator.Result) {
 			if r.Label != "" {

@@ -73,7 +73,7 @@ func (c *call) evaluate(ctx context.Context, key string, about *evaluator.Contex
 	if other := c.federated.Of(key); other != nil {
 		return other.Evaluate(ctx, c.view, key, about)
 	}
-	s := c.env.Live.Snapshot()
+	s := c.env.SnapshotWithEarlyKills()
 	flag, revision, ok := s.Flag(key)
 	if !ok || !c.view.Sees(flag) {
 		if !c.caller.IsOperator() {

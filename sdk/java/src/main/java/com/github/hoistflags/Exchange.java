@@ -17,8 +17,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /**
- * One HTTP request whose response is read with deadlines. Only {@link #abort} may be called from
- * another thread.
+ * One HTTP request whose response is read with deadlines. Only {@link #abort} and {@link #close}
+ * may be called from another thread.
  */
 final class Exchange implements AutoCloseable {
   /** Servers split frames at about 1 MiB. */
@@ -40,7 +40,7 @@ final class Exchange implements AutoCloseable {
   private final String contentType;
   private boolean headChecked;
   private ByteBuffer chunk = ByteBuffer.allocate(0);
-  private boolean ended;
+  private volatile boolean ended;
 
   /** The deadline passed. */
   static final class Timeout extends IOException {

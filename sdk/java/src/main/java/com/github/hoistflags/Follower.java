@@ -47,6 +47,7 @@ final class Follower {
   private final List<Server> servers;
   private final Replica replica;
   private final Events events;
+  private final Workers workers;
 
   /** Null if reporting is turned off. */
   private final StatusReporter status;
@@ -74,10 +75,16 @@ final class Follower {
   private boolean superseded;
   private boolean stopped;
 
-  Follower(List<Server> servers, Replica replica, Events events, StatusReporter status) {
+  Follower(
+      List<Server> servers,
+      Replica replica,
+      Events events,
+      Workers workers,
+      StatusReporter status) {
     this.servers = servers;
     this.replica = replica;
     this.events = events;
+    this.workers = workers;
     this.status = status;
     turn = ThreadLocalRandom.current().nextInt(servers.size()); // Spreads clients over the cluster.
   }
@@ -155,10 +162,16 @@ final class Follower {
     int timeoutMs = lastResort ? SILENCE_MS : FIRST_MARK_MS;
     double began = Clock.now();
     double firstMarkAt = Double.POSITIVE_INFINITY;
-    try (Exchange stream = server().follow(request(assembly.copy.epoch(), poll))) {
+    try (Exchange stream = server().follow(request(assembly.copy.epoch(), poll));
+        ReadAhead frames =
+            new ReadAhead(
+                () -> Frame.decode(stream.readMessage(Double.POSITIVE_INFINITY)),
+                replica,
+                workers)) {
       while (true) {
-        Frame frame = Frame.decode(stream.readMessage(Clock.now() + timeoutMs));
-        double now = Clock.now();
+        ReadAhead.Arrival arrival = frames.next(Clock.now() + timeoutMs);
+        Frame frame = arrival.frame();
+        double now = arrival.at();
         if (frame instanceof Frame.GoAway away) {
           if (poll) {
             finishPoll(now - firstMarkAt);
@@ -174,6 +187,7 @@ final class Follower {
         boolean served =
             replica.take(
                 assembly, frame, poll ? began : now); // A poll may have waited in a buffer.
+        frames.applied(served);
         if (status != null) {
           status.observe(frame, served);
         }

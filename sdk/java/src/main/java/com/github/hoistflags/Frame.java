@@ -39,9 +39,10 @@ interface Frame {
   record Unknown() implements Frame {}
 
   /** A Record: a definition, or a piece of one. */
-  record Definition(String name, byte[] body, boolean more, boolean withheld) {}
+  record Definition(String name, long revision, byte[] body, boolean more, boolean withheld) {}
 
-  record MemberEdit(String segment, List<String> remove, List<String> append, long included) {}
+  record MemberEdit(
+      String segment, long revision, List<String> remove, List<String> append, long included) {}
 
   static Frame decode(Wire.Message response) {
     if (response.hasMessage(1)) {
@@ -65,7 +66,9 @@ interface Frame {
           m.bool(7),
           m.messages(
               11,
-              edit -> new MemberEdit(edit.text(1), edit.texts(3), edit.texts(4), edit.number(5))));
+              edit ->
+                  new MemberEdit(
+                      edit.text(1), edit.number(2), edit.texts(3), edit.texts(4), edit.number(5))));
     } else if (response.hasMessage(3)) {
       Wire.Message m = response.message(3);
       return new Progress(m.text(1), m.number(2), m.number(3), m.bool(4), m.bool(5));
@@ -78,7 +81,8 @@ interface Frame {
   }
 
   private static Definition decodeRecord(Wire.Message record) {
-    return new Definition(decodeName(record), record.bytes(4), record.bool(5), record.bool(6));
+    return new Definition(
+        decodeName(record), record.number(3), record.bytes(4), record.bool(5), record.bool(6));
   }
 
   private static String decodeName(Wire.Message record) {

@@ -225,7 +225,7 @@ public final class HoistClient implements AutoCloseable {
    */
   public Optional<String> clientFlags(Context context) {
     Context checked = check(context);
-    Copy copy = replica.copy;
+    Copy copy = replica.evaluated;
     if (checked.invalid) {
       events.warnOfInput(
           "clientFlags", "clientFlags returns nothing: " + INVALID_KEY.errorMessage, List.of());
@@ -315,7 +315,7 @@ public final class HoistClient implements AutoCloseable {
    * so callers box it only for them.
    */
   private Object value(String key, ValueType type, Object otherwise, Context context) {
-    Copy copy = replica.copy;
+    Copy copy = replica.evaluated;
     Result result = evaluate(copy, key, type, context);
     if (hasHooks) {
       callHooks(
@@ -332,7 +332,7 @@ public final class HoistClient implements AutoCloseable {
 
   private <T> Details<T> details(
       String key, ValueType type, T otherwise, Context context, Function<Object, T> convert) {
-    Copy copy = replica.copy;
+    Copy copy = replica.evaluated;
     Result result = evaluate(copy, key, type, context);
     Details<T> details =
         new Details<>(

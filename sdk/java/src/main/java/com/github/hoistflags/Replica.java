@@ -1,8 +1,11 @@
 package com.github.hoistflags;
 
 import com.github.hoistflags.Event.Kind;
+import com.github.hoistflags.internal.Environment;
+import com.github.hoistflags.internal.Flag;
 import com.github.hoistflags.internal.Text;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -15,6 +18,14 @@ import java.util.stream.Stream;
  */
 final class Replica {
   volatile Copy copy = Copy.NONE;
+
+  /** What evaluations read: the copy, and the early kills. */
+  volatile Copy evaluated = Copy.NONE;
+
+  /** A kill that has overtaken a large change, and a revision that includes it. */
+  private record EarlyKill(Flag flag, long revision) {}
+
+  private final Map<String, EarlyKill> earlyKills = new HashMap<>();
 
   /** Why the client is disconnected; null while a stream delivers frames. */
   volatile Throwable error = new HoistException("no server has responded yet", null);
@@ -103,6 +114,22 @@ final class Replica {
         frame instanceof Frame.Progress mark ? sentAt - Math.max(0, mark.ageMs()) : Clock.NEVER);
   }
 
+  /**
+   * Serves the kills of a difference that is not applied yet, until the copy reaches its revision.
+   */
+  synchronized void killEarly(String epoch, long revision, List<Flag> flags) {
+    if (closed || flags.isEmpty() || !epoch.equals(copy.epoch()) || revision <= copy.revision()) {
+      return;
+    }
+    for (Flag flag : flags) {
+      earlyKills.merge(
+          flag.key, new EarlyKill(flag, revision), (a, b) -> a.revision > b.revision ? a : b);
+    }
+    Copy before = evaluated;
+    evaluated = withEarlyKills(copy);
+    emitChanged(before);
+  }
+
   /** Records a failed stream, so that READY is emitted again after reconnecting. */
   synchronized void lose(Throwable cause) {
     error = closed ? error : cause;
@@ -154,6 +181,7 @@ final class Replica {
       assembly.reset = false;
       resetAt = Clock.now();
     }
+    earlyKills.values().removeIf(kill -> !sameHistory || kill.revision <= next.revision());
     synced |= confirmedAt != Clock.NEVER;
     resumable = true;
     events.connected();
@@ -163,16 +191,32 @@ final class Replica {
 
   private void serve(Copy next, double confirmedAt, Throwable disconnection) {
     Copy before = copy;
+    Copy evaluatedBefore = evaluated;
+    evaluated = withEarlyKills(next); // First, so that a status is never ahead of evaluations.
     copy = next;
     knownAt = confirmedAt;
     error = disconnection;
     // CHANGED comes first, so that a listener has received all missed changes when it gets READY.
-    List<String> changed = changedFlags(before, next);
+    emitChanged(evaluatedBefore);
+    reportUnreadable(before.environment().unreadable(), next.environment().unreadable());
+    announceAge();
+  }
+
+  private Copy withEarlyKills(Copy base) {
+    if (earlyKills.isEmpty()) {
+      return base;
+    }
+    Environment.Builder builder = base.environment().edit();
+    earlyKills.values().forEach(kill -> builder.put(kill.flag));
+    return new Copy(
+        builder.build(), base.epoch(), base.revision(), base.changed(), base.changedAt());
+  }
+
+  private void emitChanged(Copy before) {
+    List<String> changed = changedFlags(before, evaluated);
     if (!changed.isEmpty()) {
       events.emit(new Event(Kind.CHANGED, changed, ""));
     }
-    reportUnreadable(before.environment().unreadable(), next.environment().unreadable());
-    announceAge();
   }
 
   private static List<String> changedFlags(Copy before, Copy next) {

@@ -191,7 +191,7 @@ final class Tracker {
   }
 
   private Collection<Splitter> experimentSplits() {
-    Environment environment = replica.copy.environment();
+    Environment environment = replica.evaluated.environment();
     Units known = units;
     if (known.environment != environment) {
       Map<String, Splitter> splits = new HashMap<>();

@@ -57,7 +57,7 @@ final class Upstream implements Backend {
             ? null
             : new StatusReporter(Identity.of(options), replica, workers, this::server);
     http = new Http(options.sslContext);
-    follower = new Follower(Server.all(options, http), replica, events, status);
+    follower = new Follower(Server.all(options, http), replica, events, workers, status);
     usage = counter == null ? null : new UsageReporter(counter, status, follower, events);
     tracker = new Tracker(replica, events, this::server, options.exposureAttributes);
     cache = options.cacheFile == null ? null : new CacheFile(options, replica, events);

@@ -160,8 +160,12 @@ public final class Environment {
       }
       Flag flag = new Flag(record);
       checkKey(name, flag.key);
+      return put(flag);
+    }
+
+    public Builder put(Flag flag) {
       flags.put(flag.key, flag);
-      unreadable.remove(name);
+      unreadable.remove(flag.key);
       return this;
     }
 

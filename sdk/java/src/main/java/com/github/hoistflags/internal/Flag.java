@@ -191,6 +191,14 @@ public final class Flag {
     return killed ? resultOf(flag, Reason.STATIC, serve.text("variant"), null, KILL) : null;
   }
 
+  public boolean isKilled() {
+    return constant != null && KILL.equals(constant.label);
+  }
+
+  public boolean isDisabled() {
+    return constant != null && constant.reason == Reason.DISABLED;
+  }
+
   private Step[] compileSteps(Fields flag, Clauses clauses) {
     if (!flag.text("kind", "flag").equals("flag")) {
       throw new IllegalArgumentException("unknown kind " + Text.quote(flag.text("kind")));

@@ -1,0 +1,90 @@
+package com.github.hoistflags;
+
+import java.io.IOException;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+
+/**
+ * Reads a stream in its own thread, so that a kill can overtake the frames that are still being
+ * applied.
+ */
+final class ReadAhead implements AutoCloseable {
+  private static final int MAX_FRAMES = 256;
+
+  /** A frame and the time of its arrival. */
+  record Arrival(Frame frame, double at) {}
+
+  /** Blocks until the next frame arrives. The end of the stream is an exception. */
+  interface Source {
+    Frame read() throws IOException, InterruptedException;
+  }
+
+  /** Holds arrivals, and then the Throwable that ended the stream. */
+  private final BlockingQueue<Object> arrivals = new ArrayBlockingQueue<>(MAX_FRAMES);
+
+  /** The number of frames that have arrived and are not applied yet. */
+  private final AtomicInteger pending = new AtomicInteger();
+
+  /** Resets whose history is not served yet. Until it is, revisions are not comparable. */
+  private final AtomicInteger resets = new AtomicInteger();
+
+  /** The part of {@link #resets} that {@link #next} has returned. */
+  private int resetsTaken;
+
+  private final Future<?> reading;
+
+  ReadAhead(Source source, Replica replica, Workers workers) {
+    reading = workers.start(() -> read(source, replica));
+  }
+
+  /** Returns the next frame. Call {@link #applied} after handling it. */
+  Arrival next(double deadline) throws IOException, InterruptedException {
+    Object next = arrivals.poll(Clock.nanos(deadline - Clock.now()), TimeUnit.NANOSECONDS);
+    if (next instanceof Arrival arrival) {
+      resetsTaken += arrival.frame instanceof Frame.Reset ? 1 : 0;
+      return arrival;
+    } else if (next instanceof Throwable failure) {
+      throw failure instanceof IOException io ? io : new IOException(failure);
+    }
+    throw new Exchange.Timeout();
+  }
+
+  /** Records that a frame was handled, and whether its result is served. */
+  void applied(boolean served) {
+    pending.decrementAndGet();
+    if (served) {
+      resets.addAndGet(-resetsTaken);
+      resetsTaken = 0;
+    }
+  }
+
+  @Override
+  public void close() {
+    reading.cancel(true);
+  }
+
+  private void read(Source source, Replica replica) throws InterruptedException {
+    KillFinder finder = new KillFinder();
+    try {
+      while (true) {
+        Frame frame = source.read();
+        Arrival arrival = new Arrival(frame, Clock.now());
+        boolean waits = pending.getAndIncrement() > 0;
+        if (frame instanceof Frame.Reset) {
+          resets.incrementAndGet();
+        } else if (frame instanceof Frame.Difference part) {
+          finder.add(part);
+          if (waits && resets.get() == 0) {
+            replica.killEarly(part.epoch(), part.to(), finder.kills());
+          }
+        }
+        arrivals.put(arrival);
+      }
+    } catch (IOException | RuntimeException | Error e) {
+      arrivals.put(e);
+    }
+  }
+}

@@ -1,0 +1,94 @@
+package client
+
+import (
+	"iter"
+	"sync/atomic"
+	"time"
+
+	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+)
+
+// maxFramesAhead is how many frames are read ahead of a large change, in search of kills.
+const maxFramesAhead = 256
+
+// frameStream is the receiving side of a Follow call.
+type frameStream interface {
+	Receive() bool
+	Msg() *hoistv1.FollowResponse
+}
+
+// readAhead reads a stream in its own goroutine, so that a kill can overtake the frames that are still being applied.
+type readAhead struct {
+	kills   *earlyKills
+	pending atomic.Int64 // frames that have arrived and are not applied yet
+	// resets counts the Reset frames whose history is not served yet. Until it is, the stream's revisions mean nothing to kills.
+	resets atomic.Int64
+
+	records []*hoistv1.Record // of the newest difference, up to one part beyond maxSearchedRecords; owned by the reader
+	taken   int64             // the part of resets that the consumer has seen; owned by the consumer
+}
+
+// frames yields each frame with the time of its arrival. If the loop ends early, it calls cancel, which must end the stream, and waits for
+// the reader.
+func (q *readAhead) frames(stream frameStream, cancel func()) iter.Seq2[*hoistv1.FollowResponse, time.Time] {
+	type arrival struct {
+		frame *hoistv1.FollowResponse
+		at    time.Time
+	}
+	return func(yield func(*hoistv1.FollowResponse, time.Time) bool) {
+		arrivals := make(chan arrival, maxFramesAhead)
+		go func() {
+			defer close(arrivals)
+			for stream.Receive() {
+				a := arrival{stream.Msg(), time.Now()}
+				q.observe(a.frame)
+				arrivals <- a
+				if a.frame.GetGoAway() != nil {
+					return
+				}
+			}
+		}()
+		for a := range arrivals {
+			if a.frame.GetReset_() != nil {
+				q.taken++
+			}
+			if !yield(a.frame, a.at) {
+				if a.frame.GetGoAway() == nil { // the connection of a poll is used again
+					cancel()
+				}
+				for range arrivals { //nolint:revive // lets the reader end
+				}
+				return
+			}
+			q.pending.Add(-1)
+		}
+	}
+}
+
+// published records that the result of the current frame is served.
+func (q *readAhead) published() {
+	q.resets.Add(-q.taken)
+	q.taken = 0
+}
+
+// observe serves the kills of a frame that has to wait for earlier ones.
+func (q *readAhead) observe(m *hoistv1.FollowResponse) {
+	waits := q.pending.Add(1) > 1
+	if m.GetReset_() != nil {
+		q.resets.Add(1)
+	}
+	d := m.GetDifference()
+	if d == nil {
+		return
+	}
+	if len(q.records) <= maxSearchedRecords {
+		q.records = append(q.records, d.GetUpserts()...)
+	}
+	if d.GetMore() {
+		return
+	}
+	if waits && len(q.records) <= maxSearchedRecords && q.resets.Load() == 0 {
+		q.kills.add(d, findKills(d, q.records))
+	}
+	q.records = nil
+}

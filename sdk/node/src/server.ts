@@ -1,6 +1,7 @@
 // The Connect protocol with protobuf over HTTP/1.1. Servers encode each frame once for all subscribers that use this encoding.
 import http from "node:http";
 import https from "node:https";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { Options } from "./options.js";
@@ -10,6 +11,8 @@ const HEAD_BYTES = 5;
 const END_OF_STREAM = 2;
 /** Servers split frames at about 1 MiB. */
 const MAX_MESSAGE_BYTES = 16 << 20;
+/** Decoding a larger message takes milliseconds, so the application runs before the message is handled. */
+const LARGE_MESSAGE_BYTES = 128 << 10;
 
 /** Connect's error codes for HTTP responses without a Connect error, such as those of a proxy. */
 const CODES_OF_STATUS: Record<number, string> = { 400: "internal", 401: "unauthenticated", 403: "permission_denied", 404: "unimplemented" };
@@ -91,7 +94,9 @@ export class Server {
         const message = pending.subarray(HEAD_BYTES, end);
         pending = pending.subarray(end);
         if (flags === END_OF_STREAM) throw parseError(message) ?? new Error("the server ended the stream");
-        yield fromBinary<O>(method.output, message);
+        const decoded = fromBinary<O>(method.output, message);
+        if (message.length > LARGE_MESSAGE_BYTES) await nextTurn();
+        yield decoded;
       }
       [chunks, size] = [[pending], pending.length];
     }

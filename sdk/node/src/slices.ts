@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Steps } from "./evaluator/steps.js";
 
-const SLICE_MS = 4;
+const SLICE_MS = 2;
 
 /** Runs the steps from the next turn of the event loop on, one slice per turn. */
 export async function runInSlices<T>(steps: Steps<T>): Promise<T> {

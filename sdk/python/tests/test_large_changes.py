@@ -334,6 +334,7 @@ def test_server_confirms_a_kill_after_a_large_write(hoist: Hoist, connect: Conne
 
 def test_segment_slices_match_json(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("hoistflags._evaluator.members._SLICE", 8)
+    monkeypatch.setattr("hoistflags._evaluator.members._PART", 3)
     chance = random.Random(1)
 
     def keys() -> list[str]:
@@ -343,7 +344,10 @@ def test_segment_slices_match_json(monkeypatch: pytest.MonkeyPatch) -> None:
         fields: dict[str, Any] = {"key": "s", "annotations": {"include": "x"}, "include": keys(), "name": '","', "exclude": keys()}
         text = json.dumps(fields, separators=chance.choice([(",", ":"), (", ", ": ")]), indent=chance.choice([None, None, 1]))
         parsed = Segment(text.encode())
-        assert (set(parsed.include), set(parsed.exclude)) == (set(fields["include"]), set(fields["exclude"])), text
+        assert {key for part in parsed.exclude for key in part} == set(fields["exclude"]), text
+        assert parsed.included == len(set(fields["include"])), text
+        assert all(parsed.includes(key) == (key in fields["include"]) for key in fields["include"] + fields["exclude"]), text
+        assert not parsed.edited(dict.fromkeys(fields["include"], True)).edits, text
         with pytest.raises(ValueError):  # noqa: PT011 - the message depends on the position
             Segment(text[: chance.randrange(len(text))].encode())
     for text in ['{"include":["aaaaaaaa","b",1]}', '{"include":["aaaaaaaa","b",]}', '{"include":"aaaaaaaa"}', '{"include":[]} {}']:

@@ -204,11 +204,16 @@ class Segment:
         self.references = tuple(references(clause for clauses in self.rules for clause in clauses))
         # The include list may have a million keys that change one at a time, so edits since the record are kept in an overlay.
         self.edits: dict[str, bool] = {}
-        self.included = len(self.include)  # the size of the include list, with the edits applied
+        self.included = sum(map(len, self.include))  # the size of the include list, with the edits applied
 
     def includes(self, key: str) -> bool:
         """Return whether a key is on the include list."""
-        return self.edits.get(key, key in self.include)
+        if key in self.edits:
+            return self.edits[key]
+        for part in self.include:  # noqa: SIM110 - a generator would slow down every evaluation
+            if key in part:
+                return True
+        return False
 
     def edited(self, listed: Mapping[str, bool]) -> "Segment":
         """Return a copy with keys added to the include list (True) or removed from it (False)."""
@@ -216,7 +221,7 @@ class Segment:
         after.edits = self.edits.copy()
         for key, wanted in paced(listed.items()):
             after.included += wanted - self.includes(key)
-            if wanted == (key in self.include):
+            if wanted == any(key in part for part in self.include):
                 after.edits.pop(key, None)
             else:
                 after.edits[key] = wanted

@@ -100,8 +100,9 @@ class Evaluation:
         if key := key_text(value := segment.by.find(self._context)):
             if segment.includes(key):
                 return True
-            if key in segment.exclude:
-                return False
+            for part in segment.exclude:
+                if key in part:
+                    return False
         elif value is not None:
             self._check_type(segment.by.reference, value)
         return any(self._match(clauses, depth, level + 1) for clauses in segment.rules)

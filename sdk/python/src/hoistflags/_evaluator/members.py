@@ -8,11 +8,12 @@ from typing import TypeAlias
 from .._json import Fields, each, parse
 from .._pacing import paced
 
-Members: TypeAlias = dict[str, None]
-"""A set of keys. Unlike a set, the garbage collector does not visit its keys, and they are freed in allocation order, which is faster."""
+Members: TypeAlias = list[dict[str, None]]
+"""A set of keys, in disjoint parts. Unlike with a set, the garbage collector does not visit a dict's keys, and they are freed faster."""
 
 _LISTS = ("include", "exclude")
 _SLICE = 32 << 10  # characters
+_PART = 340_000  # keys; CPython resizes a dict at 349,525, which holds the GIL for about 25 ms
 _DECODER = json.JSONDecoder()
 _PUNCTUATION = re.compile(r"[ \t\r\n]*([{}:,]?)[ \t\r\n]*")
 _BETWEEN_STRINGS = re.compile(r'", ?(?=")')
@@ -21,8 +22,8 @@ _BETWEEN_STRINGS = re.compile(r'", ?(?=")')
 def parse_segment(record: bytes) -> tuple[Fields, Members, Members]:
     """Return a segment's fields, include list and exclude list."""
     fields, lists = (parse(record), {}) if len(record) <= _SLICE else _Reader(record.decode()).read()
-    include, exclude = (lists.get(name) or dict.fromkeys(each(fields, name, str)) for name in _LISTS)
-    return fields, include, exclude
+    include, exclude = (lists.get(name) or [dict.fromkeys(each(fields, name, str))] for name in _LISTS)
+    return fields, [*filter(None, include)], [*filter(None, exclude)]
 
 
 class _Reader:
@@ -42,9 +43,7 @@ class _Reader:
             if not isinstance(name, str) or name in fields or name in lists:
                 raise ValueError(f"invalid or repeated field name {name!r:.40}")
             if name in _LISTS and self._text.startswith("[", self._at):
-                members = lists[name] = {}
-                for keys in paced(self._slices()):
-                    members.update(dict.fromkeys(each({name: keys}, name, str)))
+                lists[name] = self._members(name)
             else:
                 fields[name] = self._value()
             if self._expect(",", "}") == "}":
@@ -52,6 +51,17 @@ class _Reader:
         if self._at != len(self._text):
             raise ValueError(f"unexpected data at character {self._at}")
         return fields, lists
+
+    def _members(self, name: str) -> Members:
+        parts: Members = [{}]
+        for listed in paced(self._slices()):
+            if len(parts[-1]) >= _PART:
+                parts.append({})
+            keys = dict.fromkeys(each({name: listed}, name, str))
+            for full in parts[:-1]:
+                keys = {key: None for key in keys if key not in full}
+            parts[-1].update(keys)
+        return parts
 
     def _expect(self, *signs: str) -> str:
         found = _PUNCTUATION.match(self._text, self._at)

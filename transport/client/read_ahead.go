@@ -9,7 +9,7 @@ import (
 )
 
 // maxFramesAhead is how many frames are read ahead of a large change, in search of kills.
-const maxFramesAhead = 256
+const maxFramesAhead = 512
 
 // frameStream is the receiving side of a Follow call.
 type frameStream interface {

@@ -10,8 +10,13 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// partSize is the maximum frame size. Longer records continue in the next frame.
-const partSize = 1 << 20
+const (
+	// partSize is the maximum size of a frame's records. Longer records continue in the next frame. Node and Python applications pause
+	// while their SDK decodes a frame, which takes a few milliseconds at this size.
+	partSize = 128 << 10
+	// maxEditsSize is the maximum size of the member edits, which are all in the last frame of a difference.
+	maxEditsSize = 1 << 20
+)
 
 // packer splits a sequence of records into frames of at most about partSize, so that a large environment is transferred incrementally.
 type packer struct {
@@ -92,9 +97,9 @@ func encodeDifference(s *view, d evaluator.Difference, memberEdits bool) ([]*Fra
 	return frames, failed
 }
 
-// editsOf splits a difference's segments into those sent as member edits, up to one frame's worth, and those sent in full.
+// editsOf splits a difference's segments into those sent as member edits, up to maxEditsSize, and those sent in full.
 func editsOf(s *evaluator.Snapshot, d evaluator.Difference) (edits []*hoistv1.MemberEdit, whole []*evaluator.CompiledSegment) {
-	remaining := partSize
+	remaining := maxEditsSize
 	for _, g := range d.Segments {
 		if _, added := slices.BinarySearch(d.AddedSegments, g.Key()); added {
 			whole = append(whole, g)

@@ -18,7 +18,7 @@ const UNBUFFERED_LEAD_MS = 500;
 const FIRST_PAUSE_MS = 500;
 const LONGEST_PAUSE_MS = 30_000;
 /** How many frames are read ahead of a large change, in search of kills. */
-const MAX_BACKLOG = 256;
+const MAX_BACKLOG = 512;
 /** Ends a stream because `waitCurrent` needs a new one. */
 const SUPERSEDED = new Error("the stream was superseded");
 

@@ -9,10 +9,10 @@ import type { Options } from "./options.js";
 /** Each stream message is prefixed by one byte of flags and a four-byte length. */
 const HEAD_BYTES = 5;
 const END_OF_STREAM = 2;
-/** Servers split frames at about 1 MiB. */
+/** Servers keep frames below about 1 MiB. */
 const MAX_MESSAGE_BYTES = 16 << 20;
 /** Decoding a larger message takes milliseconds, so the application runs before the message is handled. */
-const LARGE_MESSAGE_BYTES = 128 << 10;
+const LARGE_MESSAGE_BYTES = 32 << 10;
 
 /** Connect's error codes for HTTP responses without a Connect error, such as those of a proxy. */
 const CODES_OF_STATUS: Record<number, string> = { 400: "internal", 401: "unauthenticated", 403: "permission_denied", 404: "unimplemented" };

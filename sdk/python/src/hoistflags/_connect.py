@@ -18,7 +18,7 @@ from ._json import Fields, get, parse
 
 _ENVELOPE = struct.Struct(">BI")  # flags, length
 _END_OF_STREAM = 2
-_MAX_MESSAGE = 64 << 20  # servers split frames at about 1 MiB
+_MAX_MESSAGE = 64 << 20  # servers keep frames below about 1 MiB
 _UNKNOWN_AUTHORITY = range(18, 22)  # OpenSSL verification codes for a self-signed certificate or an unknown issuer
 _UNKNOWN_FIELD = re.compile(r'unknown field "(\w+)"')  # how releases that decode stream requests strictly reject a newer field
 

@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
  * may be called from another thread.
  */
 final class Exchange implements AutoCloseable {
-  /** Servers split frames at about 1 MiB. */
+  /** Servers keep frames below about 1 MiB. */
   private static final int MAX_MESSAGE_BYTES = 16 << 20;
 
   private static final int END_OF_STREAM = 2;

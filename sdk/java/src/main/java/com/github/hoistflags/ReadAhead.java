@@ -12,7 +12,7 @@ import java.util.concurrent.atomic.AtomicInteger;
  * applied.
  */
 final class ReadAhead implements AutoCloseable {
-  private static final int MAX_FRAMES = 256;
+  private static final int MAX_FRAMES = 512;
 
   /** A frame and the time of its arrival. */
   record Arrival(Frame frame, double at) {}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -111,6 +112,25 @@ func TestClient_KillOvertakesAChange(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestReplica_CachesAnEarlyKill(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		web, log := stalledUpstream(t, differenceOf(6, 7, killedAt("checkout", 7)))
+		cfg := client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, CacheFile: filepath.Join(t.TempDir(), "flags"),
+			Logger: slog.New(slog.NewTextHandler(log, nil))}
+		stalled, err := client.OpenReplica(cfg)
+		require.NoError(t, err)
+		defer stalled.Close()
+		defer close(log)
+		time.Sleep(3 * time.Second)
+		cfg.Logger = nil
+		restarted, err := client.OpenReplica(cfg)
+		require.NoError(t, err)
+		defer restarted.Close()
+		require.Equal(t, "off", restarted.Evaluate("checkout", &evaluator.Context{}).Variant)
+		require.EqualValues(t, 6, restarted.Position().Revision, "the next stream sends the flag again")
+	})
 }
 
 func TestEdge_KillOvertakesAChange(t *testing.T) {

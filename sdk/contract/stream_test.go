@@ -65,6 +65,34 @@ func TestStream_LargeSegmentAndItsEdits(t *testing.T) {
 	})
 }
 
+func TestStream_KillAfterALargeChangeSurvivesARestart(t *testing.T) {
+	run(t, func(s *scenario) {
+		file := s.tempFile()
+		c := s.connect(object{"cacheFile": file})
+		var held []*frame
+		s.proxy.inject(faults{editFrame: func(f *frame) []*frame { // the kill arrives directly behind the change
+			held = append(held, f)
+			killed := slices.ContainsFunc(f.GetDifference().GetUpserts(), func(r *hoistv1.Record) bool { return r.GetKey() == "payments" })
+			if !killed && held[0].GetDifference() != nil {
+				return nil
+			}
+			released := held
+			held = nil
+			return released
+		}})
+		keys := make([]string, 100_000)
+		for i := range keys {
+			keys[i] = fmt.Sprint("user-", i)
+		}
+		s.apply(s.encode(object{"segments": []object{{"key": "testers", "include": keys}}}))
+		s.kill("payments")
+		c.waitForVariant("payments", "off")
+		c.exit()
+		s.proxy.closePort()
+		s.connect(object{"cacheFile": file}).requireVariant("payments", "off")
+	})
+}
+
 func TestStream_GoAwayIsNotAnError(t *testing.T) {
 	run(t, func(s *scenario) {
 		c := s.connect(nil)

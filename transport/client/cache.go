@@ -143,10 +143,10 @@ func (r *Replica) runCacheSaver(ctx context.Context, saved cacheState) {
 }
 
 // unsavedState returns the current state and reports whether it needs saving. It reads the position first, so that the snapshot contains
-// every change up to that position.
+// every change up to that position. Early kills are saved too: a stream that resumes from that position sends their flags again.
 func (r *Replica) unsavedState(saved cacheState, stopping bool) (cacheState, bool) {
 	next := cacheState{position: r.Position()}
-	next.snapshot, next.unread = r.live.Snapshot(), r.Unreadable()
+	next.snapshot, next.unread = r.kills.live.Snapshot(), r.Unreadable()
 	if next.position.Epoch == "" || next.position.Epoch != next.snapshot.Epoch() {
 		return cacheState{}, false
 	}

@@ -12,8 +12,8 @@ import (
 // maxSearchedRecords limits the differences that are searched for kills. Searching a larger one takes about as long as applying it.
 const maxSearchedRecords = 1000
 
-// earlyKills serves the kills that have arrived while an earlier change is still being compiled. Only evaluations see them: the position,
-// the cache file and an edge's streams follow the changes in order.
+// earlyKills serves the kills that have arrived while an earlier change is still being compiled. Only evaluations and the cache
+// file see them: the position and an edge's streams follow the changes in order.
 type earlyKills struct {
 	live *evaluator.Live // base with the kills
 

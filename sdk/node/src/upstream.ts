@@ -80,8 +80,9 @@ export class Upstream implements Source {
         sampleContexts,
       ));
 
+    const following = follower.run(closing);
     const jobs = [
-      follower.run(closing),
+      following,
       repeat(
         () => SEND_EVERY_MS,
         closing,
@@ -90,7 +91,10 @@ export class Upstream implements Source {
     ];
     if (usage) jobs.push(this.#reportUsage(usage));
     if (cache && start) {
-      const save = () => cache.save(replica, closing.aborted);
+      const save = async () => {
+        if (closing.aborted) await following; // it applies the frames that have arrived, whose kills may be served already
+        await cache.save(replica, closing.aborted);
+      };
       jobs.push(start.run(cacheWaitMs, cache, save, this.#whenClosing.promise).then(() => repeat(() => cache.pauseMs, closing, save)));
     }
     this.#done = Promise.all(jobs).then(() => {

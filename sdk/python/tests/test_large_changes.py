@@ -162,6 +162,20 @@ def test_close_finishes_the_check_to_save_the_file(
     assert header(tmp_path / "flags")["revision"] == 2
 
 
+@pytest.mark.parametrize("change", [many(2), [segment("user")]], ids=["flags", "segment"])
+def test_close_saves_a_kill_if_the_check_takes_too_long(
+    scripted: Scripted, connect: Connect, gate: Gate, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, change: list[object]
+) -> None:
+    monkeypatch.setattr("hoistflags._cache._CHECK_WAIT", 0)
+    monkeypatch.setattr("hoistflags._client._CLOSE_WAIT", PATIENCE)
+    flags = connect(scripted.addr, cache_file=tmp_path / "flags")
+    begin(scripted, flags).send(difference(1, 2, *change), difference(2, 3, killed("switch")))
+    until(lambda: not flags.boolean("switch", True))
+    flags.close()
+    again = connect(scripted.addr, cache_file=tmp_path / "flags")
+    assert (again.boolean("switch", True), again.status.revision, again.integer("f0", 0)) == (False, 1, 0)
+
+
 def test_kill_overtakes_large_segment_and_is_not_undone(scripted: Scripted, connect: Connect, gate: Gate) -> None:
     flags = connect(scripted.addr)
     stream, heard = begin(scripted, flags, record("a", 1), killed("b", 1)), Heard(flags)

@@ -19,6 +19,7 @@ from ._evaluator import SCHEMA_VERSION, Draft, Flag, Segment, Snapshot
 from ._json import Fields, each, get, parse
 from ._live import Live, State, log
 from ._pacing import chunks, paced
+from ._publisher import checked_with_kills
 from ._version import VERSION
 
 if sys.platform != "win32":
@@ -70,10 +71,12 @@ class Cache:
             pause = max(_SAVE_EVERY, 10 * (time.monotonic() - began))
         if stopped.forked:
             return
-        live = self._live
-        if live.received.synced and not live.wait(lambda: live.checked.serial >= live.received.serial, _CHECK_WAIT):
-            log.warning("the cache file %s is not renewed: the last change was too large to check before closing", self.path)
-        self._save(0)
+        live, deadline = self._live, time.monotonic() + _CHECK_WAIT
+        self._save(0)  # before the wait, so that it has the kills in any case
+        if live.received.synced and not live.wait(lambda: live.checked.serial >= live.received.serial, deadline - time.monotonic()):
+            log.warning("the cache file %s lacks the last change, apart from kills: it was too large to check before closing", self.path)
+        else:
+            self._save(0)
 
     def _read(self) -> tuple[Fields, Iterator[bytes]]:
         """Return the header and the records."""
@@ -113,7 +116,7 @@ class Cache:
         return State(snapshot, get(head, "revision", int), time.monotonic() - _age(head), resumable and not snapshot.unreadable, serial=1)
 
     def _save(self, refresh_after: float) -> None:
-        state, saved = self._live.checked, self._saved
+        state, saved = checked_with_kills(self._live), self._saved
         if not state.snapshot.epoch or (state.snapshot is saved.snapshot and state.known_at <= saved.known_at + refresh_after):
             return
         process = os.getpid()

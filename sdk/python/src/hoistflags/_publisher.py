@@ -95,6 +95,16 @@ class Publisher:
         return replace(snapshot, flags=snapshot.flags | kills) if kills else snapshot
 
 
+def checked_with_kills(live: Live) -> State:
+    """Return the checked state with the kills that are served since. A stream that resumes from it sends their flags again."""
+    checked, served = live.checked, live.state
+    before, after = checked.snapshot, served.snapshot
+    if after is before or after.epoch != before.epoch or served.reset_at != checked.reset_at:
+        return checked
+    kills = {record.key: record for record in _new_kills(before, after)}
+    return replace(checked, snapshot=replace(before, flags=before.flags | kills)) if kills else checked
+
+
 def _newer(state: State, other: State | None) -> State:
     return other if other and other.serial > state.serial else state
 

@@ -116,7 +116,7 @@ final class CacheFile {
   synchronized void save(double refreshMs) {
     double ageMs = replica.ageMs(); // Read first, so that the copy is at least as new.
     double knownAt = Clock.now() - ageMs;
-    Copy copy = replica.copy;
+    Copy copy = replica.evaluated; // A stream that resumes from it sends early kills again.
     if (copy.isEmpty() || (copy.environment() == saved && !(knownAt - savedKnownAt > refreshMs))) {
       return;
     }

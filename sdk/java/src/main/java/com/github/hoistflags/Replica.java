@@ -19,7 +19,7 @@ import java.util.stream.Stream;
 final class Replica {
   volatile Copy copy = Copy.NONE;
 
-  /** What evaluations read: the copy, and the early kills. */
+  /** What evaluations and the cache file read: the copy, and the early kills. */
   volatile Copy evaluated = Copy.NONE;
 
   /** A kill that has overtaken a large change, and a revision that includes it. */

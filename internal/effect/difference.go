@@ -20,6 +20,9 @@ type statement struct {
 	audience audience
 	from     *serve  // what all of them got; nil if that varies or is not stated
 	to       []serve // each of them gets one of these
+
+	// If byDefault is set, to is the default. The users to whom another rule applies get either that, or what they got before.
+	byDefault bool
 }
 
 // audience is a set of users who reach one decision: no earlier decision of its side applies to them.
@@ -192,7 +195,25 @@ func (d *difference) addLoss(before, after []pairing, i int) {
 	if from := withFallback(before, i); !from.skipsBuckets() {
 		s.from = &from
 	}
+	if fallsToDefault(s, before, after) {
+		s.to, s.byDefault = []serve{after[len(after)-1].serve}, true
+	}
 	d.add(s)
+}
+
+// fallsToDefault reports whether the users of a lost rule either keep their result through another rule, or get what the default serves.
+func fallsToDefault(s statement, before, after []pairing) bool {
+	own, fallback := s.audience.decision, after[len(after)-1].serve
+	if len(s.to) != 2 || !own.serve.isConstant() || !fallback.isConstant() || fallback.equal(own.serve) ||
+		!slices.ContainsFunc(s.to, own.serve.equal) || !slices.ContainsFunc(s.to, fallback.equal) {
+		return false
+	}
+	isPrerequisite := func(p pairing) bool { return p.kind == prerequisiteDecision }
+	isMoved := func(p pairing) bool {
+		return s.audience.relation == matched && (p.id == own.id || slices.EqualFunc(p.clauses, own.clauses, evaluator.Clause.Equal))
+	}
+	return after[len(after)-1].id == "" && !slices.ContainsFunc(before, isPrerequisite) && !slices.ContainsFunc(after, isPrerequisite) &&
+		!slices.ContainsFunc(after, isMoved)
 }
 
 // add resolves the splits of a statement about a few targeting keys.

@@ -24,6 +24,11 @@ const (
 
 func rules(list ...string) string { return `"rules":[` + strings.Join(list, ",") + `],` }
 
+// typed returns a rule as the web UI writes it for an attribute of unknown type.
+func typed(attribute, value string) string {
+	return fmt.Sprintf(`{"id":"%s-%s","if":[{"attribute":%[1]q,"operator":"in","values":[%[2]q],"coerce":true}],"then":{"variant":"on"}}`, attribute, value)
+}
+
 func listed(keys string) string {
 	return `{"id":"listed","if":[{"attribute":"targetingKey","operator":"in","values":[` + keys + `]}],"then":{"variant":"on"}}`
 }
@@ -55,6 +60,10 @@ func TestDescribe_Sentences(t *testing.T) {
 		many = append(many, fmt.Sprint("user-", i))
 	}
 	rings := rollout(`"strategy":"rings","rings":[{"name":"staff","segments":["beta"]}],"steps":[{"hold":"1h"},{"setRing":"staff"},{"hold":"1h"}]`)
+	var six []string
+	for _, attribute := range strings.Fields("a b c d e f") {
+		six = append(six, typed(attribute, "1"))
+	}
 	// The last command of each case is the write.
 	for want, commands := range map[string][]fsm.Command{
 		"Before: `off` for everyone. After: `on` for everyone.": {
@@ -85,7 +94,18 @@ func TestDescribe_Sentences(t *testing.T) {
 			flag("f", splitDefault(50)), flag("f", `"enabled":true,"default":`+split(50, `"salt":"other",`))},
 		"Users whose `plan` is `pro` get `on` instead of `off`. No other user is affected.": {
 			flag("f", rules(pro)+`"default":{"variant":"off"}`), fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}},
-		"Users who matched rule `adults` get `on` or `off`. No other user is affected.": {
+		"Users whose `a` is `1`, or whose `b` is `1` get `on` instead of `off`. No other user is affected.": {
+			flag("f", off), flag("f", rules(six[:2]...)+off)},
+		"Users whose `a` is `1`, or whose `b` is `1` get `on` instead of `off`, unless an earlier rule applies. No other user is affected.": {
+			flag("f", rules(adults)+off), flag("f", rules(six[0], adults, six[1])+off)},
+		"Users whose `a` is `1`, or whose `b` is `1`, or whose `c` is `1`, or whose `d` is `1`, or who matched one of 2 more rules get `off` instead of `on`, unless another rule applies. No other user is affected.": {
+			flag("f", rules(strings.Join(six, ","), pro)+off), flag("f", rules(pro)+off)},
+		"Users whose `mail` ends with `@a` or `@b` (ignoring case) and whose `plan` is not `free` get `on` instead of `off`. No other user is affected.": {
+			flag("f", off), flag("f", rules(`{"id":"r","if":[{"attribute":"mail","operator":"ends-with","values":["@a","@b"],"ignoreCase":true},
+				{"attribute":"plan","operator":"in","values":["free"],"negate":true}],"then":{"variant":"on"}}`)+off)},
+		"Users who match rule `adults` get `off` instead of `on`. No other user is affected.": {
+			flag("f", on), flag("f", rules(strings.Replace(adults, `[18]`, `[18],"ifMissing":true`, 1))+on)},
+		"Users whose `age` is at least `18` get `on` or `off`. No other user is affected.": {
 			flag("f", rules(adults, pro)+splitDefault(10)), flag("f", rules(pro)+splitDefault(10))},
 		"Users who now match rule `adults` get `off` instead of `on`. Users who no longer match rule `adults` get `on` instead of `off`. No other user is affected.": {
 			flag("f", rules(adults)+on), flag("f", rules(strings.Replace(adults, "18", "21", 1))+on)},

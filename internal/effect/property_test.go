@@ -113,10 +113,18 @@ func (c checker) checkStatements(key string, d *difference) {
 		}
 		return s.Evaluate("probe", user).Variant == "applies"
 	}
+	matchesRule := func(user *evaluator.Context) bool {
+		for i := range d.after {
+			if d.after[i].kind == ruleDecision && applies(true, &d.after[i], user) {
+				return true
+			}
+		}
+		return false
+	}
 	for _, user := range c.contexts {
 		was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)
 		covered := was == is
-		for _, s := range d.statements {
+		for _, s := range foldedStatements(d) {
 			a := s.audience
 			after := a.relation == matches || a.relation == nowMatches
 			related := applies(after, a.decision, user)
@@ -136,13 +144,27 @@ func (c checker) checkStatements(key string, d *difference) {
 			}
 			covered = true
 			gets := func(s serve, r result) bool { return assigned(s, user) == r || assigned(s, user).next }
-			c.require(slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }), key, user, "another result follows")
+			keptByRule := s.byDefault && was == is && matchesRule(user)
+			c.require(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }), key, user, "another result follows")
 			if s.from != nil && (a.values == nil || a.relation != nowMatches) {
 				c.require(gets(*s.from, was), key, user, "another result preceded")
 			}
 		}
 		c.require(covered, key, user, "no statement covers the change")
 	}
+}
+
+// foldedStatements returns what the sentences claim: each audience has the outcome of its group, and no rule of the group is an exception.
+func foldedStatements(d *difference) (statements []statement) {
+	for _, g := range d.groups() {
+		for _, s := range g {
+			folded := g[0]
+			folded.audience = s.audience
+			folded.audience.earlier = slices.DeleteFunc(slices.Clone(s.audience.earlier), func(e *decision) bool { return !slices.Contains(g.earlier(), e) })
+			statements = append(statements, folded)
+		}
+	}
+	return statements
 }
 
 // withProbe adds a flag that serves the variant "applies" to the users who match a rule, or who fail a prerequisite.

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// maxStatements limits the statements in the sentence of one flag at one moment.
-const maxStatements = 4
+// maxGroups limits the groups of statements in the sentence of one flag at one moment.
+const maxGroups = 4
 
 // text returns the sentence for the present, or "" if no result differs.
 func (d *difference) text() string {
@@ -24,7 +24,7 @@ func (d *difference) text() string {
 		return "Before: " + before + ". After: " + choose(before == after, "another value for everyone", after) + "." // long values are cut
 	}
 	coversRest := d.statements[len(d.statements)-1].audience.decision.kind == defaultDecision
-	return d.statementsText() + ifTrue(!coversRest && len(d.statements) <= maxStatements, " No other user is affected.")
+	return d.statementsText() + ifTrue(!coversRest && len(d.groups()) <= maxGroups, " No other user is affected.")
 }
 
 // laterText returns the sentence that follows the name of a later moment.
@@ -41,10 +41,11 @@ func (d *difference) laterText() string {
 
 func (d *difference) statementsText() string {
 	var parts []string
-	for _, s := range d.statements[:min(len(d.statements), maxStatements)] {
-		parts = append(parts, s.audience.text()+d.outcomeText(s)+s.audience.conditionText()+".")
+	groups := d.groups()
+	for _, g := range groups[:min(len(groups), maxGroups)] {
+		parts = append(parts, g.subjectText()+d.outcomeText(g[0])+g.conditionText()+".")
 	}
-	if len(d.statements) > maxStatements {
+	if len(groups) > maxGroups {
 		parts = append(parts, "Other users may be affected too.")
 	}
 	return strings.Join(parts, " ")
@@ -81,10 +82,6 @@ func (a *audience) text() string {
 	case a.namesUsers():
 		return quoteList(a.values, "and")
 	}
-	match := "who " + [...]string{"match", "now match", "matched", "no longer match"}[a.relation] + " rule " + quote(d.id)
-	if a.values != nil {
-		return "Users whose " + quote(a.attribute) + " is " + quoteList(a.values, "or") + ifTrue(!a.exact, " and "+match)
-	}
 	if c := d.clauses; a.relation == matches && len(c) == 1 && c[0].Operator == evaluator.OpSegment && !c[0].Negate {
 		var keys []string
 		for _, r := range clauseReferences(c).Segments {
@@ -92,7 +89,28 @@ func (a *audience) text() string {
 		}
 		return "Members of segment " + quoteList(keys, "or")
 	}
-	return "Users " + match
+	return "Users " + a.ruleText()
+}
+
+// coversRule reports whether the audience is all users who reach and match a rule.
+func (a *audience) coversRule() bool {
+	return a.decision.kind == ruleDecision && (a.relation == matches || a.relation == matched)
+}
+
+func (a *audience) matchVerb() string {
+	return [...]string{"match", "now match", "matched", "no longer match"}[a.relation]
+}
+
+// ruleText describes the audience of a rule, as it follows "Users". It prefers the condition to the ID, which is often generated.
+func (a *audience) ruleText() string {
+	byID := "who " + a.matchVerb() + " rule " + quote(a.decision.id)
+	switch {
+	case a.values != nil:
+		return "whose " + quote(a.attribute) + " is " + quoteList(a.values, "or") + ifTrue(!a.exact, " and "+byID)
+	case a.coversRule():
+		return cmp.Or(clausesText(a.decision.clauses), byID)
+	}
+	return byID
 }
 
 func (a *audience) restText() string {

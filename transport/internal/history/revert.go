@@ -192,7 +192,7 @@ func (r *planner) skipRejected(err error) bool {
 	if !ok {
 		return false
 	}
-	reason := rejection.Detail
+	reason := nameRollout(rejection.Detail)
 	switch rejection.Kind {
 	case model.KindConflict, model.KindFrozen:
 	case model.KindInvalid:

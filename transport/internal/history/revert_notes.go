@@ -53,6 +53,15 @@ func (r *planner) notes() []Note {
 // ownerName turns "rollout/x" into "rollout x".
 func ownerName(x model.Override) string { return strings.Replace(x.Owner, "/", " ", 1) }
 
+// nameRollout rewords a rejection that begins with the owner of an override, "rollout/x", as the other notes name a rollout.
+func nameRollout(detail string) string {
+	rest, ok := strings.CutPrefix(detail, model.OwnerRollout)
+	if !ok {
+		return detail
+	}
+	return "rollout " + strings.Replace(rest, " that first", " the rollout first", 1)
+}
+
 func (r *planner) currentOverrideNotes(n node) (out []string) {
 	then, changed := r.objects[n]
 	deleted := changed && !then.exists() && r.skipped[n] == ""

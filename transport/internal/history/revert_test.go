@@ -46,7 +46,9 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 		},
 			serves: map[string]string{"f": "b"}, notes: []string{"is not stopped and still controls its default"}},
 		"rollout of an edited default": {later: func() []fsm.Command { return []fsm.Command{f.flag("f", "off", ""), startRollout("f", 1)} },
-			serves: map[string]string{"f": "off"}, notes: []string{"flag f is not reverted: rollout/", "is not stopped"}},
+			serves: map[string]string{"f": "off"}, notes: []string{"flag f is not reverted: rollout p-", "is not stopped"}},
+		"rollout of a new flag": {later: func() []fsm.Command { return []fsm.Command{f.flag("new", "a", ""), startRollout("new", 99_999)} },
+			serves: map[string]string{"new": "b"}, notes: []string{"needs it; abort the rollout first", "is not stopped"}},
 		"experiment on a new flag": {later: func() []fsm.Command {
 			return []fsm.Command{salesMetric, f.flag("new", "a", ""), putExperiment("x", "new", 99_999), fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart}}
 		}, serves: map[string]string{"new": "b"}, notes: []string{`flag new is not reverted: experiment "x" controls`, "experiment x is not stopped"}},

@@ -126,11 +126,9 @@ test("an applied request shows its author and title, and links to its reason", a
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "approve" }, approver);
   await hoist.call("ChangeService/Move", { id: receipt.changeId, move: "apply" }, approver);
   const page = await open(t, "at=activity");
-  for (const address of ["at=activity", "at=flags"]) {
-    await show(page, address);
-    await page.getByText(/admin, approved by \S+: Launch/).first().waitFor();
-  }
-  await page.getByRole("link", { name: "Launch", exact: true }).click();
+  await page.getByText(/admin, approved by \S+: Launch/).first().waitFor();
+  await show(page, "at=flags");
+  await page.getByTitle(/admin, approved by \S+: Launch/).getByRole("link", { name: "admin", exact: true }).click();
   await page.getByText("ticket 4711").waitFor();
 });
 

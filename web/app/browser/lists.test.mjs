@@ -170,6 +170,7 @@ testWrite("flag list: filters, sorts, and tags, promotes, archives and unarchive
   await button(dialog, "Save").click();
   await applied(page, "Tags saved in dev.");
   assert.deepEqual((await flagsIn("dev")).map((f) => f.tags), [undefined, ["billing", "q4"], ["billing", "q4"]]);
+  assert.equal(await page.locator(".when span", { hasText: /^ann/ }).first().evaluate((span) => span.scrollWidth <= span.clientWidth), true, "the author is cut");
 
   await page.getByLabel("Filter by owner").selectOption("pay");
   await page.getByLabel("Select all 1").check();

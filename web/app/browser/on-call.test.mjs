@@ -180,6 +180,20 @@ test("health: is visible without a click, also without access to the cluster sta
   await page.unrouteAll({ behavior: "wait" });
 });
 
+test("flag screen: the second tap on the bar of a draft does not reach Kill", async (t) => {
+  const { page } = await open(t, "?env=dev&flag=checkout", phone);
+  await page.getByRole("button", { name: "Add a rule" }).tap();
+  await page.evaluate("document.activeElement.blur()");
+  const { x, y, width, height } = await page.locator(".act .primary").boundingBox();
+  const tapped = await page.evaluate(`new Promise((resolve) => {
+    new MutationObserver(() => document.querySelector(".act") || resolve(document.elementFromPoint(${x + width - 10}, ${y + height / 2}).className)).observe(document.body, { childList: true, subtree: true });
+    document.querySelector(".act .btn").click();
+  })`);
+  assert.match(tapped, /thumb/);
+  await page.locator(".thumb .danger").tap();
+  await page.getByRole("dialog").getByText("Kill checkout?").waitFor();
+});
+
 test("flag list: does not truncate keys on a phone", async (t) => {
   const { page } = await open(t, "?env=dev", phone);
   await page.getByText("Recently changed").waitFor();
@@ -213,6 +227,10 @@ test("review: a pending promotion is listed, approved and applied", async (t) =>
   await page.getByRole("button", { name: "Apply", exact: true }).click();
   await page.locator(".badge", { hasText: /^Applied$/ }).waitFor();
   assert.equal((await hoist.call("FlagService/Get", { environment: "staging", key: "delivery" })).state.flag.key, "delivery");
+  const id = new URL(page.url()).searchParams.get("review");
+  await page.route("**/hoist.v1.ChangeService/Get", (route) => route.fulfill({ status: 404, json: { code: "not_found", message: "not found" } }));
+  await page.getByRole("link", { name: "Activity" }).click();
+  await page.getByRole("link", { name: `promotion ${id}` }).first().waitFor();
 });
 
 test("audit log: filters by URL and actor, and verifies the hash chain", async (t) => {

@@ -44,7 +44,7 @@ test("preview: shows the affected users before a save", async (t) => {
 test("preview: names the applications that the sample does not cover", async (t) => {
   const own = await serve({ flags: [{ key: "pilot", type: "boolean", enabled: true, variants, off: "off", default: { variant: "off" } }] });
   t.after(own.stop);
-  for (const [application, count, sampledContexts] of [["web", 6, [btoa('{"targetingKey":"ann"}')]], ["checkout-api", 94, []]]) {
+  for (const [application, count, sampledContexts] of [["web", 6, [btoa('{"targetingKey":"ann"}')]], ["checkout-api", 93, []], ["YSSKLAJM9RAp", 1, []]]) {
     const usage = { id: { session: application, sequence: 1 }, applications: [{ application, counts: [{ flag: "pilot", variant: "off", count }], sampledContexts }] };
     await own.call("SyncService/ReportUse", { environment: "dev", status: { client: { session: application, application }, sequence: 1 }, usage }, own.backend);
   }
@@ -52,7 +52,7 @@ test("preview: names the applications that the sample does not cover", async (t)
   await page.getByRole("button", { name: "Add a rule" }).click();
   await typeInto(page.getByLabel("Add to Values"), "acme");
   const assertCoverage = async () => {
-    await page.getByText(/^Not covered: checkout-api \(94\s% of the evaluations\)\.$/).waitFor();
+    await page.getByText(/^Not covered: checkout-api \(93\s% of the evaluations\), YSSKLAJM9RAp .*\. An application without a name is listed by the ID of its key\.$/).waitFor();
     await page.getByText("The sample covers web.").waitFor();
     await page.getByText("only with the option sampleContexts").waitFor();
     await assertAccessible(page);

@@ -39,10 +39,13 @@ for (const mode of [...modes, teamApproval]) {
     await typeInto(page.getByLabel("Included"), "bob");
     await page.locator(".effect", { hasText: /bob.*ann|ann.*bob/ }).waitFor();
     await button(page, "Add a rule").click();
+    await page.locator("#mend", { hasText: "Rule 1 has a clause without an attribute." }).waitFor();
+    assert.deepEqual([await button(page, mode.label("Save")).isDisabled(), await page.locator(".previewed").count()], [true, 0]);
     await typeInto(page.getByLabel("Attribute", { exact: true }), "plan");
     await page.keyboard.press("Tab");
     await typeInto(page.getByLabel("Add to Values of plan"), "pro");
     await page.locator("[aria-busy=false] .effect", { hasText: "Users who now match" }).waitFor();
+    await page.locator('.act > p[data-effect*="Users who now match"]').waitFor({ state: "attached" });
     await assertAccessible(page);
     await submit(page, mode.label("Save"));
     assert.deepEqual([await served("ann"), await served("bob"), await served("cid", { plan: "pro" })], ["off", "on", "on"]);

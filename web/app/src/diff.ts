@@ -57,7 +57,7 @@ const labels = new Map(
     exclude: "Excluded keys",
     ifMissing: "Matches if missing",
     ignoreCase: "Ignores case",
-    coerce: "Converts types",
+    coerce: 'Converts types ("5" counts as 5)',
     scalar: "Treats lists as missing",
     as: "Read as",
     missing: "Variant without the attribute",

@@ -211,15 +211,25 @@ function reassignsUsers(flag: FlagJson, before: FlagJson, rule?: DraftRule): boo
   return Boolean(split && old && !split.ranges && (rule?.newId?.trim() || (namesUnknown(old.weights, flag) && namesUnknown(split.weights, before))));
 }
 
+/** incompleteClauses returns a problem for each edited clause of a flag or segment that lacks its attribute or its values. */
+export function incompleteClauses(rules: Pick<RuleJson, "if">[] = [], before: Pick<RuleJson, "if">[] = []): ProblemJson[] {
+  const stored = (c: ClauseJson) => before.some((r) => r.if?.some((old) => same(old, c))); // imported clauses may have no values
+  const lack = (c: ClauseJson) => {
+    if (c.attribute === "" && c.operator !== "segment") {
+      return "an attribute. Enter an attribute";
+    }
+    return c.operator !== "exists" && !c.values?.length ? "values. Enter a value" : "";
+  };
+  return rules.flatMap((r, i) =>
+    (r.if ?? []).flatMap((c, j) => (!c.clauses?.length && lack(c) && !stored(c) ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${i + 1} has a clause without ${lack(c)} or remove the clause.` }] : [])),
+  );
+}
+
 /** draftProblems returns incomplete input, and edits that the server accepts although they are mistakes. The server validates everything else. */
 export function draftProblems(flag: FlagJson, before: FlagJson = {}): ProblemJson[] {
-  const stored = (c: ClauseJson) => before.rules?.some((r) => r.if?.some((old) => same(old, c))); // imported clauses may have no values
   const serves = [...(flag.rules ?? []).map((r, i) => ({ field: `/rules/${i}/then`, serve: r.then, rule: r })), { field: "/default", serve: flag.default, rule: undefined }];
   const renamed = "Save the new name and the new percentages separately. Together they would move users between variants.";
   const wrong = serves.map(({ field, serve, rule }) => ({ field, message: splitError(serve) || (reassignsUsers(flag, before, rule) ? renamed : "") })).filter((p) => p.message);
-  const empty = (flag.rules ?? []).flatMap((r, i) =>
-    (r.if ?? []).flatMap((c, j) => (c.operator !== "exists" && !c.values?.length && !c.clauses?.length && !stored(c) ? [{ field: `/rules/${i}/if/${j}`, message: `Rule ${i + 1} has a clause without values. Enter a value or remove the clause.` }] : [])),
-  );
   const prerequisites = (flag.prerequisites ?? []).flatMap((p, i) => (p.variants?.length ? [] : [{ field: `/prerequisites/${i}`, message: `Select at least one variant of the prerequisite ${p.flag}.` }]));
-  return [...wrong, ...empty, ...duplicateTargets(flag), ...prerequisites];
+  return [...wrong, ...incompleteClauses(flag.rules, before.rules), ...duplicateTargets(flag), ...prerequisites];
 }

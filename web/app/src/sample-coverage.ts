@@ -6,6 +6,9 @@ const maxNamed = 5;
 
 export const applicationList = (names: string[]): string => names.slice(0, maxNamed).join(", ") + (names.length > maxNamed ? ` and ${names.length - maxNamed} more` : "");
 
+/** mayBeTokenId reports whether the description of an application begins with a name that has the shape of a token ID. */
+export const mayBeTokenId = (application: string): boolean => /^(?=.{0,11}[A-Z])[A-Za-z0-9]{12}( |$)/.test(application);
+
 /** uncoveredApplications describes the applications that use the flags and contributed no context, most evaluations first. */
 export function uncoveredApplications({ flags = [], bulkReaders = [] }: ListUsageResponseJson, sampled: PreviewedApplicationJson[]): string[] {
   const users = flags.flatMap((f) => f.applications ?? []);

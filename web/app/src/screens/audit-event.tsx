@@ -17,12 +17,12 @@ import { loadVersions, type ObjectRef, parseTarget } from "../versions";
 import { definitionKind, ItemList } from "./differences";
 import { EventLabel, sharedRead } from "./event-label";
 
-/** RequestTitle falls back to the kind of request if the request is no longer retained. */
+/** RequestTitle falls back to the kind and ID of the request if it cannot be read, for example because it is no longer retained. */
 function RequestTitle({ id, fallback }: { id: string; fallback: string }) {
   const open = reviews.value.find((c) => c.id === id);
   const stored = useLoaded(async () => (open ? undefined : (await sharedRead(`change/${id}`, () => api.read("ChangeService/Get", { id }))).change), id, open ? "open" : "closed");
   const change = open ?? stored.data;
-  return <>{change?.title || change?.items?.[0]?.key || fallback}</>;
+  return <>{change?.title || change?.items?.[0]?.key || (change || stored.error ? `${fallback} ${id}` : "loading…")}</>;
 }
 
 /** Target shows the object of an audit event, as a link if it has a screen. tokens maps token IDs to names. */

@@ -1,6 +1,7 @@
 // The server's sentence about what a write does to users. Every draft, review and confirmation begins with it.
 import { useEffect, useState } from "preact/hooks";
 import type { EffectJson } from "../api/hoist/v1/common_pb";
+import { splitEffect } from "../effect-text";
 import { counted } from "../format";
 import { CodeText } from "../parts/basics";
 import { errorText } from "../parts/dialog";
@@ -37,17 +38,17 @@ export function usePreview<T>(load: (signal: AbortSignal) => Promise<T>, inputs:
 }
 
 /** Effect shows the summary, with a line for each flag in it. The flags that the summary only counts are in a disclosure. */
-export function Effect({ effect: { summary = "", flags = [] } }: { effect: EffectJson }) {
-  const lines = summary.split("`").map((part, i) => (i % 2 === 1 ? part : part.replace(/\. Flag $/, ".\nFlag "))).join("`");
-  const omitted = flags.filter((f) => f.sentence !== summary && !summary.includes(`Flag \`${f.key}\``));
+export function Effect({ effect }: { effect: EffectJson }) {
+  const { text, omitted } = splitEffect(effect);
+  const isCut = (effect.flagCount ?? 0) > (effect.flags?.length ?? 0);
   return (
     <>
       <p class="effect">
-        <CodeText text={lines} />
+        <CodeText text={text} />
       </p>
-      {omitted.length > 0 && flags.length > 1 && (
+      {omitted.length > 0 && (
         <details class="small">
-          <summary>Show {counted(omitted.length, "more flag")}</summary>
+          <summary>Show {isCut ? `${omitted.length} of them` : counted(omitted.length, "more flag")}</summary>
           {omitted.map((f) => (
             <p key={f.key}>
               <CodeText text={`Flag \`${f.key}\`: ${f.sentence}`} />
@@ -68,11 +69,10 @@ export function PreviewedEffect({ of: { data, error, pending } }: { of: Preview<
   );
 }
 
+/** effectOf returns the effect that a dry run reports. */
+export const effectOf = ({ receipt }: Written): { effect?: EffectJson } => (receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } });
+
 /** WriteEffect shows the effect that a dry run reports. It repeats the dry run whenever one of the inputs changes. */
 export function WriteEffect({ dryRun, inputs = [] }: { dryRun: () => Promise<Written>; inputs?: unknown[] }) {
-  const load = async () => {
-    const { receipt } = await dryRun();
-    return receipt?.changed ? receipt : { effect: { summary: "Nothing changes." } };
-  };
-  return <PreviewedEffect of={usePreview(load, inputs)} />;
+  return <PreviewedEffect of={usePreview(async () => effectOf(await dryRun()), inputs)} />;
 }

@@ -5,7 +5,7 @@ import { href, navigate, screen } from "../address";
 import { draftOf } from "../draft";
 import { type Row, targetingOf } from "../flag-rows";
 import { ActionButton } from "../parts/act";
-import { Attribution, attributionText } from "../parts/attribution";
+import { attributionText, authorNames } from "../parts/attribution";
 import { Ago, Icon, ServedLabel } from "../parts/basics";
 import { currentEnv, flags, rollouts, summarizeIn } from "../store";
 import { kill, unkill } from "../switch";
@@ -152,7 +152,7 @@ function FlagRow({ row: { key, state }, columns, selected, select, notes }: Prop
       <td class="last">
         <div class="when">
           <Ago at={state.updatedAt} />
-          <span title={write && attributionText(write)}>{write && <Attribution write={write} />}</span>
+          <span title={write && attributionText(write)}>{write && (write.origin ? <a href={screen({ review: write.origin.changeId })}>{authorNames(write)}</a> : authorNames(write))}</span>
         </div>
       </td>
       <td class="num">

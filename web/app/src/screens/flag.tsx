@@ -1,5 +1,5 @@
 // The flag screen: its heading, its tabs, and the panel of the draft that all tabs share.
-import { useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { href, query, screen } from "../address";
 import { draftOf } from "../draft";
@@ -28,13 +28,31 @@ interface Props {
   state: FlagStateJson;
 }
 
+const doubleTapMs = 600;
+
+/** useDraftJustEnded reports whether the flag had a draft a moment ago. On a phone, Kill then takes the place of the draft's Save button. */
+function useDraftJustEnded(env: string, key: string): boolean {
+  const drafting = Boolean(draftOf(env, key));
+  const [recent, setRecent] = useState(drafting);
+  useLayoutEffect(() => {
+    if (drafting) {
+      setRecent(true);
+      return undefined;
+    }
+    const timer = setTimeout(() => setRecent(false), doubleTapMs);
+    return () => clearTimeout(timer);
+  }, [drafting]);
+  return recent && !drafting;
+}
+
 function Actions({ env, state }: Props) {
   const flag = state.flag ?? {};
   const { key = "" } = flag;
   const config = flag.kind === "config";
   const comparable = !state.killed && flag.enabled && (flag.variants?.length ?? 0) > 1;
+  const justShown = useDraftJustEnded(env, key);
   return (
-    <div class="btns thumb">
+    <div class={justShown ? "btns thumb just-shown" : "btns thumb"}>
       <ActionButton verb="rollout.start" env={env} of={flag} href={screen({ start: key })}>
         Roll out
       </ActionButton>

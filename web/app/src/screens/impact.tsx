@@ -5,7 +5,7 @@ import type { FlagJson } from "../api/hoist/v1/flag_pb";
 import { useLoaded } from "../loaded";
 import { Fact } from "../parts/basics";
 import { missingRole } from "../permissions";
-import { applicationList, uncoveredApplications } from "../sample-coverage";
+import { applicationList, mayBeTokenId, uncoveredApplications } from "../sample-coverage";
 import { ruleName } from "../served";
 import { currentEnv } from "../store";
 import { type Preview, usePreview } from "./effect";
@@ -41,7 +41,7 @@ function Coverage({ flag, answer }: { flag?: FlagJson; answer: PreviewResponseJs
       <Fact icon="people">{sampled.length > 0 ? `The sample covers ${applicationList(sampled.map((a) => a.name || "unnamed callers"))}.` : "No users can be counted: no contexts were sampled in the last hour."}</Fact>
       {uncovered.length > 0 && (
         <Fact icon="warn">
-          <b>Not covered:</b> {applicationList(uncovered)}.
+          <b>Not covered:</b> {applicationList(uncovered)}.{uncovered.some(mayBeTokenId) && " An application without a name is listed by the ID of its key."}
         </Fact>
       )}
       {usage.error && <Fact icon="warn">Other applications may be missing from the sample. {usage.error}</Fact>}

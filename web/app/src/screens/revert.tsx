@@ -4,11 +4,11 @@ import type { ChangedItemJson } from "../api/hoist/v1/change_pb";
 import type { DiffRevertResponseJson } from "../api/hoist/v1/history_pb";
 import type { ManifestChangeJson } from "../api/hoist/v1/manifest_pb";
 import { same } from "../draft";
+import { revertNotes } from "../effect-text";
 import { counted } from "../format";
 import { formatInstant } from "../local-time";
 import { Icon } from "../parts/basics";
 import { openDialog, toast } from "../parts/dialog";
-import { withoutCommands } from "../problems";
 import { loadVersions } from "../versions";
 import { dryRun, isProtected, showProposal, write } from "../write";
 import { definitionKind, ItemList } from "./differences";
@@ -32,7 +32,7 @@ async function loadItem(env: string, plan: DiffRevertResponseJson, change: Manif
 export async function confirmEnvironmentRevert(env: string, at: string): Promise<void> {
   const plan = await api.read("HistoryService/DiffRevert", { environment: env, at });
   const items = await Promise.all((plan.changes ?? []).map((change, i) => loadItem(env, plan, change, i)));
-  const notes = [...new Set((plan.notes ?? []).map((n) => withoutCommands(n.message ?? "")))];
+  const notes = revertNotes(plan.notes);
   const time = formatInstant(at);
   if (items.length === 0) {
     toast.value = { harm: true, text: [`Nothing can be reverted in ${env} since ${time}.`, ...notes].join("\n") };

@@ -6,7 +6,8 @@ import type { SegmentJson, SegmentStateJson } from "../api/hoist/v1/segment_pb";
 import { query, screen } from "../address";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
-import { keepSegment, segmentDraftOf } from "../draft";
+import { incompleteClauses, keepSegment, segmentDraftOf } from "../draft";
+import { plainEffect } from "../effect-text";
 import { counted } from "../format";
 import { mergeSegment } from "../merge";
 import { ActionButton } from "../parts/act";
@@ -19,7 +20,7 @@ import { LoadState } from "../parts/load-state";
 import { problemsAt } from "../problems";
 import { environment, currentEnv } from "../store";
 import { dryRun, isProtected, reportWrite, showProposal, write } from "../write";
-import { WriteEffect } from "./effect";
+import { effectOf, PreviewedEffect, usePreview } from "./effect";
 import { SegmentHistory } from "./history";
 import { MergeNotice } from "./merge-notice";
 import { EditedRequestNote } from "./edited-request";
@@ -69,15 +70,12 @@ function useSegment(env: string, key: string, paused: boolean) {
 /** A dry run uploads all keys. Beyond this many, it is sent on request and not after every edit. */
 const maxPreviewedKeys = 10_000;
 
-function DraftEffect({ env, segment }: { env: string; segment: SegmentJson }) {
+/** useDraftEffect previews a draft, if there is one. request is set while a large draft waits for the user to request the preview. */
+function useDraftEffect(env: string, segment: SegmentJson | undefined) {
   const [requested, setRequested] = useState<SegmentJson>();
-  return requested === segment || (segment.include?.length ?? 0) + (segment.exclude?.length ?? 0) <= maxPreviewedKeys ? (
-    <WriteEffect dryRun={() => dryRun("SegmentService/Put", { environment: env, segment })} inputs={[segment]} />
-  ) : (
-    <button class="btn" type="button" onClick={() => setRequested(segment)}>
-      Compute the effect
-    </button>
-  );
+  const waits = requested !== segment && (segment?.include?.length ?? 0) + (segment?.exclude?.length ?? 0) > maxPreviewedKeys;
+  const preview = usePreview(async () => (segment && !waits ? effectOf(await dryRun("SegmentService/Put", { environment: env, segment })) : undefined), [segment, waits]);
+  return { preview, request: waits ? () => setRequested(segment) : undefined };
 }
 
 export function Segment() {
@@ -94,6 +92,10 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   /** Who saved the segment since the draft began, once a save has failed for that reason. */
   const [authors, setAuthors] = useState("");
   const [historyRequested, setHistoryRequested] = useState(false);
+  const [incomplete] = stored ? incompleteClauses(stored.segment.rules, stored.base.segment?.rules) : [];
+  const overtaken = Boolean(stored && state && Number(state.revision) > Number(stored.base.revision));
+  const blocked = overtaken || Boolean(incomplete);
+  const { preview, request: requestPreview } = useDraftEffect(env, blocked ? undefined : stored?.segment);
   const loadState = <LoadState of={{ data: state, error, reload: () => void reload() }} what={`segment ${key}`} />;
   if (missing && !(state && stored)) {
     return (
@@ -114,7 +116,6 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   const base = stored?.base ?? state;
   const saved = base.segment ?? {};
   const draft = stored?.segment ?? saved;
-  const overtaken = Number(state.revision) > Number(base.revision);
   const problems = failure?.problems ?? [];
   const setDraft = (segment: SegmentJson | undefined, from = base) => {
     keepSegment(env, key, segment && { segment, base: from });
@@ -131,7 +132,7 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
   };
   const submit = async (e: Event) => {
     e.preventDefault();
-    if (busy || !stored || overtaken) {
+    if (busy || !stored || blocked) {
       return;
     }
     setBusy(true);
@@ -235,7 +236,13 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
           {stored && (
             <div class="panel stack">
               <h2>Not saved yet</h2>
-              {!overtaken && <DraftEffect env={env} segment={draft} />}
+              {requestPreview ? (
+                <button class="btn" type="button" onClick={requestPreview}>
+                  Compute the effect
+                </button>
+              ) : (
+                !blocked && <PreviewedEffect of={preview} />
+              )}
               <Diff kind="segment" before={large ? withoutKeys(saved) : saved} after={large ? withoutKeys(draft) : draft} />
               {overtaken && (
                 <MergeNotice
@@ -250,16 +257,21 @@ function SegmentEditor({ env, segmentKey: key }: { env: string; segmentKey: stri
               <TextField id="why" label="Reason for the change" value={reason} change={setReason} />
               <ErrorMessage text={failure?.error} reveal />
               <div class="act">
-                <p>
+                <p data-effect={preview.pending ? undefined : plainEffect(preview.data?.effect)}>
                   <b>{key}</b> is not saved
                 </p>
                 <button class="btn" type="button" onClick={() => setDraft(undefined)}>
                   Discard
                 </button>
-                <ActionButton verb="segment.put" env={env} of={saved} class="btn primary" type="submit" busy={busy} disabled={overtaken} describedBy={overtaken ? "merge" : undefined}>
+                <ActionButton verb="segment.put" env={env} of={saved} class="btn primary" type="submit" busy={busy} disabled={blocked} describedBy={overtaken ? "merge" : incomplete && "mend"}>
                   {stored.request || isProtected(env) ? "Propose" : "Save"}
                 </ActionButton>
               </div>
+              {incomplete && (
+                <p class="small muted" id="mend">
+                  {incomplete.message}
+                </p>
+              )}
             </div>
           )}
         </aside>

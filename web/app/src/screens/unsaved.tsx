@@ -5,6 +5,7 @@ import type { FlagStateJson } from "../api/hoist/v1/flag_pb";
 import { proposalFor } from "../change-draft";
 import { summarizeDiff } from "../diff";
 import { type Draft, draftOf, finalizeDraft, keepDraft, rebaseOnSaved, draftProblems, same } from "../draft";
+import { plainEffect } from "../effect-text";
 import { mergeFlag } from "../merge";
 import { authorNames } from "../parts/attribution";
 import { CodeText, Fact } from "../parts/basics";
@@ -133,7 +134,7 @@ export function Unsaved({ env, state, draft, busy, save }: UnsavedProps) {
       <ErrorMessage text={draft.error} reveal />
       <div class="act">
         {/* On a phone the buttons are fixed and the panel is often off screen, so the stylesheet repeats the effect here. */}
-        <p data-effect={preview.pending || overtaken || open.length > 0 ? undefined : touched?.effect?.summary?.replace(/`([^`]*)`/g, "“$1”")}>
+        <p data-effect={preview.pending || overtaken || open.length > 0 ? undefined : plainEffect(touched?.effect)}>
           <b>{changes.length}</b> {changes.length === 1 ? "change" : "changes"} not saved
           {touched?.people ? `, affecting ${touched.changed ?? 0} of ${touched.people} users` : ""}
         </p>

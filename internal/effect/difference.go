@@ -178,7 +178,8 @@ func (d *difference) addLoss(before, after []pairing, i int) {
 		return
 	}
 	a := audience{relation: matched, decision: own.decision}
-	if own.partner >= 0 {
+	// A rule that now passes all its users on is as good as removed, although they still match it.
+	if own.partner >= 0 && (!after[own.partner].never || !after[own.partner].serve.skipsBuckets()) {
 		a.relation = noLongerMatches
 		if own.lists != nil {
 			a.attribute, a.values, a.exact = own.lists.attribute, own.lists.removed, own.lists.removedMiss

@@ -22,7 +22,11 @@ var seeds = flagpackage.Uint64("seeds", 25, "number of random environments in th
 // TestDescribe_IsNeverFalse checks the effects of random writes against the evaluator.
 func TestDescribe_IsNeverFalse(t *testing.T) {
 	contexts, statements := sampleContexts(), 0
+	all := []uint64{302} // edits a rule's condition, and makes its split pass all users on
 	for seed := range *seeds {
+		all = append(all, seed)
+	}
+	for _, seed := range all {
 		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 0))}
 		for i := range flagCount {
 			n.do(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.flag(i)})

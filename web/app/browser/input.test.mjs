@@ -202,7 +202,7 @@ testWrite("merge: contradicting edits show both values and need a choice", async
   await writeAsColleague("FlagService/Put", { flag: { ...boolean, key: "contested", rules, default: { variant: "on" } } });
   await refresh(page);
   await page.getByRole("group", { name: "Default" }).getByLabel("Saved: on").check();
-  await button(page, "Merge").click({ force: true });
+  await button(page, "Merge").press("Enter");
   await page.getByText("Choose a version for each conflict.").waitFor();
   await page.getByLabel("Saved: country is none of DE AT").waitFor();
   await page.getByLabel("Yours: country is one of DE AT Grand-Duchy-of-Luxembourg").check();

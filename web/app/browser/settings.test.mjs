@@ -202,19 +202,6 @@ test("environments: clone with kills, reorder, budget, freeze and delete", async
   assert.equal(await environment("qa"), undefined);
 });
 
-test("environments: a clone into a protected environment is proposed", async () => {
-  await hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: false }, fields: ["protected"] });
-  await hoist.call("EnvironmentService/Delete", { key: "production" });
-  await show("environment=dev");
-  await page.getByRole("heading", { name: "dev", exact: true }).waitFor();
-  await click("Clone");
-  await fill({ Key: "production" });
-  await submit("Clone");
-  await page.getByText("production is protected, so a change request with the copy was opened.").waitFor();
-  const [{ id }] = (await hoist.call("ChangeService/List", { environment: "production", open: true })).changes;
-  assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.items.map((item) => item.key).sort(), ["checkout", "search", "vip"]);
-});
-
 test("integrations: add, test, repair and delete a signed webhook", async () => {
   await show("section=integrations");
   await click("Add integration");
@@ -280,4 +267,22 @@ test("triggers: the shown URL kills the flag until the trigger is revoked", asyn
   await click("Revoke errors");
   await submit("Revoke");
   assert.equal(await fire(), 401);
+});
+
+// It deletes production, so it comes last.
+test("environments: a clone into a protected environment is proposed", async () => {
+  await hoist.call("EnvironmentService/SetPolicy", { environment: "staging", policy: { allowFrom: ["dev"] }, fields: ["allowFrom"] });
+  for (const { id } of (await hoist.call("ChangeService/List", { environment: "production", open: true })).changes ?? []) {
+    await hoist.call("ChangeService/Move", { id, move: "cancel" });
+  }
+  await hoist.call("EnvironmentService/SetPolicy", { environment: "production", policy: { protected: false }, fields: ["protected"] });
+  await hoist.call("EnvironmentService/Delete", { key: "production" });
+  await show("environment=dev");
+  await page.getByRole("heading", { name: "dev", exact: true }).waitFor();
+  await click("Clone");
+  await fill({ Key: "production" });
+  await submit("Clone");
+  await page.getByText("production is protected, so a change request with the copy was opened.").waitFor();
+  const [{ id }] = (await hoist.call("ChangeService/List", { environment: "production", open: true })).changes;
+  assert.deepEqual((await hoist.call("ChangeService/Get", { id })).change.items.map((item) => item.key).sort(), ["checkout", "search", "vip"]);
 });

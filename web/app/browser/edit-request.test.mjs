@@ -33,7 +33,7 @@ async function update(page, id) {
 }
 
 before(async () => {
-  hoist = await serve({ flags: [...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested"].map((key) => flag(key)), ...["launch", "guarded"].map((key) => flag(key, { enabled: false, default: { variant: "on" } }))], segments: [{ key: "vip", include: ["a"] }] });
+  hoist = await serve({ flags: [...["returned", "conflict", "rejected", "first", "second", "timed", "deleted", "kept", "tested", "live", "extra"].map((key) => flag(key)), ...["launch", "guarded", "overtaken", "cancelled"].map((key) => flag(key, { enabled: false, default: { variant: "on" } }))], segments: [{ key: "vip", include: ["a"] }] });
   [ann, bob] = [await tokenOf("ann", "editor"), await tokenOf("bob", "approver")];
   await hoist.call("ExperimentService/PutMetric", { metric: { key: "crashes", kind: "rate", event: "crash", good: "down", window: "5m" } });
   const policy = { protected: true, requiredApprovals: 1, rollouts: "approval" };
@@ -170,6 +170,44 @@ test("edit: cannot make a request skip its rollout", async (t) => {
   await page.goto(`${hoist.url}/ui/?env=dev&at=activity`);
   await page.getByRole("complementary", { name: "Upcoming" }).getByRole("link", { name: "Pilot" }).waitFor();
   await hoist.call("ChangeService/Move", { id, move: "cancel" }, ann);
+});
+
+test("propose again: keeps the rollout of a conflicting or cancelled request", async (t) => {
+  const page = (await visit(t, browser, hoist.url, ann)).page;
+  const proposeAgain = async (id) => {
+    await page.goto(`${hoist.url}/ui/?env=dev&review=${id}`);
+    await button(page, "Propose again").waitFor();
+    assert.equal(await page.getByRole("button", { name: /^Edit/ }).count(), 0);
+    assert.ok((await page.getByText("was changed after this request was made.").count()) <= 1, "a blocker is shown once");
+    await button(page, "Propose again").click();
+    await button(page, "Propose").click();
+    await page.getByText(/^Change request (updated|opened)/).waitFor();
+    await apply(new URL(page.url()).searchParams.get("review"));
+  };
+  const stateOf = async (key) => {
+    const { enabled, default: serve, description, owner } = (await hoist.call("FlagService/Get", { key })).state.flag;
+    return [enabled, serve.variant, description, owner, (await hoist.call("RolloutService/List", { live: true })).rollouts.find((r) => r.flag === key)?.weight];
+  };
+  const proposeWith = async (key, edited) => {
+    const changeId = await proposeRollout(key);
+    await hoist.call("FlagService/Put", { flag: flag(edited, { description: "Mine" }), write: { changeId } }, ann);
+    return changeId;
+  };
+
+  const overtaken = await proposeWith("overtaken", "overtaken");
+  await apply(await propose("FlagService/Put", { flag: flag("overtaken", { enabled: false, default: { variant: "on" }, owner: "search" }) }));
+  await proposeAgain(overtaken);
+  assert.deepEqual(await stateOf("overtaken"), [true, "off", "Mine", "search", 40]);
+
+  const live = await proposeWith("live", "extra");
+  await apply(await propose("FlagService/Put", { flag: flag("live", { owner: "search" }) }));
+  await proposeAgain(live);
+  assert.deepEqual([await stateOf("live"), await stateOf("extra")], [[true, "off", undefined, "search", 40], [true, "off", "Mine", undefined, undefined]]);
+
+  const cancelled = await proposeWith("cancelled", "cancelled");
+  await hoist.call("ChangeService/Move", { id: cancelled, move: "cancel" }, ann);
+  await proposeAgain(cancelled);
+  assert.deepEqual(await stateOf("cancelled"), [true, "off", "Mine", undefined, 40]);
 });
 
 test("propose again: resolves the conflicts of several items, of a deletion and of an experiment", async (t) => {

@@ -227,7 +227,19 @@ test("guarded changes: cancel one on the flag, and see another reverted in the l
   await confirm(page, `Cancel guard ${id}`, "Stop watching");
   assert.equal((await hoist.call("GuardService/Get", { id })).guard.status, "CANCELLED");
 
-  await put("off");
+  const setPolicy = (policy) => hoist.call("EnvironmentService/SetPolicy", { ...dev, policy, fields: Object.keys(policy) });
+  await setPolicy({ guard: "1h", guardTemplate: "guard" });
+  const { changeId } = (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "unwatched" }, write: { changeTitle: "Default guard" } })).receipt;
+  await page.goto(`${hoist.url}/ui/?env=dev&review=${changeId}`);
+  await page.getByText("By default, dev guards a change for 1h after it is applied.").waitFor();
+  await setPolicy({ guard: "off", guardTemplate: "" });
+  await hoist.call("ChangeService/Move", { id: changeId, move: "cancel" });
+
+  const review = (await hoist.call("FlagService/Put", { ...dev, flag: { ...boolean, key: "watched" }, write: { changeTitle: "Turn off", guard: "1h", guardTemplate: "guard" } })).receipt.changeId;
+  await show(page, `env=dev&review=${review}`);
+  await page.getByRole("heading", { name: "Turn off" }).waitFor();
+  await button(page, "Apply").click();
+  await page.getByText("Guard: Watching.").waitFor();
   await show(page, "env=dev&at=rollouts");
   await page.getByRole("row", { name: "watched Watching" }).waitFor();
   await assertAccessible(page);
@@ -236,6 +248,9 @@ test("guarded changes: cancel one on the flag, and see another reverted in the l
   await page.getByText("A metric failed, so the change was reverted. errors was 50 %, above its limit of 5 %.").waitFor();
   await assertAccessible(page);
   assert.equal(await hoist.served("watched"), "on");
+  await show(page, `env=dev&review=${review}`);
+  await page.locator(".badge", { hasText: "Reverted by a guard" }).waitFor();
+  await page.getByText("Guard: Reverted.").waitFor();
 });
 
 test("rollout screen: approve, pause, abort and kill at 375 px", async (t) => {

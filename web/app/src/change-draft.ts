@@ -24,9 +24,9 @@ export function requestOf(change: ChangeJson, whole: boolean): EditedRequest | u
 /** editableItems returns the items that can be opened as a draft. */
 export function editableItems(change: ChangeJson): ChangedItemJson[] {
   const items = change.items ?? [];
-  // A conflict is resolved by replacing the whole content, which would drop the other items.
-  const keepsOtherItems = items.length === 1 || !change.blockers?.some((b) => b.code === "CONFLICT");
-  if (!isEditable(change) || (allows(change, "edit") && !keepsOtherItems)) {
+  // A draft would drop the other items if it opens a new request, or replaces the whole content to resolve a conflict.
+  const keepsOtherItems = items.length === 1 || (allows(change, "edit") && !change.blockers?.some((b) => b.code === "CONFLICT"));
+  if (!isEditable(change) || !keepsOtherItems) {
     return [];
   }
   return items.filter((item) => ["flag", "config", "segment"].includes(item.kind ?? "") && item.before && item.after && !items.some((other) => other !== item && other.key === item.key && other.kind === item.kind));

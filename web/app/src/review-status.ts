@@ -22,6 +22,8 @@ const statusLabels: Record<string, string> = {
   CANCELLED: "Cancelled",
 };
 
+const failedGuardLabels: Record<string, string> = { REVERTED: "Reverted by a guard", CONFLICT: "Guard failed, not reverted" };
+
 export const validApprovals = (c: ChangeJson) => (c.approvals ?? []).filter((a) => !a.lapsed);
 
 export const missingApprovals = (c: ChangeJson): number => Math.max(0, (c.requiredApprovals ?? 0) - validApprovals(c).length);
@@ -38,6 +40,10 @@ export const needsApproval = (c: ChangeJson): boolean => allows(c, "approve") &&
 export function reviewStatus(c: ChangeJson): string {
   if (isBlocked(c)) {
     return "Cannot be applied";
+  }
+  const failedGuard = failedGuardLabels[c.guard?.status ?? ""];
+  if (failedGuard && (c.status === "APPLIED" || c.status === "COMPLETED")) {
+    return failedGuard;
   }
   if (c.kind === "review" && c.status === "APPROVED") {
     return "Reviewed";
@@ -84,11 +90,11 @@ export function isRequestedReviewer(c: ChangeJson, me: SelfResponseJson | undefi
 
 /** promotionAsChange returns a promotion in the form in which ChangeService returns it. */
 export function promotionAsChange(p: PromotionJson): ChangeJson {
-  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers } = p;
+  const { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, guard } = p;
   const keys = [...(p.flagIds ?? []), ...(p.configIds ?? []), ...(p.keyPatterns ?? [])];
   const what = keys.length === 0 ? "everything" : keys.length > 2 ? `${keys[0]} and ${keys.length - 1} more` : keys.join(" and ");
   const title = p.notes || `Promote ${what} from ${p.sourceEnvironment}`;
-  return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
+  return { id, status, revision, createdAt, blockers, allowed, approvals, requiredApprovals, reviewers, guard, kind: "promotion", title, environment: p.targetEnvironment, author: p.createdBy };
 }
 
 /** describeBlocker replaces the revision numbers of a conflict or a stale promotion with a sentence, and omits remedies that are buttons. */

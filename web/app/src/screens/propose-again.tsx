@@ -1,4 +1,5 @@
 // Replaces the content of a change request with the same writes, based on the current versions. That resolves its conflicts.
+// The writes of a request that has ended go into a new request.
 import { api, ApiError } from "../api";
 import type { ChangedItemJson, ChangeJson } from "../api/hoist/v1/change_pb";
 import type { FlagJson } from "../api/hoist/v1/flag_pb";
@@ -33,8 +34,31 @@ async function mergeItem<T extends object>(item: ChangedItemJson, merge: Merge<T
   return [merge(before, after, current, new Map(labels.map((label) => [label, "mine"]))).merged, labels];
 }
 
+/** rolloutOf returns the plan of an item that starts a rollout, and the request's edit of the rollout's flag. */
+function rolloutOf(item: ChangedItemJson, items: ChangedItemJson[]) {
+  const plan = item.kind === "rollout" && item.change === "added" ? decodeRecord<{ flag: string; seat?: string; target?: { variant?: string } }>(item.after) : undefined;
+  const edit = items.find((i) => definitionKind(i.kind) === "flag" && i.key === plan?.flag);
+  const [before, after] = [edit?.before, edit?.after].map((record) => decodeRecord<FlagJson>(record));
+  return plan && { plan, before, after, controlsDefault: (plan.seat || "default") === "default" };
+}
+
+/**
+ * startsFirst reports whether an item is a rollout that needs none of the other items. It is sent before them, so that a failure cannot leave
+ * the request without its rollout, and the server rejects a merged flag that would skip the steps.
+ */
+function startsFirst(item: ChangedItemJson, items: ChangedItemJson[]): boolean {
+  const rollout = rolloutOf(item, items);
+  if (!rollout || items.some((i) => i.kind === "segment" && i.change === "added")) {
+    return false;
+  }
+  const { plan, before, after, controlsDefault } = rollout;
+  const hasVariant = !plan.target?.variant || before?.variants?.some((v) => v.key === plan.target?.variant);
+  const hasAudience = controlsDefault || (before?.enabled && before.rules?.some((rule) => `rule:${rule.id}` === plan.seat));
+  return !after || Boolean(before && hasVariant && hasAudience);
+}
+
 /** rebuilder returns a function that rebuilds the write of an item, or undefined if the item does not contain all of that write. */
-function rebuilder(environment: string, item: ChangedItemJson): (() => RebuiltWrite | Promise<RebuiltWrite>) | undefined {
+function rebuilder(environment: string, item: ChangedItemJson, items: ChangedItemJson[]): (() => RebuiltWrite | Promise<RebuiltWrite>) | undefined {
   const [kind, target, line] = [definitionKind(item.kind), { environment, key: item.key }, item.lines?.[0] ?? ""];
   const [, move, variant, reason] = /^([\w-]+)(?: ([^\s:]+))?(?:: (.*))?$/s.exec(line) ?? [];
   if (kind && item.change === "removed") {
@@ -58,6 +82,11 @@ function rebuilder(environment: string, item: ChangedItemJson): (() => RebuiltWr
   if (item.kind === "experiment" && move) {
     return () => ({ send: (p) => write("ExperimentService/Move", { ...target, move, variant, reason }, p) });
   }
+  const rollout = rolloutOf(item, items);
+  if (rollout) {
+    const enable = startsFirst(item, items) && rollout.controlsDefault && Boolean(rollout.after?.enabled) && !rollout.before?.enabled;
+    return () => ({ send: (p) => write("RolloutService/Start", { environment, plan: JSON.stringify(rollout.plan), enable, supersede: line === "start, and replace a live rollout" }, p) });
+  }
   if (item.kind === "rollout" && item.change !== "added" && move) {
     return () => ({ send: (p) => write("RolloutService/Move", { environment, id: item.key, move, reason }, p) });
   }
@@ -65,22 +94,28 @@ function rebuilder(environment: string, item: ChangedItemJson): (() => RebuiltWr
 
 /** canProposeAgain requires one item per object, because each item is merged with the current version on its own. */
 export const canProposeAgain = ({ environment = "", items = [] }: ChangeJson): boolean =>
-  items.length > 0 && items.every((item) => rebuilder(environment, item)) && new Set(items.map((item) => `${item.kind}/${item.key}`)).size === items.length;
+  items.length > 0 && items.every((item) => rebuilder(environment, item, items)) && new Set(items.map((item) => `${item.kind}/${item.key}`)).size === items.length;
 
 export async function proposeAgain(change: ChangeJson, done: () => void): Promise<void> {
-  const { id = "", environment = "", items = [] } = change;
-  const writes = await Promise.all(items.map(async (item) => ({ key: item.key, ...(await rebuilder(environment, item)?.()) })));
+  const { title = "", environment = "", items = [] } = change;
+  const request = requestOf(change, true);
+  const ordered = [...items].sort((a, b) => Number(startsFirst(b, items)) - Number(startsFirst(a, items)));
+  const writes = await Promise.all(ordered.map(async (item) => ({ key: item.key, ...(await rebuilder(environment, item, items)?.()) })));
   const overwritten = writes.filter((w) => w.overwrites?.length).map((w) => `${w.key} (${w.overwrites?.join("; ")})`);
+  const versions = `the current ${items.length === 1 ? "version of its item" : "versions of its items"}`;
+  const result = request ? `The request is updated to ${versions}. It keeps its discussion and loses its approvals.` : `A new request is opened, based on ${versions}.`;
+  let id = request?.id ?? "";
   let sent = 0;
   openDialog({
     title: "Propose this request again?",
-    text: `The request is updated to the current ${items.length === 1 ? "version of its item" : "versions of its items"}. It keeps its discussion and loses its approvals.${overwritten.length > 0 ? ` It then overwrites later edits of ${overwritten.join(", ")}.` : ""}`,
+    text: `${result}${overwritten.length > 0 ? ` It then overwrites later edits of ${overwritten.join(", ")}.` : ""}`,
     action: "Propose",
     act: async () => {
       try {
         // The first write replaces the content, and the others are added to it. A retry continues after the last success.
         for (const { send } of writes.slice(sent)) {
-          await send?.(sent === 0 ? await proposalFor(requestOf(change, true), "") : { replaces: id });
+          const written = await send?.(sent > 0 ? { replaces: id } : request ? await proposalFor(request, "") : { title, always: true });
+          id ||= written?.receipt?.changeId ?? "";
           sent++;
         }
       } catch (e) {
@@ -88,7 +123,7 @@ export async function proposeAgain(change: ChangeJson, done: () => void): Promis
       } finally {
         done();
       }
-      showProposal({ changeId: id }, true);
+      showProposal({ changeId: id }, Boolean(request));
     },
   });
 }

@@ -1,6 +1,7 @@
 // The panel in which a change request or promotion is approved, applied, scheduled or rejected.
 import { signal } from "@preact/signals";
 import { useState } from "preact/hooks";
+import { screen } from "../address";
 import { ApiError } from "../api";
 import type { ChangeJson } from "../api/hoist/v1/change_pb";
 import type { PromotionJson } from "../api/hoist/v1/promotion_pb";
@@ -12,9 +13,11 @@ import { actorName, Fact, When } from "../parts/basics";
 import { errorText, onDemand, openDialog, toast } from "../parts/dialog";
 import { ErrorMessage, TextField } from "../parts/fields";
 import { missingRole } from "../permissions";
+import { policyValue } from "../policy";
 import { allows, approvalObstacle, describeBlocker, hasApproved, isBlocked, missingApprovals, needsApproval, reviewStatus, validApprovals } from "../review-status";
 import { self } from "../store";
 import { write } from "../write";
+import { guardStatus } from "./guards";
 import { confirmPromotionRevert } from "./revert";
 import { Remedies } from "./review-remedies";
 
@@ -90,6 +93,7 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
   const missing = missingApprovals(change);
   const groups = policyOf(change.environment)?.approvers ?? [];
   const { guard } = change;
+  const defaultGuard = policyValue("guard", policyOf(change.environment) ?? {});
   return (
     <ul class="facts">
       {change.approvals?.map((a, i) => (
@@ -107,6 +111,16 @@ function Approvals({ change, promotion, obstacle }: { change: ChangeJson; promot
       {change.status === "SCHEDULED" && change.scheduledAt && <Fact icon="clock">Scheduled for {formatInstant(change.scheduledAt, change.timezone)}.</Fact>}
       {change.executedAt && <Fact icon="check">Applied on {formatInstant(change.executedAt)}.</Fact>}
       {guard?.duration && !guard.id && <Fact icon="warn">{guard.duration === "off" ? "The author has turned off the guard for this change." : `Guarded for ${guard.duration} after it is applied.`}</Fact>}
+      {!guard && defaultGuard !== "Off" && change.kind !== "review" && allows(change, "cancel") && (
+        <Fact icon="clock">
+          By default, {change.environment} guards a change for {defaultGuard} after it is applied. Rollouts, and changes that only turn flags off, are exempt.
+        </Fact>
+      )}
+      {guard?.id && (
+        <Fact icon={guard.status === "RUNNING" ? "clock" : guard.status === "PASSED" ? "check" : "warn"}>
+          Guard: {guardStatus(guard)}. <a href={screen({ guard: guard.id })}>View its metrics</a>
+        </Fact>
+      )}
       {change.status === "COMPLETED" && Boolean(promotion?.rollbackRequests?.length) && (
         <Fact icon="back">Revert requested by {promotion?.rollbackRequests?.map((r) => actorName(r.by)).join(", ")}. It runs when enough approvers have requested it too.</Fact>
       )}
@@ -177,7 +191,7 @@ export function ReviewActions({ change, promotion, acknowledge, done }: Props) {
         )}
       </div>
       <Approvals change={change} promotion={promotion} obstacle={obstacle} />
-      {isBlocked(change) && change.blockers?.map((b) => <ErrorMessage key={b.message} text={describeBlocker(b.message)} />)}
+      {isBlocked(change) && [...new Set(change.blockers?.map((b) => describeBlocker(b.message)))].map((text) => <ErrorMessage key={text} text={text} />)}
       {acknowledge && <ErrorMessage text="The diff has changed since you opened this screen. Read it again before you continue." reveal />}
       {(allows(change, "cancel") || allows(change, "approve")) && (
         <div class="field">

@@ -38,6 +38,7 @@ export function Remedies({ change, done }: { change: ChangeJson; done: () => voi
   const needsEdit = change.status === "CHANGES_REQUESTED" || blockers.some((b) => b.code === "CONFLICT");
   const primary = needsEdit && (items.length === 1 || Boolean(form));
   const asNew = allows(change, "edit") ? "" : " as a new draft";
+  const offersProposal = allows(change, "edit") ? needsEdit : isEditable(change) && (change.items?.length ?? 0) > 1;
   const experiments = needsEdit ? (change.items ?? []).filter((item) => item.kind === "experiment") : [];
   const blockedFlags = isBlocked(change) && !primary ? blockers.flatMap((b) => (b.code !== "FROZEN" && /\bflag "([^"]+)"/.exec(b.message ?? "")?.[1]) || []) : [];
   return (
@@ -52,8 +53,8 @@ export function Remedies({ change, done }: { change: ChangeJson; done: () => voi
           {`Edit${asNew}`}
         </ActionButton>
       )}
-      {needsEdit && allows(change, "edit") && !form && items.length === 0 && canProposeAgain(change) && (
-        <ActionButton verb="change.edit" env={env} class="btn primary" onClick={() => onDemand(() => proposeAgain(change, done))}>
+      {offersProposal && !form && items.length === 0 && canProposeAgain(change) && (
+        <ActionButton verb="change.edit" env={env} class={needsEdit ? "btn primary" : "btn remedy"} onClick={() => onDemand(() => proposeAgain(change, done))}>
           Propose again
         </ActionButton>
       )}

@@ -79,8 +79,8 @@ func (r *Replica) resume() (*hoistv1.FollowRequest, *assembly) {
 	return request, a
 }
 
-// publish serves a snapshot that includes all changes up to revision. Evaluations get it first, so that whoever Live wakes can see the
-// change.
+// publish serves a snapshot that includes all changes up to revision. Evaluations get it first, so that the change is served
+// before Live wakes its waiters.
 func (r *Replica) publish(s *evaluator.Snapshot, revision uint64, otherHistory bool) {
 	r.kills.advance(s, revision, otherHistory)
 	if s != r.live.Snapshot() {

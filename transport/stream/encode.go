@@ -12,7 +12,7 @@ import (
 
 const (
 	// partSize is the maximum size of a frame's records. Longer records continue in the next frame. Node and Python applications pause
-	// while their SDK decodes a frame, which takes a few milliseconds at this size.
+	// while their SDK decodes a frame, so frames are small.
 	partSize = 128 << 10
 	// maxEditsSize is the maximum size of the member edits, which are all in the last frame of a difference.
 	maxEditsSize = 1 << 20

@@ -17,7 +17,7 @@ import { loadVersions, type ObjectRef, parseTarget } from "../versions";
 import { definitionKind, ItemList } from "./differences";
 import { EventLabel, sharedRead } from "./event-label";
 
-/** RequestTitle falls back to the kind and ID of the request if it cannot be read, for example because it is no longer retained. */
+/** RequestTitle falls back to the kind and ID of the request if it cannot be read, for example because it has expired. */
 function RequestTitle({ id, fallback }: { id: string; fallback: string }) {
   const open = reviews.value.find((c) => c.id === id);
   const stored = useLoaded(async () => (open ? undefined : (await sharedRead(`change/${id}`, () => api.read("ChangeService/Get", { id }))).change), id, open ? "open" : "closed");

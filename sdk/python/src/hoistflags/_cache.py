@@ -74,7 +74,7 @@ class Cache:
         live, deadline = self._live, time.monotonic() + _CHECK_WAIT
         self._save(0)  # before the wait, so that it has the kills in any case
         if live.received.synced and not live.wait(lambda: live.checked.serial >= live.received.serial, deadline - time.monotonic()):
-            log.warning("the cache file %s lacks the last change, apart from kills: it was too large to check before closing", self.path)
+            log.warning("the cache file %s may lack recent changes: one was too large to check before closing", self.path)
         else:
             self._save(0)
 

@@ -1,1 +1,0 @@
-import{a,b}from"./chunk-RAL2F2L4.js";import"./chunk-6Y4OUIJE.js";import"./chunk-PZO6LB2K.js";import"./chunk-7RB2YKTO.js";import"./chunk-LX732JDO.js";import"./chunk-ZTJGPOW5.js";import"./chunk-TE2TFOPT.js";export{b as Checklist,a as NewFlagButton};

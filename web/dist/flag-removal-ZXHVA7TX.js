@@ -1,1 +1,0 @@
-import{a}from"./chunk-CZ324EAT.js";import"./chunk-5TFAOOFS.js";import"./chunk-ZEGPPHCE.js";import"./chunk-EYWPSOJL.js";import"./chunk-NFQ6RJ6G.js";import"./chunk-RS4PD3JS.js";import"./chunk-W7NFXJ2C.js";import"./chunk-LX732JDO.js";import"./chunk-ZTJGPOW5.js";import"./chunk-TE2TFOPT.js";export{a as removeFlags};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-55QR3CEB.js";import"./chunk-TH3IFTVW.js";import"./chunk-2NCF2NQW.js";import"./chunk-NLFJJN6N.js";import"./chunk-ZTJGPOW5.js";import"./chunk-TE2TFOPT.js";export{b as ReviewTable,c as Reviews,a as StatusBadge};

@@ -1,1 +1,0 @@
-import{a,b,c}from"./chunk-2YEF2DVA.js";import"./chunk-PZO6LB2K.js";import"./chunk-LQQLWYW3.js";import"./chunk-UPZDWKAZ.js";import"./chunk-7RB2YKTO.js";import"./chunk-LX732JDO.js";import"./chunk-ZTJGPOW5.js";import"./chunk-TE2TFOPT.js";export{c as Templates,b as guardsAllChanges,a as useTemplates};

@@ -1,1 +1,0 @@
-import{a,b,c,d,e,f}from"./chunk-PZOORKVX.js";import"./chunk-743AASG7.js";import"./chunk-7HXZ5ESJ.js";import"./chunk-RS4PD3JS.js";import"./chunk-W7NFXJ2C.js";import"./chunk-LX732JDO.js";import"./chunk-ZTJGPOW5.js";import"./chunk-TE2TFOPT.js";export{f as Try,e as TryPanel,d as describeOutcome,a as typedContext,b as unmetReason,c as useExplanation};

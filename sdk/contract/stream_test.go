@@ -130,7 +130,7 @@ func TestStream_GapForcesSnapshot(t *testing.T) {
 		waitFor(s, "the lost difference", func() bool { return differences.Load() > 0 })
 		s.kill("search")
 		c.waitForVariant("search", "off")
-		c.requireVariant("payments", "off")
+		c.waitForVariant("payments", "off")
 		require.Empty(s, s.proxy.waitForStream(streams).GetEpoch())
 	})
 }
@@ -224,7 +224,8 @@ func TestStream_UnreadableFlag(t *testing.T) {
 				s.apply(fmt.Sprintf(newer, "search"))
 				s.apply(fmt.Sprintf(newer, "added"))
 				s.kill("payments")
-				c.waitForVariant("payments", "off")
+				c.waitForVariant("payments", "off") // the kill may have overtaken the other changes
+				waitFor(s, "two unreadable flags", func() bool { return slices.Equal(c.status().Unreadable, []string{"added", "search"}) })
 				c.requireVariant("search", "on") // the last known definition
 				require.Equal(s, "FLAG_NOT_FOUND", c.boolean("added").ErrorCode)
 				c.waitCurrent() // every new stream causes a status report

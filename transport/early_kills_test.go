@@ -2,6 +2,7 @@ package transport_test
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -77,6 +78,11 @@ func TestClient_KillOvertakesAChange(t *testing.T) {
 	withRemoval.GetDifference().Removals = []*hoistv1.Removal{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "other"}}
 	firstPart := differenceOf(6, 7, onAt("other", 7))
 	firstPart.GetDifference().More = true
+	largePart := differenceOf(6, 8)
+	largePart.GetDifference().More = true
+	for i := range 2000 {
+		largePart.GetDifference().Upserts = append(largePart.GetDifference().Upserts, onAt(fmt.Sprint("other-", i), 7))
+	}
 	for name, c := range map[string]struct {
 		frames        frames
 		during, after bool // the value of both flags
@@ -84,6 +90,8 @@ func TestClient_KillOvertakesAChange(t *testing.T) {
 		"a kill":                            {frames{differenceOf(6, 7, killedAt("checkout", 7))}, false, false},
 		"a kill, then an unkill":            {frames{differenceOf(6, 7, killedAt("checkout", 7)), differenceOf(7, 8, onAt("checkout", 8))}, false, true},
 		"a kill beside a later change":      {frames{differenceOf(6, 8, killedAt("checkout", 7), onAt("other", 8))}, false, false},
+		"a kill beside a large change":      {frames{largePart, differenceOf(6, 8, killedAt("checkout", 8))}, false, false},
+		"a kill within a large change":      {frames{largePart, differenceOf(6, 8, killedAt("checkout", 7))}, true, false},
 		"a disable":                         {frames{differenceOf(6, 7, disabledAt("checkout", 7))}, false, false},
 		"a disable within a change":         {frames{differenceOf(6, 7, disabledAt("checkout", 7), onAt("other", 7))}, true, false},
 		"a disable in a change's last part": {frames{firstPart, differenceOf(6, 7, disabledAt("checkout", 7))}, true, false},

@@ -2,14 +2,13 @@ package client
 
 import (
 	"maps"
-	"slices"
 	"sync"
 
 	"github.com/hoistflags/hoist/evaluator"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// maxSearchedRecords limits the differences that are searched for kills. Searching a larger one takes about as long as applying it.
+// maxSearchedRecords limits how many records of one difference are compiled in search of kills.
 const maxSearchedRecords = 1000
 
 // earlyKills serves the kills that have arrived while an earlier change is still being compiled. Only evaluations and the cache
@@ -66,28 +65,44 @@ func (e *earlyKills) publish() {
 	e.live.Publish(s)
 }
 
-// findKills returns the flags of a difference that can be served ahead of it without splitting a change. records are those of all its
-// parts.
+// killFinder finds the kills in the parts of one difference.
+type killFinder struct {
+	off      []revised[*evaluator.Compiled] // killed or disabled flags
+	others   map[uint64]bool                // the revisions of all other records
+	searched int
+}
+
+// add searches one part. A revision with any other record cannot be served ahead, so only the first record of a large write is compiled.
+func (k *killFinder) add(part *hoistv1.Difference) {
+	for _, r := range part.GetUpserts() {
+		if k.others[r.GetRevision()] {
+			continue
+		}
+		if k.searched++; k.searched <= maxSearchedRecords {
+			if f := switchedOff(r); f != nil {
+				k.off = append(k.off, revised[*evaluator.Compiled]{f, r.GetRevision()})
+				continue
+			}
+		}
+		k.others[r.GetRevision()] = true
+	}
+	for _, edit := range part.GetMemberEdits() {
+		k.others[edit.GetRevision()] = true
+	}
+}
+
+// kills returns the flags that can be served ahead of the difference without splitting a change. last is its last part.
 //
 // A kill of a flag without an off variant arrives as a disabled flag, which may also be part of a larger change. The difference has only
 // the newest version of that change's other definitions, so a disabled flag is taken only if nothing else is as new.
-func findKills(d *hoistv1.Difference, records []*hoistv1.Record) (kills []*evaluator.Compiled) {
-	var off []revised[*evaluator.Compiled]
-	others := []uint64{0}
-	for _, r := range records {
-		if f := switchedOff(r); f != nil {
-			off = append(off, revised[*evaluator.Compiled]{f, r.GetRevision()})
-		} else {
-			others = append(others, r.GetRevision())
-		}
+func (k *killFinder) kills(last *hoistv1.Difference) (kills []*evaluator.Compiled) {
+	var newestOther uint64
+	for revision := range k.others {
+		newestOther = max(newestOther, revision)
 	}
-	for _, edit := range d.GetMemberEdits() {
-		others = append(others, edit.GetRevision())
-	}
-	newestOther := slices.Max(others)
-	for _, f := range off {
+	for _, f := range k.off {
 		killed := f.item.Constant().Label == evaluator.LabelKill
-		if killed && !slices.Contains(others, f.revision) || f.revision > newestOther && len(d.GetRemovals()) == 0 {
+		if killed && !k.others[f.revision] || f.revision > newestOther && len(last.GetRemovals()) == 0 {
 			kills = append(kills, f.item)
 		}
 	}

@@ -24,7 +24,7 @@ type readAhead struct {
 	// resets counts the Reset frames whose history is not served yet. Until it is, the stream's revisions mean nothing to kills.
 	resets atomic.Int64
 
-	records []*hoistv1.Record // of the newest difference, up to one part beyond maxSearchedRecords; owned by the reader
+	finder *killFinder // set until the last part of a searched difference has arrived; owned by the reader
 	taken   int64             // the part of resets that the consumer has seen; owned by the consumer
 }
 
@@ -71,24 +71,25 @@ func (q *readAhead) published() {
 	q.taken = 0
 }
 
-// observe serves the kills of a frame that has to wait for earlier ones.
+// observe serves the kills of a difference that has several parts, or that has to wait for earlier frames.
 func (q *readAhead) observe(m *hoistv1.FollowResponse) {
 	waits := q.pending.Add(1) > 1
 	if m.GetReset_() != nil {
 		q.resets.Add(1)
 	}
 	d := m.GetDifference()
-	if d == nil {
+	if d == nil || q.finder == nil && !waits && !d.GetMore() {
 		return
 	}
-	if len(q.records) <= maxSearchedRecords {
-		q.records = append(q.records, d.GetUpserts()...)
+	if q.finder == nil {
+		q.finder = &killFinder{others: map[uint64]bool{}}
 	}
+	q.finder.add(d)
 	if d.GetMore() {
 		return
 	}
-	if waits && len(q.records) <= maxSearchedRecords && q.resets.Load() == 0 {
-		q.kills.add(d, findKills(d, q.records))
+	if q.resets.Load() == 0 {
+		q.kills.add(d, q.finder.kills(d))
 	}
-	q.records = nil
+	q.finder = nil
 }

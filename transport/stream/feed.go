@@ -14,6 +14,9 @@ import (
 const (
 	windowNodes = 256
 	windowBytes = 4 << 20
+	// windowGrace is how long the window may exceed windowBytes for subscribers to reach a large node. Those that miss it have its
+	// difference encoded again, together with any kill that follows it.
+	windowGrace = time.Second
 )
 
 // historyID names the history within which revisions are comparable; see evaluator.Snapshot.Branch.
@@ -31,6 +34,7 @@ type node struct {
 	mark     bool   // a progress mark; from is 0
 	owners   bool   // see feed.sendsOwners
 	confirm  uint64 // the revision of a confirmation request, which changes no position
+	addedAt  time.Time
 	frames   []*Frame
 	bytes    int                  // total size of frames
 	next     atomic.Pointer[node] // nil for the tail and for evicted nodes
@@ -190,7 +194,7 @@ func (f *feed) appendConfirm(revision uint64) {
 // append adds a node at the tail and evicts nodes that leave the window. Readers take no lock, so the order matters: ready is closed last,
 // so that a woken reader finds the next node. An evicted node is unlinked, or a stalled subscriber would keep all later nodes in memory.
 func (f *feed) append(n *node) {
-	n.ready, n.owners = make(chan struct{}), f.sendsOwners(f.seen)
+	n.ready, n.owners, n.addedAt = make(chan struct{}), f.sendsOwners(f.seen), time.Now()
 	for _, frame := range n.frames {
 		n.bytes += frame.Size()
 	}
@@ -201,8 +205,8 @@ func (f *feed) append(n *node) {
 	f.wakeParked()
 	f.nodes++
 	f.bytes += n.bytes
-	// The previous tail stays, or the subscribers that wait on it would miss a large node and have its difference encoded again.
-	for f.oldest != old && (f.nodes > windowNodes || f.bytes > windowBytes) {
+	// The previous tail stays, because its successor is n.
+	for f.nodes > windowNodes || f.bytes > windowBytes && n.addedAt.Sub(f.oldest.next.Load().addedAt) >= windowGrace {
 		gone := f.oldest
 		f.oldest = gone.next.Load()
 		gone.cut.Store(true)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -49,15 +50,20 @@ func (s *source) Published(since time.Duration) {
 }
 func (s *source) Sent(uint64) {}
 
-// put publishes the next revision, in which one flag changes.
-func (s *source) put(t *testing.T, key, text string) uint64 {
+func compile(t *testing.T, key, text string) *evaluator.Compiled {
 	t.Helper()
 	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"string","enabled":true,"variants":[{"key":"a","value":"` + text + `"}],"default":{"variant":"a"}}`))
 	require.NoError(t, err)
 	compiled, err := evaluator.Compile(f)
 	require.NoError(t, err)
+	return compiled
+}
+
+// put publishes the next revision, in which one flag changes.
+func (s *source) put(t *testing.T, key, text string) uint64 {
+	t.Helper()
 	now := s.live.Snapshot()
-	s.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compiled}}))
+	s.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compile(t, key, text)}}))
 	return now.Revision() + 1
 }
 
@@ -125,6 +131,31 @@ func TestCursor_CoalescesDifferenceForSlowSubscriber(t *testing.T) {
 		}
 		require.LessOrEqual(t, frames, 3)
 	})
+}
+
+// A kill that is coalesced with a large write waits until the server has encoded that write again, and the subscriber has received it.
+func TestCursor_CoalescesLargeDifferenceOnlyAfterASecond(t *testing.T) {
+	for delay, wantTo := range map[time.Duration]uint64{0: 2, 3 * time.Second: 3} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSource()
+			h := s.hub()
+			defer h.Close()
+			s.put(t, "first", "x")
+			c := open(t, h, stream.Position{Epoch: "epoch", Revision: 1})
+			defer c.Close()
+			next(t, c)
+			large := make([]*evaluator.Compiled, 100)
+			for i := range large {
+				large[i] = compile(t, fmt.Sprint("large-", i), strings.Repeat("x", 50_000))
+			}
+			s.live.Publish(s.live.Snapshot().With(evaluator.Changes{Revision: 2, Flags: large}))
+			synctest.Wait()
+			s.put(t, "small", "x")
+			time.Sleep(delay)
+			synctest.Wait()
+			require.Equal(t, wantTo, message(t, next(t, c)).GetDifference().GetTo(), "after %s", delay)
+		})
+	}
 }
 
 func TestFeed_RebuildsSharedSnapshotAtMostEveryTenSeconds(t *testing.T) {

@@ -2,22 +2,17 @@ import { RecordKind, type Difference, type FollowResponse, type Record } from ".
 import { compile } from "./evaluator/environment.js";
 import type { Flag } from "./evaluator/flag.js";
 
-/** A larger diff is not searched, because that would take about as long as applying it. */
-const MAX_RECORDS = 1000;
+/** The maximum number of records of one diff that are examined for kills. */
+const MAX_SEARCHED = 1000;
 
 /** Finds the kills in diffs that have arrived but are not applied yet. It has to see every frame of a stream. */
 export class KillFinder {
-  /** The records of the newest diff, up to one part beyond the limit. */
-  #records: Record[] = [];
-  /** The last part of that diff, if it is the newest frame. */
-  #last: Difference | undefined;
+  /** The parts of the newest diff, if its latest part is the newest frame. */
+  #parts: Difference[] = [];
 
   observe(frame: FollowResponse["frame"]): void {
-    if (this.#last) this.#records = [];
-    this.#last = undefined;
-    if (frame.case !== "difference") return;
-    if (this.#records.length <= MAX_RECORDS) this.#records = this.#records.concat(frame.value.upserts);
-    if (!frame.value.more) this.#last = frame.value;
+    if (frame.case !== "difference" || !this.#parts.at(-1)?.more) this.#parts = [];
+    if (frame.case === "difference") this.#parts.push(frame.value);
   }
 
   /**
@@ -27,13 +22,23 @@ export class KillFinder {
    * newest version of that change's other definitions, so a disabled flag is taken only if nothing else is as new.
    */
   kills(): { epoch: string; revision: number; flags: Flag[] } | undefined {
-    const last = this.#last;
-    if (!last || this.#records.length > MAX_RECORDS) return undefined;
-    const found = this.#records.map((record) => ({ revision: Number(record.revision), flag: switchedOff(record) }));
-    const others = [...found.filter(({ flag }) => !flag), ...last.memberEdits].map(({ revision }) => Number(revision));
-    const newestOther = last.removals.length > 0 ? Infinity : Math.max(-1, ...others);
+    const last = this.#parts.at(-1);
+    if (!last || last.more) return undefined;
+    const others = new Set(last.memberEdits.map(({ revision }) => revision));
+    const found = [];
+    let searched = 0;
+    for (const { upserts } of this.#parts.splice(0)) {
+      for (const record of upserts) {
+        // A revision with any other record cannot be served ahead, so only the first record of a large write is examined.
+        if (others.has(record.revision)) continue;
+        const flag = ++searched <= MAX_SEARCHED ? switchedOff(record) : undefined;
+        if (flag) found.push({ revision: record.revision, flag });
+        else others.add(record.revision);
+      }
+    }
+    const newestOther = last.removals.length > 0 ? Infinity : [...others].reduce((a, b) => (a > b ? a : b), -1n);
     const flags = found.flatMap(({ revision, flag }) =>
-      flag && (flag.constant?.label === "kill" ? !others.includes(revision) : revision > newestOther) ? [flag] : [],
+      (flag.constant?.label === "kill" ? !others.has(revision) : revision > newestOther) ? [flag] : [],
     );
     return { epoch: last.epoch, revision: Number(last.to), flags };
   }

@@ -84,7 +84,15 @@ test("large difference: nothing overtakes that is part of another change or hist
   const at = <T>(revision: bigint, upsert: T) => ({ ...upsert, revision });
   const disabled = record({ ...flag("switch"), enabled: false });
   const reset: Frame = { case: "reset", value: {} };
+  const largePart = difference(
+    6n,
+    8n,
+    manyConfigs("seven").map((upsert) => at(7n, upsert)),
+    true,
+  );
   const cases: [Frame[], overtakes: boolean][] = [
+    [[largePart, difference(6n, 8n, [at(8n, killed("switch"))])], true],
+    [[largePart, difference(6n, 8n, [at(7n, killed("switch"))])], false],
     [[difference(6n, 7n, [at(7n, disabled)])], true],
     [[difference(6n, 8n, [at(7n, killed("switch")), at(8n, config("a", "eight"))])], true],
     [[difference(6n, 7n, [at(7n, killed("switch")), at(7n, config("a", "seven"))])], false],

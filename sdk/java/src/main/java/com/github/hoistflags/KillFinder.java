@@ -7,27 +7,38 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeSet;
 
-/** Finds the kills in a difference that has arrived. It has to see every difference of a stream. */
+/** Finds the kills in the parts of one difference. */
 final class KillFinder {
-  /** A larger difference is not searched, because that takes about as long as applying it. */
-  private static final int MAX_RECORDS = 1000;
-
-  /** The records of the newest difference, up to one part beyond the limit. */
-  private final List<Frame.Definition> records = new ArrayList<>();
-
-  /** The last part of that difference, once it has arrived. */
-  private Frame.Difference last;
+  /** The maximum number of records that are compiled in search of kills. */
+  private static final int MAX_SEARCHED = 1000;
 
   private record Candidate(Flag flag, long revision) {}
 
+  /** Killed or disabled flags. */
+  private final List<Candidate> candidates = new ArrayList<>();
+
+  /** The revisions of all other records. */
+  private final NavigableSet<Long> others = new TreeSet<>();
+
+  private int searched;
+
+  /**
+   * Searches one part. A revision with any other record cannot be served ahead, so only the first
+   * record of a large write is compiled.
+   */
   void add(Frame.Difference part) {
-    if (last != null) {
-      records.clear();
+    for (Frame.Definition record : part.upserts()) {
+      if (others.contains(record.revision())) {
+        continue;
+      }
+      Flag flag = ++searched <= MAX_SEARCHED ? switchedOff(record) : null;
+      if (flag == null) {
+        others.add(record.revision());
+      } else {
+        candidates.add(new Candidate(flag, record.revision()));
+      }
     }
-    if (records.size() <= MAX_RECORDS) {
-      records.addAll(part.upserts());
-    }
-    last = part.more() ? null : part;
+    part.edits().forEach(edit -> others.add(edit.revision()));
   }
 
   /**
@@ -37,29 +48,16 @@ final class KillFinder {
    * of a larger change. The difference has only the newest version of that change's other
    * definitions, so a disabled flag is taken only if nothing else is as new.
    */
-  List<Flag> kills() {
-    if (last == null || records.size() > MAX_RECORDS) {
-      return List.of();
-    }
-    List<Candidate> candidates = new ArrayList<>();
-    NavigableSet<Long> others = new TreeSet<>();
-    for (Frame.Definition record : records) {
-      Flag flag = switchedOff(record);
-      if (flag == null) {
-        others.add(record.revision());
-      } else {
-        candidates.add(new Candidate(flag, record.revision()));
+  List<Flag> kills(Frame.Difference last) {
+    List<Flag> kills = new ArrayList<>();
+    for (Candidate each : candidates) {
+      if (each.flag.isKilled()
+          ? !others.contains(each.revision)
+          : others.ceiling(each.revision) == null && last.removals().isEmpty()) {
+        kills.add(each.flag);
       }
     }
-    last.edits().forEach(edit -> others.add(edit.revision()));
-    return candidates.stream()
-        .filter(
-            each ->
-                each.flag.isKilled()
-                    ? !others.contains(each.revision)
-                    : others.ceiling(each.revision) == null && last.removals().isEmpty())
-        .map(Candidate::flag)
-        .toList();
+    return kills;
   }
 
   /** Returns the flag of a record if it is killed or disabled, and otherwise null. */

@@ -67,7 +67,7 @@ final class ReadAhead implements AutoCloseable {
   }
 
   private void read(Source source, Replica replica) throws InterruptedException {
-    KillFinder finder = new KillFinder();
+    KillFinder finder = null; // Set until the last part of a searched difference has arrived.
     try {
       while (true) {
         Frame frame = source.read();
@@ -75,11 +75,14 @@ final class ReadAhead implements AutoCloseable {
         boolean waits = pending.getAndIncrement() > 0;
         if (frame instanceof Frame.Reset) {
           resets.incrementAndGet();
-        } else if (frame instanceof Frame.Difference part) {
+        } else if (frame instanceof Frame.Difference part
+            && (waits || part.more() || finder != null)) {
+          finder = finder == null ? new KillFinder() : finder;
           finder.add(part);
-          if (waits && resets.get() == 0) {
-            replica.killEarly(part.epoch(), part.to(), finder.kills());
+          if (!part.more() && resets.get() == 0) {
+            replica.killEarly(part.epoch(), part.to(), finder.kills(part));
           }
+          finder = part.more() ? finder : null;
         }
         arrivals.put(arrival);
       }

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class ReadAheadTest {
@@ -88,6 +89,16 @@ class ReadAheadTest {
     assertEquals(
         "off@5 off@6 off@8",
         states(change(6, 8, flag("checkout", KILLED, 7), flag("other", ON, 8))));
+  }
+
+  @Test
+  void kill_overtakesALargeChangeInTheSameDifference() throws Exception {
+    List<Frame.Definition> many =
+        IntStream.range(0, 2000).mapToObj(i -> flag("other" + i, ON, 7)).toList();
+    Frame first = new Frame.Difference("e", 6, 8, 0, many, List.of(), true, List.of());
+    assertEquals(
+        "off@5 off@6 off@6 off@8", states(first, change(6, 8, flag("checkout", KILLED, 8))));
+    assertEquals("on@5 on@6 on@6 off@8", states(first, change(6, 8, flag("checkout", KILLED, 7))));
   }
 
   @Test

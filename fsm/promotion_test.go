@@ -273,7 +273,7 @@ func TestPromotion_FindsRemovedParts(t *testing.T) {
 	require.Equal(t, []fsm.Finding{
 		{Severity: fsm.SeverityWarning, Code: "removal", Kind: fsm.ItemFlag, Key: "a", Message: `flag a loses its owner "x"`},
 		{Severity: fsm.SeverityWarning, Code: "removal", Kind: fsm.ItemSegment, Key: "s",
-			Message: `segment s loses its attribute "org", so its keys are compared with targetingKey; 1 of its 1 exclusion(s)`},
+			Message: `segment s loses its attribute "org", so its keys are compared with targetingKey; 1 of its 1 exclusion`},
 	}, v.Findings)
 }
 

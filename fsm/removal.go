@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/internal/stateversion"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // A write of a whole definition removes every field that it omits. This file names those removals, for warnings and promotion findings.
@@ -31,7 +32,7 @@ func Removals(before, after *Environment, revision uint64) (texts []string) {
 			}
 			if kind == model.ObjectSegment {
 				if removed, total := removedMembers(old, now); removed > 0 {
-					texts = append(texts, textf("segment %s loses %d of its %d included key(s)", it.Key, removed, total).Current)
+					texts = append(texts, textf("segment %s loses %d of its %s", it.Key, removed, message.Counted(total, "included key")).Current)
 				}
 			}
 			return true
@@ -109,10 +110,10 @@ func removedSegmentParts(old, now *evaluator.Segment) (parts []string) {
 		parts = append(parts, textf("its attribute %.80q, so its keys are compared with targetingKey", old.By).Current)
 	}
 	if n := countMissing(old.Exclude, now.Exclude); n > 0 {
-		parts = append(parts, textf("%d of its %d exclusion(s)", n, len(old.Exclude)).Current)
+		parts = append(parts, textf("%d of its %s", n, message.Counted(len(old.Exclude), "exclusion")).Current)
 	}
 	if n := len(old.Rules) - len(now.Rules); n > 0 { // these rules have no IDs, so a replaced rule counts as edited
-		parts = append(parts, textf("%d of its %d rule(s)", n, len(old.Rules)).Current)
+		parts = append(parts, textf("%d of its %s", n, message.Counted(len(old.Rules), "rule")).Current)
 	}
 	return parts
 }

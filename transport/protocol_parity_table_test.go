@@ -217,7 +217,7 @@ func flagParityCases() []parityCase {
 		acceptedCase("segment replace with lint finding", `SegmentService/Put {"segment":`+paddedKey+`}`, "PUT "+devSegments+"/crew "+paddedKey).
 			withWarning("/include/0"),
 		acceptedCase("segment replace without its rules", `SegmentService/Put {"segment":`+ownerless+`}`, "PUT "+devSegments+"/staff "+ownerless).
-			withWarning("1 of its 1 rule(s)"),
+			withWarning("1 of its 1 rule"),
 		typicalCase("flag disable", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+devFlags+`/checkout/toggle {"enabled":false}`),
 		acceptedCase("flag toggle", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+devFlags+`/checkout/toggle`),
 		acceptedCase("flag enable enabled", `FlagService/SetEnabled {"key":"checkout","enabled":true}`, "POST "+devFlags+`/checkout/toggle {"enabled":true}`),

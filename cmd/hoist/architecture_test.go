@@ -66,7 +66,7 @@ var restrictions = []restriction{
 	{folder: "internal/message", imports: none, pure: true},
 	{folder: "internal/pattern", imports: none, modules: none, pure: true},
 	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern"}, modules: []string{semver, strictJSON, "github.com/twmb/murmur3"}, pure: true},
-	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model"}, modules: none, pure: true},
+	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: none, pure: true},
 	{folder: "fsm", imports: []string{"evaluator", "fsm/model", "fsm/internal", "internal/cleanup", "internal/duration", "internal/message"}, modules: []string{semver, strictJSON, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: none, modules: none},
 	{folder: "fsm/manifest"},
@@ -75,7 +75,7 @@ var restrictions = []restriction{
 	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: none, pure: true},
 
 	// Formats and sentences describe definitions and need no state.
-	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model"}, modules: none},
+	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: none},
 	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// The Go SDK and its test support add few dependencies to an application.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // PermanentTag marks a flag that is meant to stay, such as a kill switch.
@@ -217,7 +217,7 @@ func (a *Advisor) obstacles(f Flag) (reasons []string) {
 		reasons = append(reasons, "guard "+g.ID+" can still revert its last change")
 	}
 	if n := a.Triggers[f.Key]; n > 0 {
-		reasons = append(reasons, fmt.Sprintf("named by %s; tag it %s if it is a kill switch", sentence.Counted(n, "trigger token"), PermanentTag))
+		reasons = append(reasons, fmt.Sprintf("named by %s; tag it %s if it is a kill switch", message.Counted(n, "trigger token"), PermanentTag))
 	}
 	if x := a.experiments[f.Key]; x != nil {
 		reasons = append(reasons, fmt.Sprintf("has the %s experiment %s", strings.ToLower(string(x.State)), x.Key))
@@ -250,7 +250,7 @@ func (a *Advisor) otherResults(key string, value *Value) string {
 	var others []string
 	for variant, n := range a.Counts[key].Variants {
 		if variant != value.Variant {
-			others = append(others, cmp.Or(variant, codeDefault)+" "+sentence.Counted(int(n), "time"))
+			others = append(others, cmp.Or(variant, codeDefault)+" "+message.Counted(int(n), "time"))
 		}
 	}
 	if slices.Sort(others); len(others) == 0 {

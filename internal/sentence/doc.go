@@ -7,7 +7,6 @@ package sentence
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -38,14 +37,6 @@ func actorName(a model.Actor) string {
 		return "hoist"
 	}
 	return cmp.Or(a.ID, a.Owner, "An unknown caller")
-}
-
-// Counted returns a number with its noun, in the plural unless the number is 1.
-func Counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return strconv.Itoa(n) + " " + noun + "s"
 }
 
 func formatPercent(p model.Percent) string { return strings.TrimSuffix(p.String(), "%") + " %" }

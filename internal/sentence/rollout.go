@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 const missedDeadline = "The rollout made no progress before its deadline."
@@ -169,7 +170,7 @@ func describeApprovals(r *model.Rollout) string {
 		noun, given = "more approval", "Approved by "+strings.Join(names, ", ")+"."
 	}
 	if step := r.Current(); step != nil && step.Approval != nil && step.Approval.Needed() > len(r.Approvals) {
-		needed = Counted(step.Approval.Needed()-len(r.Approvals), noun)
+		needed = message.Counted(step.Approval.Needed()-len(r.Approvals), noun)
 	}
 	return join(subject+" needs "+needed+".", given)
 }
@@ -192,7 +193,7 @@ func describeProgress(r *model.Rollout, h Hindrances, list metrics) string {
 	if step.Hold != nil && !step.Hold.Forever() {
 		text += " after a hold of " + formatDuration(step.Hold.For.Of())
 		if r.Step+1 < end {
-			text += " and " + Counted(end-r.Step-1, "further step")
+			text += " and " + message.Counted(end-r.Step-1, "further step")
 		}
 	}
 	switch {

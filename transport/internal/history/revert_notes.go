@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // Note describes an object that will not serve exactly what it served at the point.
@@ -117,7 +118,7 @@ func (p *Plan) ReviewNotes(comment string) string {
 	if comment != "" {
 		text.WriteString(comment + "\n")
 	}
-	fmt.Fprintf(&text, "The revert had %d warning(s) and note(s) when it was requested.", len(p.Notes))
+	fmt.Fprintf(&text, "The revert had %s when it was requested.", message.Counted(len(p.Notes), "finding"))
 	for i, n := range p.Notes {
 		line := "\nwarning: " + n.Message
 		if n.Kind == NoteOverride {

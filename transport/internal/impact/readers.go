@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/hoistflags/hoist/evaluator"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 	"github.com/hoistflags/hoist/transport/bridge"
 	"github.com/hoistflags/hoist/transport/bridge/flagd"
 	"github.com/hoistflags/hoist/transport/bridge/unleash"
@@ -98,7 +98,7 @@ func (a audience) describeUnreporting() string {
 	if len(a.unreporting) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", but %s cannot report attributes and may use it (%s)", sentence.Counted(len(a.unreporting), "connected client"), summarize(a.unreporting, ", "))
+	return fmt.Sprintf(", but %s cannot report attributes and may use it (%s)", message.Counted(len(a.unreporting), "connected client"), summarize(a.unreporting, ", "))
 }
 
 // checkReaders warns about each changed flag that a connected client cannot read, and each dependent flag that it can no longer read.
@@ -121,7 +121,7 @@ func (c *changes) checkReaders(a audience) findings {
 		for _, key := range affected {
 			if why := after(key); why != "" && (written[key] || before(key) == "") {
 				out.warnings = append(out.warnings, fmt.Sprintf(unreadable+"%s cannot read flag %s (%s): %s",
-					sentence.Counted(len(names), "connected client"), key, summarize(names, ", "), why))
+					message.Counted(len(names), "connected client"), key, summarize(names, ", "), why))
 			}
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/cleanup"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
@@ -107,7 +107,7 @@ func (r removal) describeUse(u *hoistv1.FlagUsage) string {
 	}
 	details := fmt.Sprintf("last %s ago", max(time.Since(last).Round(time.Second), time.Second))
 	if n := u.GetEvaluations(); n > 0 && !r.clientsOnly {
-		details = sentence.Counted(int(n), "evaluation") + " in 24h, " + details
+		details = message.Counted(int(n), "evaluation") + " in 24h, " + details
 	}
 	if len(u.GetThrough()) > 0 && !r.clientsOnly {
 		details += ", as a prerequisite of " + summarize(u.GetThrough(), ", ")

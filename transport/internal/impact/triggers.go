@@ -6,7 +6,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 )
 
 // triggerPrefix starts the warning that a write removes a flag of a trigger. It is part of the API.
@@ -34,7 +34,7 @@ func triggerWarnings(state *fsm.State, w Write, c *changes) []string {
 	var out findings
 	for key, effect := range effects {
 		if n := triggers[key]; n > 0 {
-			out.warnings = append(out.warnings, fmt.Sprintf(triggerPrefix+"flag %s is named by %s; %s (see hoist token list)", key, sentence.Counted(n, "trigger token"), effect))
+			out.warnings = append(out.warnings, fmt.Sprintf(triggerPrefix+"flag %s is named by %s; %s (see hoist token list)", key, message.Counted(n, "trigger token"), effect))
 		}
 	}
 	slices.Sort(out.warnings)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/usage"
@@ -123,7 +123,7 @@ func mergeFindings(results []findings) (warnings []string) {
 		warnings, gaps = append(warnings, r.warnings[:min(len(r.warnings), maxPerCheck)]...), append(gaps, r.gaps...)
 		if more := len(r.warnings) - maxPerCheck; more > 0 {
 			prefix, _, _ := strings.Cut(r.warnings[maxPerCheck], ": ")
-			warnings = append(warnings, fmt.Sprintf("%s: %s not shown", prefix, sentence.Counted(more, "more warning")))
+			warnings = append(warnings, fmt.Sprintf("%s: %s not shown", prefix, message.Counted(more, "more warning")))
 		}
 		if r.caveat != "" {
 			warnings = append(warnings, r.caveat)

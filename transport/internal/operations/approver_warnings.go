@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -35,7 +35,7 @@ func (s *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []strin
 	if missing == 0 {
 		return nil
 	}
-	users := sentence.Counted(required-missing, "known user")
+	users := message.Counted(required-missing, "known user")
 	if c != nil {
 		users += " other than the author"
 	}
@@ -43,5 +43,5 @@ func (s *writer) approverWarnings(req Request, receipt *hoistv1.Receipt) []strin
 		item = " for " + item
 	}
 	return []string{fmt.Sprintf("too few approvers: %s requires %s%s, and %s may approve; add approvers or change the policy "+
-		"(SSO users are known only after their first sign-in)", env.Key(), sentence.Counted(required, "approval"), item, users)}
+		"(SSO users are known only after their first sign-in)", env.Key(), message.Counted(required, "approval"), item, users)}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/cleanup"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 	"github.com/hoistflags/hoist/transport/internal/usage"
@@ -104,8 +105,8 @@ func describeDoubts(verdicts []cleanup.Verdict) (warnings []string) {
 		}
 	}
 	if doubted > 0 {
-		warnings = append(warnings, fmt.Sprintf("%d flag(s) without evaluations may be used by applications that read them in bulk and report no usage: %s",
-			doubted, strings.Join(slices.Sorted(maps.Keys(readers)), ", ")))
+		warnings = append(warnings, fmt.Sprintf("%s without evaluations may be used by applications that read them in bulk and report no usage: %s",
+			message.Counted(doubted, "flag"), strings.Join(slices.Sorted(maps.Keys(readers)), ", ")))
 	}
 	return append(warnings, slices.Sorted(maps.Keys(gaps))...)
 }

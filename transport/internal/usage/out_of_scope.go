@@ -8,7 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/internal/sentence"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -42,7 +42,7 @@ func (v view) noteOutOfScope(c *hoistv1.UsageCoverage, state *fsm.State) {
 		list += ", …"
 	}
 	addGap(c, gapScope, "", nil, "applications got FLAG_NOT_FOUND for %s, "+
-		"probably because of the scope of their SDK key; the list omits %s", sentence.Counted(len(found), "existing flag"), list)
+		"probably because of the scope of their SDK key; the list omits %s", message.Counted(len(found), "existing flag"), list)
 }
 
 // creationTime returns when a flag was created, in unix ms, or 0 if that version is no longer retained.

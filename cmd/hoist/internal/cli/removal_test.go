@@ -19,7 +19,7 @@ func TestSegmentSet_KeepsAttributeAndNamesRemovals(t *testing.T) {
 
 	got := hoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only")
 	require.Zero(t, got.Code, got.Stderr)
-	require.Contains(t, got.Stderr, "removed: segment customers loses 2 of its 3 included key(s)")
+	require.Contains(t, got.Stderr, "removed: segment customers loses 2 of its 3 included keys")
 	require.NotContains(t, got.Stderr, "exclusion")
 	stored := hoist(t, "segment", "get", "customers", "-o", "json").Stdout
 	for _, kept := range []string{`"Customers"`, `"sales"`, `"account_id"`, `"9"`, `"team"`, `"3"`} {
@@ -30,7 +30,7 @@ func TestSegmentSet_KeepsAttributeAndNamesRemovals(t *testing.T) {
 	require.NotZero(t, hoist(t, "segment", "set", "absent", "--keys-from", keys, "--members-only").Code)
 
 	got = hoist(t, "segment", "set", "customers", "--keys-from", keys)
-	require.Contains(t, got.Stderr, "removed: segment customers loses 1 of its 1 exclusion(s); 1 of its 1 rule(s)\n")
+	require.Contains(t, got.Stderr, "removed: segment customers loses 1 of its 1 exclusion; 1 of its 1 rule\n")
 	require.Contains(t, hoist(t, "segment", "get", "customers", "-o", "json").Stdout, `"account_id"`)
 
 	got = hoist(t, "segment", "set", "customers", "-f", hoisttest.File(t, "bare.yaml", `include: ["3", "1"]`))

@@ -120,7 +120,7 @@ func TestSegmentKeys_ReportsLikelyMistakes(t *testing.T) {
 	for _, option := range []string{"--keys-from", "--exclude-from"} {
 		require.Equal(t, failure.ExitUsage, hoist(t, "segment", "set", "beta", option, first, option, second).Code)
 	}
-	require.Contains(t, hoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "1 of its 1 rule(s)")
+	require.Contains(t, hoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "1 of its 1 rule")
 	require.Contains(t, hoist(t, "segment", "remove", "beta", "--keys-from", second).Stderr, `1 of the keys to remove are not in the include list, such as "1"`)
 	require.NotContains(t, hoist(t, "segment", "remove", "beta", "001").Stderr, "warning")
 	require.Contains(t, hoist(t, "segment", "add", "beta", first).Stderr, "is used as a key")

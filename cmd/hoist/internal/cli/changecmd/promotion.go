@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -113,17 +114,10 @@ func reportPendingApproval(a *command.App, p *hoistv1.Promotion, execute bool) e
 	}
 	next := fmt.Sprintf("an approver runs: hoist promotion approve %s; then: hoist promotion execute %[1]s", p.GetId()+a.Target.Options)
 	if execute {
-		return &failure.Error{Code: failure.ExitPaused, Try: next, Message: fmt.Sprintf("%s needs %s, so nothing was executed", p.GetTargetEnvironment(), pluralize(p.GetRequiredApprovals(), "approval"))}
+		return &failure.Error{Code: failure.ExitPaused, Try: next, Message: fmt.Sprintf("%s needs %s, so nothing was executed", p.GetTargetEnvironment(), message.Counted(int(p.GetRequiredApprovals()), "approval"))}
 	}
 	a.Notef("%s", next)
 	return nil
-}
-
-func pluralize(n int32, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
 }
 
 func showItemsInTable(a *command.App, items []*hoistv1.ChangedItem) {

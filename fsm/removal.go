@@ -110,10 +110,10 @@ func removedSegmentParts(old, now *evaluator.Segment) (parts []string) {
 		parts = append(parts, textf("its attribute %.80q, so its keys are compared with targetingKey", old.By).Current)
 	}
 	if n := countMissing(old.Exclude, now.Exclude); n > 0 {
-		parts = append(parts, textf("%d of its %s", n, message.Counted(len(old.Exclude), "exclusion")).Current)
+		parts = append(parts, textf("%d of its %s", n, message.Counted(len(old.Exclude), textf("exclusion").Current)).Current)
 	}
 	if n := len(old.Rules) - len(now.Rules); n > 0 { // these rules have no IDs, so a replaced rule counts as edited
-		parts = append(parts, textf("%d of its %s", n, message.Counted(len(old.Rules), "rule")).Current)
+		parts = append(parts, textf("%d of its %s", n, message.Counted(len(old.Rules), textf("rule").Current)).Current)
 	}
 	return parts
 }

@@ -145,6 +145,8 @@ export class Follower {
         this.status?.negotiate(frame);
         const steps = this.replica.take(frame, poll ? began : performance.now()); // a poll may have waited in a buffer
         backlog.add(this.#handle(frame, steps, stream));
+        // A diff takes effect with its last part. Reading up to that part first reaches a kill behind it sooner.
+        if (frame.case !== "difference" || !frame.value.more || backlog.size > MAX_BACKLOG) backlog.run();
         if (backlog.size > 0) this.replica.overtake();
         if (backlog.size > MAX_BACKLOG) await backlog.done;
         alarm = giveUpAfter(poll || firstMarkAt ? SILENCE_MS : FIRST_FRAME_MS);

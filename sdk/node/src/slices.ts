@@ -23,9 +23,10 @@ function runSlice<T>(steps: Steps<T>): IteratorResult<void, T> {
 
 /** Runs jobs in order. After a job has thrown, no further job runs. */
 export class Backlog {
-  /** Settles when no job is left, and rejects with the error of a job that ran in the background. */
+  /** Settles when no started job is left, and rejects with the error of a job that ran in the background. */
   done = Promise.resolve();
   readonly #jobs: Steps[] = [];
+  #running = false;
 
   constructor(private readonly onError: (error: unknown) => void) {}
 
@@ -34,14 +35,20 @@ export class Backlog {
     return this.#jobs.length;
   }
 
-  /** Adds a job. If no other job is waiting, its first slice runs in this call, which then throws its error. */
   add(job: Steps): void {
-    if (this.#jobs.push(job) > 1) return;
+    this.#jobs.push(job);
+  }
+
+  /** Runs the jobs until none is left. Unless they are running already, the first slice runs in this call, which then throws its error. */
+  run(): void {
+    if (this.#running) return;
+    this.#running = true;
     const steps = this.#drain();
     if (!runSlice(steps).done) (this.done = runInSlices(steps)).catch(this.onError);
   }
 
   *#drain(): Steps {
     for (; this.#jobs.length > 0; this.#jobs.shift()) yield* this.#jobs[0]!;
+    this.#running = false;
   }
 }

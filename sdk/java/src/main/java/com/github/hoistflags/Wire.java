@@ -6,12 +6,11 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
-import java.util.stream.Stream;
 
 /**
  * The protobuf wire format. It replaces protobuf-java, which is larger than this SDK and uses
@@ -27,34 +26,44 @@ final class Wire {
 
   /** A decoded message. An absent field has its zero value, and unknown fields are ignored. */
   static final class Message {
-    private final Map<Integer, Long> numbers = new HashMap<>();
-    private final Map<Integer, List<byte[]>> blobs = new HashMap<>();
+    /** The value is a number, or the length of the bytes at the offset. */
+    private record Field(int id, int type, long value, int offset) {}
+
+    private static final Field ABSENT = new Field(0, VARINT, 0, 0);
+
+    private final byte[] data;
+    private final List<Field> fields = new ArrayList<>();
 
     /** Throws IllegalArgumentException if the data is malformed. */
     Message(byte[] data) {
-      ByteBuffer in = ByteBuffer.wrap(data);
+      this(data, 0, data.length);
+    }
+
+    private Message(byte[] data, int offset, int length) {
+      this.data = data;
+      ByteBuffer in = ByteBuffer.wrap(data, offset, length);
       while (in.hasRemaining()) {
         long tag = readVarint(in);
-        int field = (int) (tag >>> 3);
+        int id = (int) (tag >>> 3);
         switch ((int) tag & 7) {
-          case VARINT -> numbers.put(field, readVarint(in));
-          case BYTES ->
-              blobs
-                  .computeIfAbsent(field, absent -> new ArrayList<>())
-                  .add(readBytes(in, readVarint(in)));
-          case FIXED64 -> readBytes(in, 8);
-          case FIXED32 -> readBytes(in, 4);
+          case VARINT -> fields.add(new Field(id, VARINT, readVarint(in), 0));
+          case BYTES -> {
+            long size = readVarint(in);
+            fields.add(new Field(id, BYTES, size, skip(in, size)));
+          }
+          case FIXED64 -> skip(in, 8);
+          case FIXED32 -> skip(in, 4);
           default -> throw malformed();
         }
       }
     }
 
     boolean hasMessage(int field) {
-      return blobs.containsKey(field);
+      return last(field, BYTES).type == BYTES;
     }
 
     long number(int field) {
-      return numbers.getOrDefault(field, 0L);
+      return last(field, VARINT).value;
     }
 
     boolean bool(int field) {
@@ -62,28 +71,52 @@ final class Wire {
     }
 
     byte[] bytes(int field) {
-      List<byte[]> all = blobs.get(field);
-      return all == null ? new byte[0] : all.get(all.size() - 1);
+      Field found = last(field, BYTES);
+      return Arrays.copyOfRange(data, found.offset, found.offset + (int) found.value);
     }
 
     String text(int field) {
-      return new String(bytes(field), StandardCharsets.UTF_8);
+      return text(last(field, BYTES));
     }
 
     List<String> texts(int field) {
-      return repeated(field).map(bytes -> new String(bytes, StandardCharsets.UTF_8)).toList();
+      return repeated(field, this::text);
     }
 
     Message message(int field) {
-      return new Message(bytes(field));
+      return message(last(field, BYTES));
     }
 
     <T> List<T> messages(int field, Function<Message, T> decode) {
-      return repeated(field).map(Message::new).map(decode).toList();
+      return repeated(field, each -> decode.apply(message(each)));
     }
 
-    private Stream<byte[]> repeated(int field) {
-      return blobs.getOrDefault(field, List.of()).stream();
+    private String text(Field field) {
+      return new String(data, field.offset, (int) field.value, StandardCharsets.UTF_8);
+    }
+
+    private Message message(Field field) {
+      return new Message(data, field.offset, (int) field.value);
+    }
+
+    private Field last(int id, int type) {
+      for (int i = fields.size() - 1; i >= 0; i--) {
+        Field field = fields.get(i);
+        if (field.id == id && field.type == type) {
+          return field;
+        }
+      }
+      return ABSENT;
+    }
+
+    private <T> List<T> repeated(int id, Function<Field, T> decode) {
+      List<T> all = new ArrayList<>();
+      for (Field field : fields) {
+        if (field.id == id && field.type == BYTES) {
+          all.add(decode.apply(field));
+        }
+      }
+      return all;
     }
 
     private static long readVarint(ByteBuffer in) {
@@ -98,13 +131,14 @@ final class Wire {
       throw malformed();
     }
 
-    private static byte[] readBytes(ByteBuffer in, long length) {
+    /** Returns the offset of the skipped bytes. */
+    private static int skip(ByteBuffer in, long length) {
       if (length < 0 || length > in.remaining()) {
         throw malformed();
       }
-      byte[] bytes = new byte[(int) length];
-      in.get(bytes);
-      return bytes;
+      int offset = in.position();
+      in.position(offset + (int) length);
+      return offset;
     }
 
     private static IllegalArgumentException malformed() {

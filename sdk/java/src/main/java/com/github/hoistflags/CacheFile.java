@@ -4,6 +4,7 @@ import com.github.hoistflags.internal.Environment;
 import com.github.hoistflags.internal.Fields;
 import com.github.hoistflags.internal.Json;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
@@ -12,6 +13,7 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.Map;
@@ -140,11 +142,10 @@ final class CacheFile {
    */
   private boolean holdsNewerThan(Copy copy, double ageMs) {
     try {
-      String[] lines = readLines();
-      if (lines[1].equals(checksum)) {
+      if (isOwn()) {
         return false;
       }
-      Fields content = parse(lines);
+      Fields content = parse(readLines());
       // A file from before the last reset may be from an abandoned history, whose revisions are not
       // comparable.
       if (!content.text("epoch").equals(copy.epoch())
@@ -155,6 +156,14 @@ final class CacheFile {
           || content.integer("changedAt") > copy.changedAt();
     } catch (IOException | IllegalArgumentException unusable) {
       return false;
+    }
+  }
+
+  /** Reports whether the file has the checksum that this client last wrote. */
+  private boolean isOwn() throws IOException {
+    byte[] head = (FIRST_LINE + "\n" + checksum + "\n").getBytes(StandardCharsets.UTF_8);
+    try (InputStream in = Files.newInputStream(path)) {
+      return Arrays.equals(head, in.readNBytes(head.length));
     }
   }
 

@@ -24,6 +24,9 @@ final class Upstream implements Backend {
   /** The timeout for the final reports. */
   private static final int CLOSE_TIMEOUT_MS = 2000;
 
+  /** How long closing waits for the cache file. With {@link Workers#stop}, that makes 5 s. */
+  private static final int SAVE_TIMEOUT_MS = 4500;
+
   private final Replica replica;
   private final Events events;
   private final Workers workers;
@@ -172,6 +175,7 @@ final class Upstream implements Backend {
    */
   private void finish() {
     boolean interrupted = Thread.interrupted();
+    double saveDeadline = Clock.now() + SAVE_TIMEOUT_MS;
     try {
       if (restored) { // Otherwise a process that starts from the file and exits at once would never
         // renew it.
@@ -180,11 +184,15 @@ final class Upstream implements Backend {
       if (status != null) {
         status.close();
       }
-      runAll(
-          CLOSE_TIMEOUT_MS,
-          tracker::send,
-          usage == null ? null : usage::sendLast,
-          cache == null ? null : () -> cache.save(1000));
+      Future<?> saving = cache == null ? null : workers.start(() -> cache.save(1000));
+      runAll(CLOSE_TIMEOUT_MS, tracker::send, usage == null ? null : usage::sendLast);
+      if (saving != null && !Clock.await(saving, saveDeadline - Clock.now())) {
+        events.warn(
+            "cache close",
+            "the cache file "
+                + cache.path
+                + " was not saved in time; it may lack the last changes, including kills");
+      }
     } catch (InterruptedException e) {
       interrupted = true;
     }

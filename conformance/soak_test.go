@@ -276,7 +276,7 @@ func (s *soak) edgeHeap(t *testing.T) float64 {
 
 // readFigure returns the number on the line of a response that starts with the label.
 func (s *soak) readFigure(t *testing.T, url, label string) float64 {
-	body, err := s.send(http.MethodGet, url, s.nodes[0].admin, "")
+	body, err := s.send(http.MethodGet, url, s.nodes[0].admin, "", "Accept-Encoding", "identity") // a pooled compressor holds about 1 MB
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(body), "\n"+label)
 	require.True(t, found, "%s has no line %q", url, label)

@@ -23,6 +23,12 @@ public final class Environment {
   /** The newest schema version of definitions that this release reads. */
   public static final int SCHEMA_VERSION = 3;
 
+  /**
+   * Beyond this many flags, a checked flag is kept in its deferred form. The garbage collector
+   * pauses the application while it copies new objects, and a compiled flag has dozens.
+   */
+  private static final int MAX_COMPILED = 1000;
+
   public static final Environment EMPTY = new Builder(null).build();
 
   /** The slots of {@link FlagIndex}. Callers must not modify them. */
@@ -54,6 +60,7 @@ public final class Environment {
     return segments.get(key);
   }
 
+  /** Some may be {@link Flag#deferred}; use {@link #flag} to evaluate those. */
   public Collection<Flag> flags() {
     return Collections.unmodifiableCollection(flags.values());
   }
@@ -160,7 +167,7 @@ public final class Environment {
       }
       Flag flag = new Flag(record);
       checkKey(name, flag.key);
-      return put(flag);
+      return put(flags.size() > MAX_COMPILED ? flag.deferred() : flag);
     }
 
     public Builder put(Flag flag) {
@@ -180,7 +187,7 @@ public final class Environment {
      * it is marked so, and the version in {@code lastKnown} is kept.
      */
     public Builder update(String name, String record, Environment lastKnown) {
-      Flag known = lastKnown.flag(name);
+      Flag known = lastKnown.flags.get(name);
       if (known != null && known.record.equals(record)) {
         flags.put(known.key, known);
         unreadable.remove(name);

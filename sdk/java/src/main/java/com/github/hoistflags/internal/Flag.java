@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** A compiled flag or config. */
+/** A compiled flag or config, or the {@link #deferred} form of one. */
 public final class Flag {
   private static final Set<String> FIELDS =
       Set.of(
@@ -36,6 +36,9 @@ public final class Flag {
   private static final Set<String> RULE_FIELDS = Set.of("id", "description", "if", "then");
   private static final Set<String> SERVE_FIELDS = Set.of("variant", "split", "label");
   private static final String KILL = "kill";
+
+  /** The longest JSON that an evaluation may have to compile. */
+  private static final int MAX_DEFERRED_LENGTH = 4096;
 
   public final String key;
 
@@ -79,6 +82,9 @@ public final class Flag {
   /** The result for a key in none of those lists, and then for each list; null if not fixed. */
   private final Result[] keyResults;
 
+  /** The cached result of {@link #compiled}. Threads that race for it get equivalent flags. */
+  private Flag compiled;
+
   /** Serves a result or a split if the condition holds or is null. */
   private record Step(Condition when, Result result, Splitter split) {}
 
@@ -121,6 +127,45 @@ public final class Flag {
                         && split.label != null
                         && split.label.startsWith(Result.EXPERIMENT))
             .toList();
+  }
+
+  private Flag(Flag checked) {
+    key = checked.key;
+    record = checked.record;
+    references = checked.references;
+    selfContained = checked.selfContained;
+    enabled = checked.enabled;
+    metadata = Map.of();
+    clientVisible = false;
+    experiments = List.of();
+    constant = null;
+    steps = null;
+    tables = null;
+    keyLists = null;
+    keyResults = null;
+  }
+
+  /**
+   * Returns a form that keeps little more than the JSON, and is {@link #compiled} on first use. A
+   * large flag, or one that is needed without its key, is returned as it is.
+   */
+  Flag deferred() {
+    boolean keep = record.length() > MAX_DEFERRED_LENGTH || clientVisible || !experiments.isEmpty();
+    return keep ? this : new Flag(this);
+  }
+
+  boolean isDeferred() {
+    return steps == null;
+  }
+
+  /** Returns the form of a deferred flag that can be evaluated. */
+  Flag compiled() {
+    Flag flag = compiled;
+    if (flag == null) {
+      flag = new Flag(record);
+      compiled = flag;
+    }
+    return flag;
   }
 
   /** Rejects unknown fields even if the flag is disabled, as it is when "enabled" is misspelt. */

@@ -19,14 +19,26 @@ public final class FlagIndex {
   }
 
   /**
-   * Returns the flag, or null. Keys are interned, so a literal usually matches by identity at once.
+   * Returns the compiled flag, or null. Keys are interned, so a literal usually matches by identity
+   * at once.
    */
   public static Flag get(Flag[] slots, String key) {
     if (key == null) {
       return null;
     }
     Flag first = slots[spread(key) & slots.length - 1];
-    return first != null && first.key == key ? first : slots[find(slots, key)];
+    return first != null && first.key == key && !first.isDeferred() ? first : load(slots, key);
+  }
+
+  /** Probes for a flag, and replaces a deferred one with its compiled form. */
+  private static Flag load(Flag[] slots, String key) {
+    int slot = find(slots, key);
+    Flag flag = slots[slot];
+    if (flag != null && flag.isDeferred()) {
+      flag = flag.compiled();
+      slots[slot] = flag;
+    }
+    return flag;
   }
 
   /** Separates the consecutive hash codes of numbered keys. */

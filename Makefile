@@ -196,7 +196,7 @@ $(KEYCLOAK_HOME):
 keycloak: web build $(KEYCLOAK_HOME) ## Test single sign-on against Keycloak (needs Java 17, Maven, Node and Chromium)
 	cd web/app && KEYCLOAK=$(CURDIR)/$(KEYCLOAK_HOME) node --test browser/sign-on.test.mjs
 
-screenshots: build ## Regenerate the screenshots of the README and the manual (needs Node and Chromium)
+screenshots: build web/app/node_modules/.package-lock.json ## Regenerate the screenshots of the README and the manual (needs Node and Chromium)
 	mkdir -p docs/pictures
 	cd web/app && PICTURES=../../docs/pictures node --test browser/screenshots.test.mjs
 

@@ -83,6 +83,7 @@ test("screenshot: flag editor", async (t) => {
   await picture(t, "edit", "?env=dev&flag=search-by-photo", async (page) => {
     await page.getByRole("button", { name: "Edit the percentages" }).click();
     await typeInto(page.getByLabel("Percentage of on"), "20");
+    await page.getByText(/from 0\s%\sto 20\s%/).first().waitFor();
     await page.getByText("users get a different result").waitFor();
   });
 });

@@ -25,7 +25,7 @@ type readAhead struct {
 	resets atomic.Int64
 
 	finder *killFinder // set until the last part of a searched difference has arrived; owned by the reader
-	taken   int64             // the part of resets that the consumer has seen; owned by the consumer
+	taken  int64       // the part of resets that the consumer has seen; owned by the consumer
 }
 
 // frames yields each frame with the time of its arrival. If the loop ends early, it calls cancel, which must end the stream, and waits for

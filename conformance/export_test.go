@@ -2,8 +2,11 @@ package conformance
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -95,6 +98,8 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 		p.args = append(p.args, "--export-every", "1s")
 		p.start()
 	}
+	// If no server saw the end before it was killed, they export it up to 10 s after the restart.
+	eventually(t, "the end of the experiment is exported", func() bool { return strings.Contains(exportedPeriods(t, store), `"state":"COMPLETED"`) })
 	for _, node := range nodes {
 		eventually(t, "the buffer is uploaded", func() bool { return strings.Contains(node.metrics(), "\nhoist_export_buffer_bytes 0\n") })
 	}
@@ -114,6 +119,21 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 		require.InDeltaSlice(t, []float64{want[i].Rate, want[i].Count, want[i].Mean}, []float64{row.Rate, row.Count, row.Mean}, 1e-9)
 		require.Positive(t, row.Rate)
 	}
+}
+
+// exportedPeriods returns all rows of the periods table.
+func exportedPeriods(t *testing.T, store *minio.Client) string {
+	var rows strings.Builder
+	for o := range store.ListObjects(t.Context(), "analytics", minio.ListObjectsOptions{Prefix: "hoist/periods/", Recursive: true}) {
+		require.NoError(t, o.Err)
+		file, err := store.GetObject(t.Context(), "analytics", o.Key, minio.GetObjectOptions{})
+		require.NoError(t, err)
+		content, err := gzip.NewReader(file)
+		require.NoError(t, err)
+		_, err = io.Copy(&rows, content)
+		require.NoError(t, errors.Join(err, file.Close()))
+	}
+	return rows.String()
 }
 
 // runManualSQL runs the SQL blocks of the manual. It changes only parameters, between the block that sets them and the query.

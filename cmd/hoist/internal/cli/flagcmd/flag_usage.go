@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -88,13 +89,13 @@ func showFlagUsage(a *command.App, response *hoistv1.GetUsageResponse) error {
 		return a.Show(output.View{Message: response})
 	}
 	flag := response.GetFlag()
-	a.Print("%s: %s since %s", flag.GetKey(), pluralEvaluations(flag.GetEvaluations()), output.Time(response.GetCoverage().GetSince()))
+	a.Print("%s: %s since %s", flag.GetKey(), message.Counted(int(flag.GetEvaluations()), "evaluation"), output.Time(response.GetCoverage().GetSince()))
 	if flag.GetLastUsed() != nil {
 		a.Print(", last used %s", output.Time(flag.GetLastUsed()))
 	}
 	fmt.Fprintln(a.Stdout)
 	if len(flag.GetThrough()) > 0 {
-		a.Print("used as a prerequisite: %s of %s\n", pluralEvaluations(flag.GetIndirectEvaluations()), strings.Join(flag.GetThrough(), ", "))
+		a.Print("used as a prerequisite: %s of %s\n", message.Counted(int(flag.GetIndirectEvaluations()), "evaluation"), strings.Join(flag.GetThrough(), ", "))
 	}
 	if len(response.GetIntervals()) > 0 {
 		fmt.Fprintln(a.Stdout)
@@ -213,13 +214,6 @@ func evaluationCountText(u *hoistv1.FlagUser) string {
 		return "unknown"
 	}
 	return fmt.Sprintf("at least %d", u.GetEvaluations())
-}
-
-func pluralEvaluations(n uint64) string {
-	if n == 1 {
-		return "1 evaluation"
-	}
-	return fmt.Sprintf("%d evaluations", n)
 }
 
 // applicationMessage is a message that names an application.

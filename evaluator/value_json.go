@@ -84,11 +84,23 @@ func appendFields(dst []byte, members []Attribute) []byte {
 func appendNumber(dst []byte, f float64) []byte {
 	switch {
 	case f != math.Trunc(f):
-		return jsontext.AppendFloat(dst, f, 64)
+		return appendFraction(dst, f)
 	case math.Abs(f) <= maxSafeInteger:
 		return strconv.AppendInt(dst, int64(f), 10)
 	}
 	return strconv.AppendFloat(dst, f, 'e', -1, 64)
+}
+
+// appendFraction writes a number that is not whole as ECMAScript does: with an exponent, which has no leading zero, only below 1e-6.
+func appendFraction(dst []byte, f float64) []byte {
+	if math.Abs(f) >= 1e-6 {
+		return strconv.AppendFloat(dst, f, 'f', -1, 64)
+	}
+	dst = strconv.AppendFloat(dst, f, 'e', -1, 64)
+	if n := len(dst); dst[n-3] == '-' && dst[n-2] == '0' {
+		return append(dst[:n-2], dst[n-1])
+	}
+	return dst
 }
 
 // appendString writes s between quotes with the escapes JSON demands and no others.

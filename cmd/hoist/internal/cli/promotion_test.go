@@ -95,10 +95,10 @@ func TestPromotionSchedule_UsesTimeZone(t *testing.T) {
 	url := dev(t)
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
 	id := memberText(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
-	got := mustRun(t, "promotion", "schedule", id, "--at", "2031-03-30T02:30", "--timezone", "Europe/Berlin", "-o", "json")
-	require.Equal(t, "2031-03-30T01:00:00Z", memberText(t, got, "promotion", "scheduledAt"))
+	got := mustRun(t, "promotion", "schedule", id, "--at", "2098-03-30T02:30", "--timezone", "Europe/Berlin", "-o", "json")
+	require.Equal(t, "2098-03-30T01:00:00Z", memberText(t, got, "promotion", "scheduledAt"))
 
-	body := strings.NewReader(`{"scheduledAt":"2032-03-28T02:30","timezone":"Europe/Berlin"}`)
+	body := strings.NewReader(`{"scheduledAt":"2099-03-29T02:30","timezone":"Europe/Berlin"}`)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/config/promotions/"+id+"/schedule", body)
 	require.NoError(t, err)
 	r.Header.Set("Authorization", "Bearer "+second(t, "ann", "editor"))
@@ -108,7 +108,7 @@ func TestPromotionSchedule_UsesTimeZone(t *testing.T) {
 	defer func() { _ = answer.Body.Close() }()
 	text, err := io.ReadAll(answer.Body)
 	require.NoError(t, err)
-	require.Equal(t, "2032-03-28T01:00:00Z", memberText(t, string(text), "scheduledAt"))
+	require.Equal(t, "2099-03-29T01:00:00Z", memberText(t, string(text), "scheduledAt"))
 }
 
 // Approvers must be able to see the effect of every kind of write in a change request.

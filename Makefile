@@ -14,7 +14,7 @@ PKG     ?= ./...
 # Most of the time that the tests take, they wait for clusters on this machine. So more of them run at once than there are cores.
 PARALLEL = -parallel 6
 PACKAGES = -p 6
-# Duration of `make chaos` and `make sim-combinations`
+# Duration of `make chaos`, `make explore` and `make sim-combinations`
 DURATION ?= 2m
 # go vet is a part of `make lint` and `make check`; here it would go through every dependency once more.
 TEST = $(GO) test -vet=off
@@ -131,6 +131,10 @@ sim-bugs: ## Plant every known defect in turn and show which test catches it: DE
 mutate: ## Disable a random sample of conditions, and list those that no test notices: make mutate PKG=./fsm COUNT=20 SEED=1
 	@GOGC=400 HOIST_MUTATE='$(PKG)' HOIST_MUTATE_COUNT=$(COUNT) HOIST_MUTATE_SEED=$(SEED) HOIST_MUTATE_TESTS='$(TESTS)' \
 		HOIST_MUTATE_SKIP='$(ELSEWHERE)' $(TEST) -count=1 -timeout 0 ./chaos -run '^TestMutants_ListSurvivors$$' -v
+
+.PHONY: explore
+explore: ## Run the property tests with new seeds: DURATION=20m, or one round again with SEED=7; PKG=./fsm RUN=TestDiff for some of them
+	@GOGC=400 $(GO) run ./internal/proptest/explore -duration '$(DURATION)' -seed '$(or $(SEED),0)' -run '$(value RUN)' $(PKG)
 
 .PHONY: sim-combinations
 sim-combinations: ## Run random sequences of commands and check what users are served: DURATION=20m, or one case again with SEED=7 DURATION=0

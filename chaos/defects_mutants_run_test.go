@@ -72,7 +72,7 @@ func (s *suite) firstFailure(t *testing.T, tests []string, variable string, time
 	defer stop()
 	c := exec.CommandContext(ctx, s.binary, "-test.failfast", "-test.parallel=6", "-test.run=^("+strings.Join(tests, "|")+")$")
 	c.Dir = filepath.Join("..", s.folder)
-	c.Env = append(os.Environ(), variable, "HOIST_MUTATE=", "TMPDIR="+scratch, "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1ms")
+	c.Env = append(os.Environ(), variable, "HOIST_MUTATE=", "TMPDIR="+scratch, "RAPID_SHRINKTIME=1ms")
 	output, err := c.StdoutPipe()
 	if !assert.NoError(t, err) || !assert.NoError(t, c.Start()) {
 		return "an error"

@@ -19,6 +19,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // flipsIn returns how many bit flips to try in a file. Log files get more, because they have more structure. Use -count for more coverage.
@@ -33,9 +34,7 @@ func flipsIn(path string) int {
 // peers, or, without peers, exits with a remedy.
 func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 	t.Parallel()
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := rand.New(rand.NewPCG(proptest.Seeds(t, 1)[0], 0))
 	for _, log := range []cluster.LogStore{cluster.LogBolt, cluster.LogWAL} {
 		dir, before := written(t, log)
 		for _, path := range filesBelow(t, dir) {

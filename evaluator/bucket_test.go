@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // These vectors must never change: a difference would reassign the users of every installation.
@@ -60,7 +61,7 @@ func TestBucket_IsMurmur3OfLengthPrefixedInput(t *testing.T) {
 			require.Equal(t, reference(s, k), evaluator.Bucket(s, k))
 		}
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		salt, key := rapid.String().Draw(t, "salt"), rapid.String().Draw(t, "key")
 		require.Equal(t, reference(salt, key), evaluator.Bucket(salt, key))
 	})

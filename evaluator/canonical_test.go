@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // Every server hashes the canonical bytes, so the golden file must never change.
@@ -69,7 +70,7 @@ func drawValue(t *rapid.T, depth int) evaluator.Value {
 // RFC 8785 orders fields by UTF-16 and writes integers up to 1e21 without an exponent. hoist orders bytewise and keeps such numbers as
 // floats, so only strings and smaller numbers are compared with the RFC.
 func TestValue_EncodesCanonicalJSON(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		v := drawValue(t, 0)
 		text := v.AppendJSON(nil)
 		require.True(t, jsontext.Value(text).IsValid(), string(text))

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 func ownedFlag(t *testing.T, key, owner string, edit func(*evaluator.Flag)) *evaluator.Compiled {
@@ -112,7 +113,7 @@ func randomChange(t *testing.T, random *rand.Rand, revision uint64) evaluator.Ch
 func TestLiveFilter_HoldsSelectedFlagsAndDependencies(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	for seed := range uint64(20) {
+	for _, seed := range proptest.Seeds(t, 20) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		all := evaluator.NewLive(evaluator.EmptySnapshot("e"))
 		filtered := all.Filter(func(_, owner string) bool { return owner == "x" }, true)

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 func TestShare_ValidatesPercentageSyntax(t *testing.T) {
@@ -25,7 +26,7 @@ func TestShare_ValidatesPercentageSyntax(t *testing.T) {
 
 // A share clause matches exactly the users whose bucket is in its ranges, and a new split with the same salt starts with the same users.
 func TestShare_UsesSameBucketsAsSplit(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		salt := rapid.StringMatching(`[a-z/]{1,9}`).Draw(rt, "salt")
 		from := rapid.IntRange(0, 99_999).Draw(rt, "from")
 		to := rapid.IntRange(from+1, 100_000).Draw(rt, "to")

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // half serves on to half of the users who have a targeting key, with the label x.
@@ -67,7 +68,7 @@ func TestUnseen_NamesWhyVariantIsUnreachable(t *testing.T) {
 
 // For random flags, a variant that UnreachableReason reports as unreachable is served to no user.
 func TestUnseen_HasNoFalsePositives(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		pick := func(name string, from ...string) string { return rapid.SampledFrom(from).Draw(rt, name) }
 		clause := func(name string) string {
 			return strings.Replace(pick(name,

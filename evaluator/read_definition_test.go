@@ -11,6 +11,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // caseFlags returns the canonical JSON of all definitions in the shared cases, which use every field.
@@ -91,7 +93,7 @@ func TestReader_AgreesWithLibraryOnNearlyCanonicalInput(t *testing.T) {
 	all := append(flags, segments...)
 	scraps := []string{"", "\"", ",", "{", "}", "[", "]", ":", "\\", "\\u00e9", "\\ud800", "null", "true", "false", "0", "-1", "1e3", "007", " ", "\n", "\x00", "\xff", "é",
 		`"key":"x"`, `,"key":"x"`, `"on"`, `"values":[]`, `,"enabled":false`, `{}`, "99999999999999999999"}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		data := append([]byte(nil), rapid.SampledFrom(all).Draw(t, "definition")...)
 		for range rapid.IntRange(1, 2).Draw(t, "changes") {
 			at := rapid.IntRange(0, len(data)).Draw(t, "at")

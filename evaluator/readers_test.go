@@ -10,6 +10,8 @@ import (
 	"github.com/Masterminds/semver/v3"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // The parsers tested here replace those of the standard library and Masterminds/semver, which allocate. Each is compared with the parser
@@ -33,7 +35,7 @@ func TestParseAddress_AgreesWithNetip(t *testing.T) {
 		}
 		return a + ":" + rapid.StringMatching(`[0-9]{0,6}`).Draw(t, "port")
 	}))
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := text.Draw(t, "text")
 		want, err := netip.ParseAddr(s)
 		got, ok := parseAddress(s, false)
@@ -68,7 +70,7 @@ func TestParseVersion_AgreesWithMasterminds(t *testing.T) {
 		require.NoError(t, err)
 		return v
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		x, y, loose := text.Draw(t, "x"), text.Draw(t, "y"), rapid.Bool().Draw(t, "loose")
 		wantX, wantY := masterminds(x, loose), masterminds(y, loose)
 		gotX, okX := parseVersion(x, loose)
@@ -87,7 +89,7 @@ var strictInstant = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(
 func TestParseInstant_AgreesWithTimeParse(t *testing.T) {
 	text := drawFrom(`[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-6][0-9]:[0-6][0-9](\.[0-9]{1,12})?(Z|[+-][0-2][0-9]:[0-6][0-9])`,
 		`(2000|1900|2024|0000|9999)-(02|12|01)-(28|29|30|31)T23:59:59(Z|[+-]23:59)`, `20[0-9T:.,zZ+-]{15,25}`)
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := text.Draw(t, "text")
 		want, err := time.Parse(time.RFC3339, s)
 		got, ok := parseInstant(s)
@@ -99,7 +101,7 @@ func TestParseInstant_AgreesWithTimeParse(t *testing.T) {
 }
 
 func TestAppendLower_AgreesWithToLower(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := rapid.String().Draw(t, "text")
 		if rapid.Bool().Draw(t, "broken") {
 			s += string([]byte{0xff, 0xc3})
@@ -112,7 +114,7 @@ func TestAppendLower_AgreesWithToLower(t *testing.T) {
 }
 
 func TestNumberLiteral_AgreesWithJSON(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		s := drawFrom(`-?[0-9]{1,18}(\.[0-9]{0,5})?([eE][+-]?[0-9]{0,4})?`, `[-+0-9.eE ]{0,8}`).Draw(t, "text")
 		raw, integer, ok := numberLiteral(s)
 		var v Value

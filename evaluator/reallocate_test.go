@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 const (
@@ -110,7 +111,7 @@ func weightOf(list []evaluator.Weight, variant string) int {
 
 // The properties of Reallocate hold over sequences of changes that add, remove and reorder variants.
 func TestReallocate_KeepsInvariantsOverAnyHistory(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		var ranges []evaluator.Range
 		var before string
 		var old []evaluator.Weight
@@ -151,7 +152,7 @@ func TestReallocate_KeepsInvariantsOverAnyHistory(t *testing.T) {
 }
 
 func TestReallocate_TwoVariantsDependOnlyOnWeights(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		variants := []string{"new", "old"}
 		var ranges []evaluator.Range
 		for range rapid.IntRange(1, 5).Draw(t, "steps") {
@@ -164,7 +165,7 @@ func TestReallocate_TwoVariantsDependOnlyOnWeights(t *testing.T) {
 
 // Units are released last in, first out.
 func TestReallocate_RaisingAndLoweringRestoresAssignment(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		variants := []string{"a", "b", "c"}
 		var ranges []evaluator.Range
 		var list []evaluator.Weight

@@ -8,11 +8,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // Explain evaluates rule by rule, whereas Evaluate uses rule tables. Both must give the same result.
 func TestRuleTable_AgreesWithSequentialEvaluation(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		texts := rapid.SampledFrom([]string{"", "DE", "FR", "ES", "it", "a long name of a country", "5", "true"})
 		yes, no := evaluator.Bool(true), evaluator.Bool(false)
 		f := &evaluator.Flag{Key: "f", Type: evaluator.TypeBoolean, Enabled: true, Default: &evaluator.Serve{Variant: "off"},

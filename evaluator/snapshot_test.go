@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 func TestIndex_BehavesLikeMap(t *testing.T) {
@@ -19,7 +20,7 @@ func TestIndex_BehavesLikeMap(t *testing.T) {
 		value    int
 		revision uint64
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		model := map[string]cell{}
 		x := &evaluator.Index[int]{}
 		edit := x.Edit()
@@ -153,7 +154,7 @@ func drawChanges(t *rapid.T, revision uint64) evaluator.Changes {
 // The difference between any two snapshots of a history transforms the first into the second, also after a restore. Flags matches the model
 // whether or not it was computed incrementally.
 func TestSince_ReturnsExactDifference(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		history := []*evaluator.Snapshot{evaluator.EmptySnapshot("e")}
 		for i := range rapid.IntRange(1, 12).Draw(t, "steps") {
 			if rapid.Bool().Draw(t, "look") {

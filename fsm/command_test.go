@@ -21,6 +21,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // Reports what a new command lacks: a descriptor in the table, a unique number, or a permission for its verb.
@@ -133,7 +134,7 @@ func byLibrary(t require.TestingT, c Command, inside []Command) (string, error) 
 
 // The optimized encoder produces the same bytes as the JSON library, and they decode again.
 func TestEncodeCommand_MatchesJSONLibrary(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		text := rapid.OneOf(rapid.StringMatching(`[a-z <>&"\\/]{0,9}`), rapid.String())
 		scope := model.Scope{Tenant: text.Draw(t, "tenant"), Environment: text.Draw(t, "environment")}
 		yes, words := evaluator.Bool(true), evaluator.String(text.Draw(t, "value"))

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // sameState compares everything that a reader could see.
@@ -77,7 +78,7 @@ func keysOf(d evaluator.Difference) string {
 func TestApply_BatchingDoesNotAffectState(t *testing.T) {
 	old := runtime.GOMAXPROCS(0)
 	defer runtime.GOMAXPROCS(old)
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		runtime.GOMAXPROCS(old)
 		n := newNode(t)
 		drawLog(rt, n, 40)
@@ -97,7 +98,7 @@ func TestApply_BatchingDoesNotAffectState(t *testing.T) {
 
 // A server that loaded a snapshot continues exactly like one that applied the whole log.
 func TestLoad_RestoredStateContinuesIdentically(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		n := newNode(t)
 		drawLog(rt, n, 30)
 		restored := fsm.NewStore()

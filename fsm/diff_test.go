@@ -1,21 +1,24 @@
 package fsm_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // After a diff is applied, the environments are equal and a second Diff is empty.
 func TestDiff_ApplyingItYieldsTarget(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		source, target := newNode(t), newNode(t)
 		drawLog(rt, source, 25)
 		drawLog(rt, target, 25)
-		target.do(fsm.KillRollouts{Scope: dev}) // a rollout would block edits of its default or rule
+		target.endRolloutsAndExperiments()
 		to := source.env().Content()
 		if commands := fsm.Diff(dev, target.env(), to, true); len(commands) > 0 {
 			out := target.apply(target.proposal(fsm.Batch{Scope: dev, Commands: commands}))
@@ -27,9 +30,36 @@ func TestDiff_ApplyingItYieldsTarget(t *testing.T) {
 	})
 }
 
+// endRolloutsAndExperiments releases the defaults and rules that rollouts and experiments control, so that they can be edited.
+func (n *node) endRolloutsAndExperiments() {
+	n.do(fsm.KillRollouts{Scope: dev})
+	for _, experiment := range n.env().Experiments() {
+		if experiment.State.Live() {
+			n.do(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Move: model.ExperimentKeep})
+		}
+	}
+}
+
+func TestDiff_AppliesOnlyAfterExperimentEnds(t *testing.T) {
+	source := newNode(t)
+	source.put(strings.Replace(coloured("button"), `{"variant":"red"}`, `{"variant":"green"}`, 1))
+	to := source.env().Content()
+	for _, actions := range [][]model.ExperimentAction{{model.ExperimentStart}, {model.ExperimentStart, model.ExperimentPause}} {
+		target := draftOf(t)
+		for _, action := range actions {
+			target.do(moveTo(action))
+		}
+		batch := fsm.Batch{Scope: dev, Commands: fsm.Diff(dev, target.env(), to, true)}
+		require.ErrorContains(t, target.apply(target.proposal(batch)).Err, `experiment "colours" controls the default of flag "button"`)
+		target.endRolloutsAndExperiments()
+		target.do(batch)
+		require.Empty(t, fsm.Diff(dev, target.env(), to, true))
+	}
+}
+
 // For an empty environment and for pure additions, the commands can be applied one by one.
 func TestDiff_CommandsApplyOneByOne(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		source, target := newNode(t), newNode(t)
 		drawLog(rt, source, 25)
 		for _, c := range fsm.Diff(dev, nil, source.env().Content(), false) {

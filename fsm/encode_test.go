@@ -9,10 +9,11 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 func TestEncodeCommand_RoundTrip(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		c := drawCommand(rt, 1)
 		b, err := fsm.EncodeCommand(c)
 		require.NoError(rt, err)
@@ -46,7 +47,7 @@ func TestEncodeCommand_RoundTrip(t *testing.T) {
 }
 
 func TestProposal_RoundTrip(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		p := &fsm.Proposal{RequestID: rapid.String().Draw(rt, "id"), At: rapid.Int64().Draw(rt, "at"),
 			Actor:          model.Actor{Kind: rapid.String().Draw(rt, "kind"), ID: rapid.String().Draw(rt, "actor"), Email: rapid.String().Draw(rt, "email")},
 			Comment:        rapid.String().Draw(rt, "comment"),

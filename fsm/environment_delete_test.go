@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 var (
@@ -100,7 +101,7 @@ func TestCreateEnvironment_SupportsThousands(t *testing.T) {
 
 // After a deletion, the incremental hash must equal the hash of the remaining records.
 func TestDeleteEnvironment_RemovesAllHashLeaves(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	proptest.Check(t, func(r *rapid.T) {
 		n := newNode(t)
 		n.do(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
 		drawLog(r, n, 30)

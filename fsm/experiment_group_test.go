@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // grouped has a flag for each of four experiments of one group.
@@ -79,7 +80,7 @@ func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
 // Under any sequence of starts, pauses and ends, no user is in two experiments or switches while one runs, and each experiment has its
 // percentage.
 func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		n := grouped(t)
 		running := map[int]model.Percent{}
 		at := map[string]string{} // experiment by user

@@ -11,6 +11,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // coloured is a flag that serves red.
@@ -249,7 +250,7 @@ func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 	require.EqualValues(t, 5, sales.Evidence[0].Better.Now)
 	require.EqualValues(t, 6, sales.Evidence[0].Better.Most, "what was once proven stays proven")
 
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		n := draftOf(t)
 		n.do(moveTo(model.ExperimentStart))
 		for n.colours().Metrics[0].Seq < 5 {

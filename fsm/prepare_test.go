@@ -8,11 +8,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // A restored node has an empty cache and a running node a warm one. Both must compute the same state.
 func TestRecentFlags_CacheDoesNotAffectResults(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		n := newNode(t)
 		drawLog(rt, n, 12)
 		for range 8 {

@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 var (
@@ -108,7 +109,7 @@ func fillDefaults(t *rapid.T, n *node, scope model.Scope, size int) {
 // For any two environments: Compare is symmetric and reflexive, a full promotion leaves no difference, and its rollback restores the exact
 // bytes.
 func TestPromotion_Properties(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		n := newNode(t)
 		fillDefaults(rt, n, dev, 25)
 		fillDefaults(rt, n, staging, 25)

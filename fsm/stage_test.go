@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // bigBatch is about 500 KiB of flags and one segment that alone is larger than an entry.
@@ -156,7 +157,7 @@ func TestCommit_AppliesTwoPutsOfOneFlagInOrder(t *testing.T) {
 
 // Precomputation during staging is only a cache. The commit must equal one batch of the same commands, regardless of intervening writes.
 func TestCommit_EqualsBatchDespiteInterveningWrites(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		staged, direct := newNode(t), newNode(t)
 		drawLog(rt, staged, 10)
 		direct.store.Apply(staged.log[1:])
@@ -250,7 +251,7 @@ func TestPrepare_DoesNotAffectResults(t *testing.T) {
 }
 
 func TestPrepare_DoesNotAffectRandomLogs(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	proptest.Check(t, func(r *rapid.T) {
 		n := newNode(t)
 		drawLog(r, n, 30)
 		sameWhenPrepared(t, n)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -70,7 +71,7 @@ func (w *world) exposed(id string) (model.Percent, bool) {
 // that action changes nothing.
 func TestAbort_ExposureNeverRisesProperty(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		rapid.Check(struct{ testing.TB }{t}, func(rt *rapid.T) { // hides the test's real-time deadline, which a synctest bubble does not support
+		proptest.Check(t, func(rt *rapid.T) {
 			w := newWorld(t, nil)
 			defer w.close()
 			w.flag("f")

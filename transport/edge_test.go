@@ -18,6 +18,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -221,7 +222,7 @@ func TestEdge_ChainStaysCurrent(t *testing.T) {
 func TestReplica_HasNoGapsBehindEdges_Long(t *testing.T) {
 	dir := t.TempDir()
 	run := 0
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		run++
 		synctest.Test(t, func(t *testing.T) {
 			n := apitest.NewNode(t)

@@ -20,6 +20,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -42,7 +43,7 @@ func content(s *evaluator.Snapshot) []string {
 
 // A replica always holds exactly the server's state at the replica's position, whatever happens to its connections.
 func TestReplica_HasNoGaps(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := apitest.NewNode(t)
 			web, cut, stop := breakable(t, n)

@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
@@ -223,7 +224,7 @@ func (c *scopedCluster) writeRandomly(random *rand.Rand) {
 func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 	scopes := []model.Selector{{"owner:red"}, {"owner:blue", "key:*5"}, {"key:f0"}, nil}
 	hosts := [][]string{{"node"}, {"last"}, {"node", "edge", "last"}}
-	for seed := range uint64(4) {
+	for _, seed := range proptest.Seeds(t, 4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()

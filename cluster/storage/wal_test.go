@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 const testSegment = 8 << 10
@@ -46,8 +49,8 @@ func (l logFiles) write(t require.TestingT, dir string) {
 func (l logFiles) torn(after logFiles, random *rand.Rand) logFiles {
 	const sector = 512
 	out := maps.Clone(l)
-	for name, old := range l {
-		if new := after[name]; strings.HasSuffix(name, ".wal") && len(new) == len(old) {
+	for _, name := range slices.Sorted(maps.Keys(l)) {
+		if old, new := l[name], after[name]; strings.HasSuffix(name, ".wal") && len(new) == len(old) {
 			mixed := bytes.Clone(old)
 			for at := 0; at < len(old); at += sector {
 				if random.IntN(2) == 0 {
@@ -166,7 +169,7 @@ func (m *logModel) check() {
 // Acknowledged entries survive any number of torn appends, and the log stays writable.
 func TestWAL_AcknowledgedEntriesSurviveTornAppends(t *testing.T) {
 	t.Parallel()
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		dir, err := os.MkdirTemp("", "hoist-log-")
 		require.NoError(t, err)
 		defer func() { require.NoError(t, os.RemoveAll(dir)) }()

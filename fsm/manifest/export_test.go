@@ -14,6 +14,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -36,7 +37,7 @@ func TestExport_ProducesReadableYAML(t *testing.T) {
 func TestExport_RoundTripIsStable(t *testing.T) {
 	nasty := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{"on", "no", "null", "~", "1", "0x1f", "1e3", "2026-11-21", "a: b",
 		" lead", "trail ", "- x", "#", "'", "\"", "multi\nline\n", "\ttab", "{}", "[]", "&a", "*a", "!x", "%", "@", "`", "é", "日本", "<<", "=", "|", ">"}))
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		value := evaluator.String(nasty.Draw(rt, "value"))
 		object := evaluator.Object([]evaluator.Attribute{{Name: nasty.Draw(rt, "name"), Value: value},
 			{Name: "number", Value: evaluator.Number(rapid.Float64Range(-1e300, 1e300).Draw(rt, "number"))},

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 func TestFormatCredential_FormatIsFrozen(t *testing.T) {
@@ -42,7 +43,7 @@ func TestParseCredential_DiagnosesMistypedTokens(t *testing.T) {
 		_, _, err := model.ParseCredential(c.text)
 		require.ErrorContains(t, err, c.says, name)
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	proptest.Check(t, func(t *rapid.T) {
 		at := rapid.IntRange(4, len(text)-1).Draw(t, "at")
 		other := rapid.SampledFrom([]byte(model.Alphabet)).Filter(func(c byte) bool { return c != text[at] }).Draw(t, "other")
 		if _, _, err := model.ParseCredential(text[:at] + string(other) + text[at+1:]); err == nil {

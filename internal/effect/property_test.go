@@ -15,18 +15,16 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-var seeds = flagpackage.Uint64("seeds", 25, "number of random environments in the property test")
+var seeds = flagpackage.Int("seeds", 25, "number of random environments in the property test")
 
 // TestDescribe_IsNeverFalse checks the effects of random writes against the evaluator.
 func TestDescribe_IsNeverFalse(t *testing.T) {
 	contexts, statements := sampleContexts(), 0
-	all := []uint64{302} // edits a rule's condition, and makes its split pass all users on
-	for seed := range *seeds {
-		all = append(all, seed)
-	}
-	for _, seed := range all {
+	regressions := []uint64{302} // edits a rule's condition, and makes its split pass all users on
+	for _, seed := range append(regressions, proptest.Seeds(t, *seeds)...) {
 		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 0))}
 		for i := range flagCount {
 			n.do(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.flag(i)})
@@ -54,7 +52,9 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 			require.Equal(t, want, Describe(n.env().EffectAt(revision), Options{Now: today}).Summary, "seed %d, revision %d", seed, revision)
 		}
 	}
-	require.Greater(t, statements, 3*int(*seeds))
+	if proptest.UsesDefaultSeed() {
+		require.Greater(t, statements, 3**seeds)
+	}
 }
 
 func (n *node) clone() *node {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/rollout/outcomes"
 )
 
@@ -149,7 +150,7 @@ func requireNear(t *testing.T, want, got []outcomes.Count) {
 }
 
 func TestAccount_IgnoresOrderAndDuplicates(t *testing.T) {
-	for seed := range uint64(40) {
+	for _, seed := range proptest.Seeds(t, 40) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		events := someEvents(random, 200, 2000)
 		var before [][]outcomes.Block
@@ -177,7 +178,7 @@ func TestAccount_IgnoresOrderAndDuplicates(t *testing.T) {
 
 // The blocks are the same whether a leader counts every 10 s or after a long gap.
 func TestBlocks_IndependentOfCallTimes(t *testing.T) {
-	for seed := range uint64(20) {
+	for _, seed := range proptest.Seeds(t, 20) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		events := someEvents(random, 150, 600)
 		slices.SortFunc(events, func(a, b any) int { return timeOf(a).Compare(timeOf(b)) })

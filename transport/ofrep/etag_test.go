@@ -16,13 +16,14 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
 // Equal ETags imply equal bodies across changes of flags, segments, contexts, environments and time.
 func TestOFREP_EqualETagsMeanEqualBodies(t *testing.T) {
-	rapid.Check(t, func(rt *rapid.T) {
+	proptest.Check(t, func(rt *rapid.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := apitest.GoldenNode(t)
 			server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})

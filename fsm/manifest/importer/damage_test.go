@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 // damaged returns a copy of v with a few parts removed or altered. Types are preserved, so that most documents still decode.
@@ -53,13 +54,15 @@ func TestImport_MutatedDocumentFailsOrCompiles(t *testing.T) {
 		var head struct{ Document any }
 		require.NoError(t, json.NewDecoder(bytes.NewReader(data)).Decode(&head))
 		read := 0
-		for seed := range uint64(30) {
+		for _, seed := range proptest.Seeds(t, 30) {
 			if result, err := systems[system].Import(toJSON(t, damaged(rand.New(rand.NewPCG(seed, 0)), head.Document)), importer.Options{}); err == nil {
 				_, err = importer.Snapshot(result.Content)
 				require.NoError(t, err, "%s, seed %d", system, seed)
 				read++
 			}
 		}
-		require.Greater(t, read, 15, system)
+		if proptest.UsesDefaultSeed() {
+			require.Greater(t, read, 15, system)
+		}
 	}
 }

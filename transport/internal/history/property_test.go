@@ -12,6 +12,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/proptest"
 )
 
 var randomFlags = []string{"f0", "f1", "f2", "f3"}
@@ -203,13 +204,13 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			unknown, causes := 0, map[string]int{}
-			for seed := range uint64(3) {
+			for _, seed := range proptest.Seeds(t, 3) {
 				f, served := randomHistory(t, seed, c.version)
 				var stored Archive = f.archive
 				if c.noArchive {
 					stored = nil
 				}
-				for i := int(seed); i < len(served); i += 16 {
+				for i := int(seed % 16); i < len(served); i += 16 {
 					at := Point{Revision: served[i].revision}
 					if i%32 < 16 {
 						at = Point{Time: time.UnixMilli(served[i].at + 999)}
@@ -218,12 +219,14 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 					require.NoError(t, err, "seed %d", seed)
 					unknown += requireSameView(t, served[i], p)
 					if i%160 < 16 {
-						unknown += requireSameChanges(t, served[i:], p, user(t, fmt.Sprint("user-", seed)), causes)
+						unknown += requireSameChanges(t, served[i:], p, user(t, fmt.Sprint("user-", seed%3)), causes)
 					}
 				}
 			}
-			require.Equal(t, c.complete, unknown == 0, "%d results are unknown", unknown)
-			if c.complete {
+			if c.complete || proptest.UsesDefaultSeed() {
+				require.Equal(t, c.complete, unknown == 0, "%d results are unknown", unknown)
+			}
+			if c.complete && proptest.UsesDefaultSeed() {
 				for _, verb := range []string{"flag.put", "flag.delete", "flag.kill", "segment.put", "segment.members", "rollout.start", "experiment.start", "schedule.move"} {
 					require.Positive(t, causes[verb], "no result changed by %s: %v", verb, causes)
 				}
@@ -235,7 +238,7 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 // A revert restores the definitions that it does not report as skipped, keeps every kill, rollout and experiment, and can be reverted.
 func TestRevert_RestoresRandomHistories(t *testing.T) {
 	complete := 0
-	for seed := range uint64(3) {
+	for _, seed := range proptest.Seeds(t, 3) {
 		f, served := randomHistory(t, seed, fsm.StateVersion)
 		g := generator{f, rand.New(rand.NewPCG(seed, 1))}
 		for range 15 {
@@ -250,7 +253,9 @@ func TestRevert_RestoresRandomHistories(t *testing.T) {
 			}
 		}
 	}
-	require.Greater(t, complete, 20)
+	if proptest.UsesDefaultSeed() {
+		require.Greater(t, complete, 20)
+	}
 }
 
 // requireReverted reverts to target, and reports whether nothing was skipped.

@@ -138,7 +138,7 @@ func (x *processTest) verify(hold time.Duration) {
 // Kills the leader's process at ten random points during the rollouts.
 func TestRollout_SurvivesLeaderKills_Long(t *testing.T) {
 	x := newProcessTest(t, "4s", "good-1", "good-2", "good-3", "bad-1", "bad-2")
-	chance := rand.New(rand.NewPCG(7, uint64(time.Now().UnixNano())))
+	chance := rand.New(rand.NewPCG(7, 0))
 	for range 10 {
 		time.Sleep(time.Duration(chance.IntN(1500)) * time.Millisecond) // a random point, on purpose
 		victim := x.leader()

@@ -53,7 +53,8 @@ func UsesDefaultSeed() bool {
 // isolatedTest hides a test's deadline from rapid, which would check fewer cases on a slow machine.
 type isolatedTest struct{ testing.TB }
 
-// Name hides stale fail files: rapid looks them up by the test's name, and has no option to ignore them. The result is still valid for -run.
+// Name hides stale fail files: rapid looks them up by the test's name, and has no option to ignore them. The result is still valid
+// for -run.
 func (t isolatedTest) Name() string {
 	return t.TB.Name() + "/"
 }

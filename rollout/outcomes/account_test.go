@@ -1,6 +1,7 @@
 package outcomes_test
 
 import (
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -19,7 +20,10 @@ var (
 	revenue = outcomes.Metric{Window: 8 * time.Minute, Sums: true}
 )
 
-func at(seconds float64) time.Time { return start.Add(time.Duration(seconds * float64(time.Second))) }
+// at rounds to nanoseconds. Truncation would move a time such as 525.8 s into the account's previous tick.
+func at(seconds float64) time.Time {
+	return start.Add(time.Duration(math.Round(seconds * float64(time.Second))))
+}
 
 func newAccount(capacity int) *outcomes.Account {
 	return outcomes.New(outcomes.Config{Start: start, Arms: 2, Metrics: []outcomes.Metric{bought, revenue}, Room: capacity})
@@ -55,6 +59,7 @@ func TestAccount_AttributionRules(t *testing.T) {
 	}{
 		"an outcome within the window":       {[]any{expose(1, 1, 0), happen(1, 0, 300, 0, 1)}, 0, []outcomes.Count{{}, {People: 1, Events: 1}}},
 		"an outcome after the window":        {[]any{expose(1, 1, 0), happen(1, 0, 300.1, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
+		"one tick after the window":          {[]any{expose(1, 1, 225.7), happen(1, 0, 525.8, 0, 1)}, 0, []outcomes.Count{{}, {People: 1}}},
 		"an outcome before the exposure":     {[]any{happen(1, 0, 10, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{People: 1}, {}}},
 		"an outcome without an exposure":     {[]any{happen(1, 0, 10, 0, 1)}, 0, []outcomes.Count{{}, {}}},
 		"an outcome that arrives first":      {[]any{happen(1, 0, 12, 0, 1), expose(1, 0, 11)}, 0, []outcomes.Count{{People: 1, Events: 1}, {}}},

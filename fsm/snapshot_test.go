@@ -213,7 +213,11 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 	}
 }
 
+// newestReleasedStateVersion is the newest state version whose samples are final.
+const newestReleasedStateVersion = 5
+
 func writeSample(t *testing.T, dir string) {
+	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion, "the samples of a released state version are final: raise StateVersion")
 	n := sampleLog(t)
 	var log bytes.Buffer
 	for _, e := range n.log {

@@ -114,3 +114,16 @@ func TestGoGet_ResolvesTaggedRelease(t *testing.T) {
 	require.Equal(t, "v1.999.0", c.moduleVersion(app, providerModule))
 	require.Equal(t, "v1.999.0", c.moduleVersion(app, rootModule))
 }
+
+// The command of the installation page builds a working hoist from the git URL. A replace directive in go.mod, or an embedded file that Go
+// modules omit, would break it.
+func TestGoInstall_BuildsWorkingBinary(t *testing.T) {
+	c, bin := newClone(t), t.TempDir()
+	c.shell("git tag -a v1.999.0 -m release")
+	c.environment = append(c.environment, "GOBIN="+bin)
+	c.run(t.TempDir(), "sh", "-ec", c.shell("grep -m 1 '^go install ' docs/operations/install.md"))
+
+	hoist := filepath.Join(bin, "hoist")
+	require.Contains(t, c.run(bin, hoist, "version"), "v1.999.0")
+	c.run(c.dir, hoist, "validate", "examples/shop")
+}

@@ -21,14 +21,15 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// The console blocks of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their syntax.
+// The console blocks of the README and of each guide run in one shell, against an empty development server. CONTRIBUTING.md describes their syntax.
 func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil || testing.Short() {
 		t.Skip("needs bash, and starts a process for each command")
 	}
 	for page, text := range manual(t) {
 		steps := exampleSteps(text)
-		if !strings.HasPrefix(page, "docs/guides/") || !slices.ContainsFunc(steps, func(s exampleStep) bool { return s.printed }) {
+		runnable := page == "README.md" || strings.HasPrefix(page, "docs/guides/")
+		if !runnable || !slices.ContainsFunc(steps, func(s exampleStep) bool { return s.printed }) {
 			continue
 		}
 		t.Run(path.Base(page), func(t *testing.T) {
@@ -134,7 +135,9 @@ func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult
 		require.Empty(t, foreignTarget(step.command), "an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.command)
 	}
 	dev(t)
-	dir, bin := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
+	bin := filepath.Join(dir, "bin") // the README runs bin/hoist
+	require.NoError(t, os.Mkdir(bin, 0o755))
 	self, err := os.Executable()
 	require.NoError(t, err)
 	require.NoError(t, os.Symlink(self, filepath.Join(bin, "hoist")))

@@ -36,8 +36,8 @@ build: ## Build bin/hoist
 install: ## Install hoist into Go's bin directory
 	$(GO) install -trimpath -ldflags '$(LDFLAGS)' ./cmd/hoist
 
-demo: build ## Run a 3-node cluster on loopback with sample flags and traffic
-	$(BIN) demo
+demo: build ## Run a web shop's installation on three servers, with simulated traffic, until Ctrl-C
+	$(BIN) demo --duration 0 --rate 200
 
 chaos: build ## Inject faults into a cluster of real processes and check its history: make chaos DURATION=1h SEED=7 NEMESIS=kill-leader+halves
 	HOIST_BINARY=$(CURDIR)/$(BIN) HOIST_CHAOS_DURATION=$(DURATION) HOIST_CHAOS_SEED=$(SEED) HOIST_CHAOS_NEMESIS=$(NEMESIS) \

@@ -81,9 +81,7 @@ func (b *board) draw(ctx context.Context) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	total, failures := b.r.traffic.done.Load(), b.r.traffic.failed.Load()
-	b.r.writes.mu.Lock()
-	writes := len(b.r.writes.acknowledged)
-	b.r.writes.mu.Unlock()
+	writes := b.r.writes.acknowledged.Load()
 	if !b.live {
 		line := fmt.Sprintf("%s  evaluations %d failed %d writes %d", time.Now().Format(time.TimeOnly), total, failures, writes)
 		for _, row := range rows {

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,15 +9,14 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -24,13 +24,12 @@ import (
 
 // canary runs one rollout with simulated users. They evaluate the flag, and their requests fail at a rate that depends on the variant.
 type canary struct {
-	flag       string
-	failures   float64       // fraction of the candidate's requests that fail
-	hold       time.Duration // duration of each step
-	healthyFor time.Duration // initial period in which the candidate does not fail
-	children   []*processes.Server
-	shop       *application
-	logf       func(string, ...any)
+	flag    string
+	hold    time.Duration // duration of each step
+	shop    *installation
+	servers []*remote.Node // one for each server, with an SDK key of production
+	metrics *shopMetrics
+	logf    func(string, ...any)
 
 	mu       sync.Mutex   // guards exposed and lastSeen
 	exposed  map[int]bool // users who have received the candidate
@@ -39,7 +38,6 @@ type canary struct {
 	// Written by run. Read only after it has returned.
 	id      string
 	rollout *hoistv1.Rollout // last observed state
-	err     error
 }
 
 const (
@@ -60,32 +58,7 @@ func canaryHold(duration time.Duration) time.Duration {
 	return min(max((duration/9).Truncate(time.Second), shortestHold), longestHold)
 }
 
-// canaryPlan has steps of 10, 50 and 100 % with background analysis.
-const canaryPlan = `kind: RolloutPlan
-name: %[1]s
-flag: %[1]s
-target: {variant: "on"}
-steps:
-  - setWeight: 10
-  - hold: %[3]s
-  - setWeight: 50
-  - hold: %[3]s
-  - setWeight: 100
-  - hold: %[3]s
-analysis:
-  background:
-    startingStep: 1
-    metrics:
-      - name: error-ratio
-        interval: 1s
-        initialDelay: 1s
-        failureCondition: result[0] > 0.05
-        prometheus:
-          address: %[2]s
-          query: shop_error_ratio{hoist_flag="{{args.flag}}",hoist_variant="{{args.cohort}}"}
-`
-
-// run creates the flag, starts the rollout and the simulated users, and watches the rollout until it ends.
+// run starts the rollout and the simulated users, and watches the rollout until it ends.
 func (c *canary) run(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 3*c.hold+canaryGrace)
 	defer cancel()
@@ -94,7 +67,9 @@ func (c *canary) run(ctx context.Context) {
 	var users sync.WaitGroup
 	defer users.Wait()
 	defer stop()
-	if c.err = c.start(ctx); c.err != nil {
+	var err error
+	if c.id, err = c.shop.startRollout(ctx, c.flag, "fast"); err != nil {
+		c.logf("%v", err)
 		return
 	}
 	client := &http.Client{Timeout: evaluationDeadline, Transport: &http.Transport{MaxIdleConnsPerHost: canaryWorkers}}
@@ -102,17 +77,18 @@ func (c *canary) run(ctx context.Context) {
 	for w := range canaryWorkers {
 		users.Go(func() { c.simulateUsers(using, client, w) })
 	}
-	c.logf("canary %s started: 10 %%, 50 %%, 100 %%", c.id)
-	lastSeq, quiet := uint64(0), &command.App{Stderr: io.Discard} // suppress reconnect messages: servers are killed on purpose
-	for turn := 0; ctx.Err() == nil; turn++ {
-		n := c.children[turn%len(c.children)].Node
-		err := quiet.FollowRollout(ctx, n, c.id, false, func(r *hoistv1.Rollout) bool {
+	lastSeq, quiet := uint64(0), newQuietApp() // suppress reconnect messages: servers are killed on purpose
+	for ctx.Err() == nil {
+		err := quiet.FollowRollout(ctx, c.shop.admin, c.id, false, func(r *hoistv1.Rollout) bool {
 			c.rollout = r
+			newest := ""
 			for _, e := range r.GetEvents() {
 				if e.GetSeq() > lastSeq {
-					lastSeq = e.GetSeq()
-					c.logf("canary %s: %s at %s%s", c.flag, e.GetKind(), output.Percent(e.GetWeight()), rollbackReason(e))
+					lastSeq, newest = e.GetSeq(), cmp.Or(e.GetSummary(), newest)
 				}
+			}
+			if newest != "" {
+				c.logf("canary %s: %s", c.flag, newest)
 			}
 			return true
 		})
@@ -121,65 +97,60 @@ func (c *canary) run(ctx context.Context) {
 		}
 		timing.SleepUntil(ctx, time.Now().Add(command.FirstPause))
 	}
-	if c.rollout.GetEndedAt() == nil {
-		c.err = errors.Join(c.err, ctx.Err())
-	}
 	timing.SleepUntil(ctx, time.Now().Add(time.Second)) // let the last clients see the final state
 }
 
-func rollbackReason(e *hoistv1.RolloutEvent) string {
-	if e.GetKind() == "rolled_back" {
-		return ": " + e.GetWhy()
+// disturbedByVisitor reports whether the visitor has written since the given time to the canary's flag or rollout, or to something else
+// that can stop it, such as its environment or a token. The rollout then need not end as planned.
+func (c *canary) disturbedByVisitor(ctx context.Context, since time.Time) (bool, error) {
+	request := &hoistv1.ListAuditRequest{Filter: &hoistv1.AuditFilter{User: visitor, Since: timestamppb.New(since)}, Read: linearizable()}
+	for {
+		page, err := c.shop.admin.Audit.List(ctx, request)
+		if err != nil {
+			return false, fmt.Errorf("reading the audit log: %w", err)
+		}
+		if slices.ContainsFunc(page.GetRows(), c.isAffectedBy) {
+			return true, nil
+		}
+		if request.After = page.GetScanned(); len(page.GetRows()) == 0 || request.GetAfter() >= page.GetHeadSeq() {
+			return false, nil
+		}
 	}
-	return ""
 }
 
-// start creates the flag, which serves off to all users, and starts the rollout. It tolerates a leader failure.
-func (c *canary) start(ctx context.Context) error {
-	n := c.children[0].Node
-	retrier := &command.App{Stdout: io.Discard, Stderr: io.Discard, Timeout: 20 * time.Second}
-	flag := &hoistv1.Flag{Key: c.flag, Type: "boolean", Enabled: true, Off: "off", Owner: "demo",
-		Variants: []*hoistv1.Variant{{Key: "on", Value: structpb.NewBoolValue(true)}, {Key: "off", Value: structpb.NewBoolValue(false)}}, Default: &hoistv1.Serve{Variant: "off"}}
-	w := &command.Writing{Comment: "demo canary"}
-	if _, err := command.Send(ctx, retrier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: flag, Write: o})
-	}); err != nil {
-		return err
+// isAffectedBy reports whether an audited write can change the course of the canary's rollout.
+func (c *canary) isAffectedBy(event *hoistv1.AuditRow) bool {
+	switch event.GetVerb() {
+	case "tenant.freeze", "cluster.freeze", "token.revoke", "member.offboard":
+		return true
+	case "environment.freeze", "environment.delete", "rollout.kill-all":
+		return event.GetEnvironment() == production
 	}
-	done, err := command.Send(ctx, retrier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.StartRolloutResponse, error) {
-		return n.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: remote.DefaultEnvironment,
-			Plan: fmt.Sprintf(canaryPlan, c.flag, c.shop.address(), c.hold), Write: o})
-	})
-	c.id = done.GetRollout().GetId()
-	return err
+	_, key, _ := strings.Cut(event.GetTarget(), "/")
+	return event.GetEnvironment() == production && (key == c.flag || key == c.id)
 }
 
 // simulateUsers is one worker that evaluates the flag for random users until ctx ends.
 func (c *canary) simulateUsers(ctx context.Context, client *http.Client, worker int) {
 	next := time.Now()
-	breaks := next.Add(c.healthyFor)
 	for turn := worker; timing.SleepUntil(ctx, next); turn += canaryWorkers {
 		next = next.Add(canaryWorkers * time.Second / canaryRate)
 		user := rand.IntN(canaryUsers)
-		variant, err := variantOf(ctx, client, c.children[turn%len(c.children)], c.flag, fmt.Sprintf("customer-%d", user))
+		variant, err := variantOf(ctx, client, c.servers[turn%len(c.servers)], c.flag, fmt.Sprintf("customer-%d", user))
 		if err != nil {
 			continue // the next request goes to the next server
 		}
-		failing := 0.002
 		if variant == "on" {
-			if failing = c.failures; time.Now().Before(breaks) { // use the clock, not next: on a busy machine the schedule falls behind the rollout
-				failing = 0
-			}
 			c.mu.Lock()
 			c.exposed[user], c.lastSeen = true, time.Now()
 			c.mu.Unlock()
 		}
-		c.shop.recordRequest(c.flag, variant, rand.Float64() < failing)
+		c.metrics.serveRequest(c.flag, variant)
 	}
 }
 
 // variantOf evaluates the flag for a user on one server, without failover.
-func variantOf(ctx context.Context, client *http.Client, node *processes.Server, flag, user string) (string, error) {
+func variantOf(ctx context.Context, client *http.Client, node *remote.Node, flag, user string) (string, error) {
 	data, err := post(ctx, client, node, "/ofrep/v1/evaluate/flags/"+flag, fmt.Sprintf(`{"context":{"targetingKey":%q}}`, user))
 	if err != nil {
 		return "", err
@@ -188,19 +159,19 @@ func variantOf(ctx context.Context, client *http.Client, node *processes.Server,
 		Variant string `json:"variant"`
 	}
 	if err := json.Unmarshal(data, &evaluation); err != nil || evaluation.Variant == "" {
-		return "", errors.Join(err, fmt.Errorf("%s returned no variant", node.Node.Base))
+		return "", errors.Join(err, fmt.Errorf("%s returned no variant", node.Base))
 	}
 	return evaluation.Variant, nil
 }
 
-// post sends a JSON request to one server with its evaluation token.
-func post(ctx context.Context, client *http.Client, node *processes.Server, path, body string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, node.Node.Base+path, strings.NewReader(body))
+// post sends a JSON request to one server with its token.
+func post(ctx context.Context, client *http.Client, node *remote.Node, path, body string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, node.Base+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	request.Header.Set("Authorization", "Bearer "+node.EvaluationToken)
+	request.Header.Set("Authorization", "Bearer "+node.Token)
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, err
@@ -217,6 +188,8 @@ type canaryResult struct {
 	SharePct    float64 `json:"sharePercent"`         // percentage of users who received the candidate
 	StepPct     float64 `json:"stepPercent"`          // highest weight reached
 	WithdrawnMs float64 `json:"withdrawnMs,omitzero"` // from the first failed request until the candidate was last served
+
+	disturbed bool // the visitor intervened, so any phase is acceptable
 }
 
 // result summarizes the canary. The withdrawal time starts at the candidate's first failed request, not at the rollback decision.
@@ -228,9 +201,9 @@ func (c *canary) result() canaryResult {
 	for _, e := range c.rollout.GetEvents() {
 		out.StepPct = max(out.StepPct, e.GetWeight())
 	}
-	c.shop.mu.Lock()
-	defer c.shop.mu.Unlock()
-	if bad, ok := c.shop.firstBad[c.flag]; ok && out.Phase == "rolled_back" {
+	c.metrics.mu.Lock()
+	defer c.metrics.mu.Unlock()
+	if bad, ok := c.metrics.firstBad[c.flag]; ok && out.Phase == "rolled_back" {
 		out.WithdrawnMs = float64(max(0, c.lastSeen.Sub(bad)).Microseconds()) / 1000
 	}
 	return out
@@ -242,13 +215,13 @@ const canaryTolerance = 0.5
 // canaryViolations describes how the canaries deviated from the expected outcome, or returns "".
 func (r *result) canaryViolations() string {
 	var problems []string
-	if r.Healthy.Phase != "completed" {
+	if r.Healthy.Phase != "completed" && !r.Healthy.disturbed {
 		problems = append(problems, "the healthy canary is "+phaseOrNotStarted(r.Healthy.Phase)+" instead of completed "+r.Healthy.Cause)
 	}
-	if r.Poisoned.Phase != "rolled_back" {
+	if r.Poisoned.Phase != "rolled_back" && !r.Poisoned.disturbed {
 		problems = append(problems, "the broken canary is "+phaseOrNotStarted(r.Poisoned.Phase)+" instead of rolled back")
 	}
-	if r.Poisoned.SharePct > r.Poisoned.StepPct+canaryTolerance {
+	if r.Poisoned.SharePct > r.Poisoned.StepPct+canaryTolerance && !r.Poisoned.disturbed {
 		problems = append(problems, fmt.Sprintf("%.2f %% of users received the broken variant, whose weight was %g %%", r.Poisoned.SharePct, r.Poisoned.StepPct))
 	}
 	return strings.Join(problems, "; ")

@@ -11,17 +11,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 )
 
-func newTestApplication() *application {
-	return &application{requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{}}
+func newTestMetrics() *shopMetrics {
+	return &shopMetrics{requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{}}
 }
 
-func TestApplication_RatioNeedsMinimumSample(t *testing.T) {
+func TestShopMetrics_RatioNeedsMinimumSample(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		shop := newTestApplication()
+		shop := newTestMetrics()
 		for i := range minSample {
 			_, ok := shop.ratio("f", "on")
 			require.False(t, ok, "after %d requests", i)
@@ -47,12 +46,12 @@ func (slowNode) RoundTrip(*http.Request) (*http.Response, error) {
 
 func TestCanary_BreaksOnTimeWhenUsersFallBehind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := &canary{flag: "f", failures: 1, healthyFor: 27 * time.Second, shop: newTestApplication(), exposed: map[int]bool{},
-			children: []*processes.Server{{Node: &remote.Node{Base: "http://node.test"}}}}
-		began := time.Now()
-		ctx, cancel := context.WithTimeout(t.Context(), 2*longestHold)
+		c := &canary{flag: brokenFlag, metrics: newTestMetrics(), exposed: map[int]bool{}, servers: []*remote.Node{{Base: "http://node.test"}}}
+		c.metrics.breaksAt = time.Now().Add(27 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		c.simulateUsers(ctx, &http.Client{Transport: slowNode{}}, 0)
-		require.WithinDuration(t, began.Add(c.healthyFor), c.shop.firstBad["f"], time.Second)
+		// Each request then fails with a probability of 0.3, so 100 successes in a row are impossible in practice.
+		require.WithinRange(t, c.metrics.firstBad[brokenFlag], c.metrics.breaksAt, c.metrics.breaksAt.Add(100*time.Second))
 	})
 }

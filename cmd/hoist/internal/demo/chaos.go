@@ -14,6 +14,7 @@ import (
 type killer struct {
 	children []*processes.Server
 	writes   *writeVerifier
+	counter  *counter
 	every    time.Duration
 	logf     func(format string, args ...any)
 
@@ -47,12 +48,12 @@ func (k *killer) killAndRestart(ctx context.Context, victim *processes.Server) e
 		return err
 	}
 	k.logf("killed the leader %s", victim.Name)
-	acknowledged := k.writes.write(ctx, processes.IndexOf(k.children, victim)+1, 15*time.Second)
+	acknowledged := k.writes.increment(ctx, k.counter, processes.IndexOf(k.children, victim)+1, 15*time.Second)
 	took := time.Since(at)
 	k.mu.Lock()
 	k.kills++
 	if acknowledged {
-		k.failovers = append(k.failovers, took)
+		k.failovers = appendSample(k.failovers, took)
 	}
 	k.mu.Unlock()
 	if acknowledged {

@@ -22,30 +22,82 @@ func reachable(t *testing.T, url string) *processes.Server {
 	return &processes.Server{Name: "node", HTTP: url, Node: n, EvaluationToken: hoisttest.Getenv(t, "TEST_SERVER_TOKEN")}
 }
 
-func TestLedger_DetectsLostWriteAndBackwardRead(t *testing.T) {
-	c := reachable(t, dev(t))
+// newTestVerifier returns a verifier of the test's own server, and a counter that it has incremented three times.
+func newTestVerifier(t *testing.T) (*writeVerifier, *counter) {
+	t.Helper()
+	v := newWriteVerifier([]*processes.Server{reachable(t, dev(t))})
 	mustRun(t, "env", "create", writesEnvironment)
-	l := newWriteVerifier([]*processes.Server{c})
-	require.True(t, l.write(t.Context(), 0, 10*time.Second))
-	lost, err := l.lost(t.Context())
-	require.NoError(t, err)
-	require.Zero(t, lost)
-	require.Zero(t, l.backward.Load())
-
-	never := &hoistv1.Receipt{Revision: l.last}
-	l.acknowledge("never-written", never)
-	lost, err = l.lost(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, 1, lost)
-	l.readBack(t.Context(), c, "never-written", never)
-	require.EqualValues(t, 1, l.backward.Load())
+	c := v.addCounter()
+	for range 3 {
+		require.True(t, v.increment(t.Context(), c, 0, time.Minute))
+	}
+	requireLost(t, v, 0)
+	return v, c
 }
 
-func TestLedger_CountsUnacknowledgedWriteAsUnknown(t *testing.T) {
-	l := newWriteVerifier([]*processes.Server{reachable(t, "127.0.0.1:1")})
-	require.False(t, l.write(t.Context(), 0, 50*time.Millisecond))
-	require.Equal(t, 1, l.unknown)
-	require.Empty(t, l.acknowledged)
+func requireLost(t *testing.T, v *writeVerifier, want int) {
+	t.Helper()
+	lost, err := v.lost(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, want, lost)
+}
+
+func TestWriteVerifier_DetectsLostWrites(t *testing.T) {
+	for name, loss := range map[string]struct {
+		command []string
+		lost    int
+	}{
+		"the last write":      {[]string{"flag", "set", "counter-1", "--value", "2"}, 1},
+		"the last two writes": {[]string{"flag", "set", "counter-1", "--value", "1"}, 2},
+		"all writes":          {[]string{"flag", "delete", "counter-1"}, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v, c := newTestVerifier(t)
+			mustRun(t, append(loss.command, "-e", writesEnvironment)...)
+			requireLost(t, v, loss.lost)
+			v.readBack(t.Context(), v.children[0], c, &hoistv1.Receipt{Revision: c.revision})
+			require.EqualValues(t, 1, v.backward.Load())
+
+			for range 5 { // later writes do not hide the loss
+				require.True(t, v.increment(t.Context(), c, 0, time.Minute))
+			}
+			requireLost(t, v, loss.lost)
+		})
+	}
+}
+
+func TestWriteVerifier_DetectsWritesMissingOnOneServer(t *testing.T) {
+	v, _ := newTestVerifier(t)
+	v.children = append(v.children, reachable(t, dev(t)))
+	requireLost(t, v, 3)
+}
+
+func TestWriteVerifier_ContinuesAfterUnacknowledgedWriteWasApplied(t *testing.T) {
+	v, c := newTestVerifier(t)
+	_, err := v.children[0].Node.Flags.Put(t.Context(), c.nextWrite())
+	require.NoError(t, err)
+	requireLost(t, v, 0)
+	require.True(t, v.increment(t.Context(), c, 0, time.Minute))
+	requireLost(t, v, 0)
+	require.EqualValues(t, 5, c.value)
+	require.Zero(t, v.backward.Load())
+	require.Equal(t, "counter-1\n", mustRun(t, "flag", "list", "-e", writesEnvironment, "-o", "name"))
+}
+
+func TestWriteVerifier_CountsUnacknowledgedWriteAsUnknown(t *testing.T) {
+	v := newWriteVerifier([]*processes.Server{reachable(t, "127.0.0.1:1")})
+	require.False(t, v.increment(t.Context(), v.addCounter(), 0, 50*time.Millisecond))
+	require.EqualValues(t, 1, v.unknown.Load())
+	require.Zero(t, v.acknowledged.Load())
+}
+
+func TestAppendSample_KeepsNewest(t *testing.T) {
+	var samples []time.Duration
+	for i := range time.Duration(maxSamples + 2) {
+		samples = appendSample(samples, i)
+	}
+	require.Len(t, samples, maxSamples)
+	require.EqualValues(t, 2, samples[0])
 }
 
 func TestTraffic_CountsFailuresAndBackwardReads(t *testing.T) {

@@ -2,12 +2,13 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,12 +17,24 @@ import (
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
-	"github.com/hoistflags/hoist/examples"
-	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/fsm"
+)
+
+// The flags that the shop rolls out in production.
+const (
+	healthyFlag     = "image-cdn"
+	brokenFlag      = "new-tax-service"
+	longRolloutFlag = "one-page-checkout" // its rollout takes a day, so that a late visitor still finds one in progress
+)
+
+// After the default duration, a demo without --chaos writes and adds experiment users idleSlowdown times less often.
+const (
+	defaultDuration = 3 * time.Minute
+	idleSlowdown    = 20
 )
 
 // demonstration is one run of `hoist demo`: three server processes, their load, and the final checks.
@@ -40,7 +53,8 @@ type demonstration struct {
 	subscribers      *subscribers    // measure propagation latency
 	flipper          *flipper        // writes through the CLI
 	killer           *killer         // runs only with --chaos
-	shop             *application    // reports error rates for the canaries
+	shop             *installation   // what a visitor sees
+	metrics          *shopMetrics    // reports error rates for the rollouts
 	healthy          *canary         // expected to complete
 	poisoned         *canary         // expected to roll back
 	effect           *demoExperiment // experiment whose variants differ
@@ -53,33 +67,38 @@ type demonstration struct {
 func Command(a *command.App) *cobra.Command {
 	r := &demonstration{}
 	c := &cobra.Command{
-		Use: "demo", Short: "Run a cluster of 3 servers with sample flags and traffic, and check that nothing is lost",
-		Long: `Start three server processes on loopback with the flags of examples/shop. Evaluate flags at a fixed rate on all servers, write continuously,
-and toggle a flag from another process. Two canaries advance from 10 to 50 to 100 percent based on the error rate of a simulated application:
-one is healthy and completes, and the other is broken and rolls back automatically. Two experiments compare a red button with a blue one: in
-one, blue converts better, and in the other there is no difference. Users are counted after two minutes, so the experiments need the full
-duration. --chaos also kills and restarts the leader every few seconds. The demo ends after three minutes, or --duration. Its data is in a
-temporary directory, which is deleted afterwards.
+		Use: "demo", Short: "Run a cluster of 3 servers with a sample shop and traffic, and check that nothing is lost",
+		Long: `Start three server processes on loopback with the installation of a web shop: flags in three environments, simulated
+applications, a change request to approve, a schedule and a rollout that takes a day. Two canaries advance from 10 to 50 to 100 percent
+based on the shop's error rate: one is healthy and completes, and the other is broken and rolls back automatically. Of two experiments, one
+finds a better variant in a minute or two, and the other has no difference to find. You can change any flag in the web UI.
+
+The checks run in the tenant demo-checks: they evaluate flags at a fixed rate on all servers, write continuously, and toggle a flag from
+another process. --chaos also kills and restarts the leader every few seconds. Without it, writes slow down after three minutes. The demo
+ends after three minutes, or --duration. Its data is in a temporary directory, which is deleted afterwards.
 
 Definitions:
   evaluation   is sent to one server and retried on the next after a connection error or a status other than 200, like a real client.
                It fails if no server responds within 2 s.
   backward     a response with an older revision than the same server process had returned before the request was sent, or a read that
                requires the revision of a write acknowledged by another server and does not reflect it.
-  lost         an acknowledged write that is missing on any server at the end. unknown: not acknowledged within 10 s.
+  lost         an acknowledged write that is missing at the next write, or on any server at the end.
+  unknown      a write that was not acknowledged within 10 s.
   failover     the time from SIGKILL to the next acknowledged write.
   propagation  the time from the leader's timestamp on a change until a subscriber of each server has received it.
   share        the percentage of a canary's users who received the candidate. withdrawn: the time from the candidate's first failed
                request until it was last served.
 
 The exit code is 0 if both canaries ended as expected, the broken one reached no more users than its step allowed (plus 0.5 points), no
-evaluation failed, no write was lost, no read went backward, and all servers ended with the same state.
+evaluation failed, no write was lost, no read went backward, and all servers ended with the same state. A canary in which you
+intervened may end in any way.
 
 --traffic runs a different scenario and needs haproxy on the PATH. Two versions of a shop run behind HAProxy, with the files of
 examples/proxies. The new version is broken and is rolled back based on HAProxy's counters. Then it is repaired and rolled out fully. The exit
 code is 0 if both rollouts ended that way, the broken version received no more requests than its step allowed (plus 0.5 points), and no other
 request failed.`,
-		Example: "  hoist demo\n  hoist demo --chaos --duration 20s\n  hoist demo --chaos --duration 20s -o json\n  hoist demo --traffic", Args: command.Takes(),
+		Example: "  hoist demo\n  hoist demo --duration 0\n  hoist demo --chaos --duration 20s -o json\n  hoist demo --traffic",
+		Args:    command.Takes(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if r.rate < 1 || r.killEvery < time.Second {
 				return failure.Usage(cmd, "--rate must be at least 1 and --kill-every at least 1s")
@@ -99,7 +118,7 @@ request failed.`,
 	f := c.Flags()
 	f.BoolVar(&r.chaos, "chaos", false, "kill the leader every few seconds")
 	f.BoolVar(&r.proxied, "traffic", false, "instead, shift real requests between two versions behind HAProxy")
-	input.DurationFlag(f, &r.duration, "duration", 0, 3*time.Minute, "how long to run; 0 runs until Ctrl-C")
+	input.DurationFlag(f, &r.duration, "duration", 0, defaultDuration, "how long to run; 0 runs until Ctrl-C")
 	f.IntVar(&r.rate, "rate", 2000, "evaluations per second, or requests per second with --traffic")
 	input.DurationFlag(f, &r.killEvery, "kill-every", 0, 4*time.Second, "time between a recovery and the next kill")
 	f.StringVar(&r.log, "log-store", string(cluster.LogBolt), "Raft log store of the servers: bolt or wal")
@@ -134,7 +153,20 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	if r.proxied {
 		return runProxied(ctx, a, r, dir)
 	}
-	printWelcome(ctx, a, r)
+	if r.metrics, err = startShopMetrics(); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.metrics.close()) }()
+	asVisitor := r.children[0].Node
+	if err := prepareChecks(ctx, r.children); err != nil {
+		return err
+	}
+	if err := r.openShop(ctx); err != nil {
+		return err
+	}
+	if err := printWelcome(ctx, a, r, asVisitor); err != nil {
+		return err
+	}
 	loadErr := runLoad(ctx, a, r)
 	// Ctrl-C stops the load, but the checks still run.
 	result, err := r.verify(context.WithoutCancel(ctx))
@@ -144,72 +176,79 @@ func runDemo(ctx context.Context, a *command.App, r *demonstration) (err error) 
 	return showResult(a, result)
 }
 
-// startCluster starts the servers, waits for a leader, and loads the sample flags.
-func startCluster(ctx context.Context, a *command.App, r *demonstration) error {
-	a.Notef("starting %d servers …", len(r.children))
+// startCluster starts the servers, creates the first tokens, and waits until the cluster accepts all commands.
+func startCluster(ctx context.Context, a *command.App, r *demonstration) (err error) {
+	a.Notef("Starting %d servers …", len(r.children))
+	a.Timeout = 20 * time.Second
 	for _, c := range r.children {
 		c.Log, c.NeedsTokens = r.log, true
+		c.Variables = append(c.Variables, "HOIST_SERVER__ARCHIVE_RETENTION="+archiveRetention)
+		if r.duration == 0 { // the level info logs every write
+			c.Variables = append(c.Variables, "HOIST_SERVER__LOG_LEVEL=warn")
+		}
 		if err := c.Start(); err != nil {
 			return err
 		}
 	}
-	var err error
 	if r.tokens, err = processes.MakeTokens(ctx, r.children); err != nil {
 		return err
 	}
-	first := r.children[0].Node
-	shop, err := shopManifest(a)
-	if err != nil {
-		return err
-	}
-	a.Timeout = 20 * time.Second
-	w := &command.Writing{Comment: "loaded by hoist demo"}
-	_, err = command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.CreateEnvironmentResponse, error) {
-		return first.Envs.Create(ctx, &hoistv1.CreateEnvironmentRequest{
-			Key: writesEnvironment, Name: "Writes that the demo verifies", Write: o})
-	})
-	if err != nil {
-		return err
-	}
-	done, err := command.Send(ctx, a, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ApplyResponse, error) {
-		return first.Manifest.Apply(ctx, &hoistv1.ApplyRequest{Environment: remote.DefaultEnvironment, Manifest: shop, Write: o})
-	})
-	if err != nil {
-		return err
-	}
-	// Wait for replication, so that no server is queried for flags that it does not have yet.
-	for _, c := range r.children {
-		if err := command.AwaitRevision(ctx, c.Node.Target, c.HTTP, done.GetReceipt()); err != nil {
-			return err
+	return awaitStateVersion(ctx, r.children)
+}
+
+// awaitStateVersion waits until the servers have agreed on the newest state version. Until then, they reject templates and experiments.
+func awaitStateVersion(ctx context.Context, children []*processes.Server) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for _, c := range children {
+		for {
+			status, err := c.Status(ctx)
+			if err == nil && status.GetClusterVersion() == fsm.StateVersion {
+				break
+			}
+			if !timing.SleepUntil(ctx, time.Now().Add(50*time.Millisecond)) {
+				return errors.Join(fmt.Errorf("waiting for %s to join the cluster: %w", c.Name, ctx.Err()), err, c.Alive())
+			}
 		}
 	}
 	return nil
 }
 
-func shopManifest(a *command.App) (*hoistv1.Manifest, error) {
-	tree, err := fs.Sub(examples.Files(), "shop")
-	if err != nil {
-		return nil, fmt.Errorf("opening the sample flags: %w", err)
+// openShop installs the shop, starts its long rollout and its experiments, and prepares its canaries.
+func (r *demonstration) openShop(ctx context.Context) (err error) {
+	var addresses []string
+	for _, c := range r.children {
+		addresses = append(addresses, c.Node.Base)
 	}
-	shop, err := flagfiles.ParseNative(tree, ".", "examples/shop")
-	if err != nil {
-		return nil, err
+	admin, hold := r.children[0].Node.Target, canaryHold(r.duration)
+	admin.Addr, admin.Tenant = strings.Join(addresses, ","), remote.DefaultTenant
+	if r.shop, err = installShop(ctx, admin, r.metrics.address(), hold); err != nil {
+		return err
 	}
-	return flagfiles.Manifest(shop.Content), nil
+	storefront, errStorefront := r.shop.dialAs("storefront", addresses)
+	checkout, errCheckout := r.shop.dialAs("checkout-service", addresses)
+	if err := cmp.Or(errStorefront, errCheckout); err != nil {
+		return err
+	}
+	r.healthy = &canary{flag: healthyFlag, hold: hold, shop: r.shop, servers: storefront, metrics: r.metrics}
+	r.poisoned = &canary{flag: brokenFlag, hold: hold, shop: r.shop, servers: checkout, metrics: r.metrics}
+	r.effect, r.none = newExperiments()
+	for _, e := range []*demoExperiment{r.none, r.effect} {
+		e.shop, e.servers = r.shop, storefront
+		if err := e.start(ctx); err != nil {
+			return err
+		}
+	}
+	_, err = r.shop.startRollout(ctx, longRolloutFlag, "standard")
+	return err
 }
 
-// printWelcome prints the addresses, the tokens and example commands.
-func printWelcome(ctx context.Context, a *command.App, r *demonstration) {
-	base := r.children[0].Node.Base
-	a.ShowPage(ctx, r.children[0].Node)
-	a.Notef("the cluster is running, with the flags of examples/shop in the environment dev:")
-	for _, c := range r.children {
-		a.Notef("  %s  %s", c.Name, c.Node.Base)
+// pace returns the current length of an interval between writes or experiment users.
+func (r *demonstration) pace(interval time.Duration) time.Duration {
+	if r.chaos || time.Since(r.startedAt) < defaultDuration {
+		return interval
 	}
-	a.Notef("\nevaluate a flag:\n  %s", command.CurlLine(base, "new-checkout", r.tokens.Server))
-	fmt.Fprintf(a.Stderr, "\ntokens: admin (full access), server (for a backend), client (for a web page on this machine)\n%s\n", r.tokens.Lines())
-	a.Notef("try in another terminal (the CLI finds the admin token automatically while the demo runs):\n  export HOIST_ADDR=%s\n  hoist flag list\n"+
-		"  hoist flag kill new-checkout --reason \"just trying\" --wait\n  hoist cluster status\n", r.children[0].HTTP)
+	return interval * idleSlowdown
 }
 
 // endMessage describes when the demo ends.
@@ -226,19 +265,12 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	r.traffic, r.writes = newTraffic(r.children, r.rate), newWriteVerifier(r.children)
 	r.subscribers, r.flipper = newSubscribers(r.children), &flipper{children: r.children}
 	board := newBoard(a, r)
-	var err error
-	if r.shop, err = startApplication(); err != nil {
-		return err
-	}
-	hold := canaryHold(r.duration)
-	r.healthy = &canary{flag: "canary-healthy", failures: 0.002, hold: hold, children: r.children, shop: r.shop, logf: board.pin(0)}
-	r.poisoned = &canary{flag: "canary-poisoned", failures: 0.3, hold: hold, children: r.children, shop: r.shop, logf: board.pin(1),
-		healthyFor: (hold - shortestHold) * 3 / 2} // fails in the second step of a long demo, and immediately in a short one
-	r.effect = &demoExperiment{flag: "button-blue-sells", conversion: map[string]float64{"red": 0.1, "blue": 0.2}, children: r.children, logf: board.pin(2)}
-	r.none = &demoExperiment{flag: "button-no-matter", conversion: map[string]float64{"red": 0.1, "blue": 0.1}, children: r.children, logf: board.pin(3)}
-	r.killer = &killer{children: r.children, writes: r.writes, every: r.killEvery, logf: board.logf}
+	r.healthy.logf, r.poisoned.logf, r.effect.logf, r.none.logf = board.pin(0), board.pin(1), board.pin(2), board.pin(3)
+	r.killer = &killer{children: r.children, writes: r.writes, counter: r.writes.addCounter(), every: r.killEvery, logf: board.logf}
 	untilInterrupt := ctx
 	r.startedAt = time.Now()
+	// The broken canary fails in the second step of a long demo, and immediately in a short one.
+	r.metrics.breaksAt = r.startedAt.Add((r.poisoned.hold - shortestHold) * 3 / 2)
 	if r.duration > 0 {
 		var stop context.CancelFunc
 		ctx, stop = context.WithTimeout(ctx, r.duration)
@@ -250,15 +282,16 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	for _, c := range []*canary{r.healthy, r.poisoned} { // they stop when their rollouts end
 		workers.Go(func() { c.run(untilInterrupt) })
 	}
-	for _, s := range []*demoExperiment{r.effect, r.none} {
-		workers.Go(func() { s.run(ctx) })
+	for _, e := range []*demoExperiment{r.effect, r.none} {
+		workers.Go(func() { e.run(ctx, r.pace) })
 	}
 	watchers.Go(func() { r.subscribers.run(watching) })
 	watchers.Go(func() { board.run(watching) })
 	workers.Go(func() { r.traffic.run(ctx) })
-	workers.Go(func() { r.writes.run(ctx, 4, 200*time.Millisecond) })
-	workers.Go(func() { r.flipper.run(ctx, 2*time.Second) })
-	var loadErr error
+	workers.Go(func() { r.writes.run(ctx, 4, func() time.Duration { return r.pace(200 * time.Millisecond) }) })
+	workers.Go(func() { r.flipper.run(ctx, func() time.Duration { return r.pace(2 * time.Second) }) })
+	var loadErr, applicationsErr error
+	workers.Go(func() { applicationsErr = r.shop.runApplications(ctx, r.metrics) })
 	if r.chaos {
 		workers.Go(func() { loadErr = r.killer.run(ctx) })
 	}
@@ -266,5 +299,5 @@ func runLoad(ctx context.Context, a *command.App, r *demonstration) error {
 	stopWatching()
 	watchers.Wait()
 	r.canariesFinished = untilInterrupt.Err() == nil || r.healthy.rollout.GetEndedAt() != nil && r.poisoned.rollout.GetEndedAt() != nil
-	return errors.Join(loadErr, r.shop.close())
+	return errors.Join(loadErr, applicationsErr)
 }

@@ -4,103 +4,123 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/types/known/structpb"
-
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
-	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// demoExperiment is an experiment with simulated users. Each sees a red or a blue button and may make a purchase.
+// demoExperiment is an experiment with simulated users. Each sees one variant and may convert.
 type demoExperiment struct {
-	flag       string             // also the experiment's key
-	conversion map[string]float64 // conversion rate by variant
-	children   []*processes.Server
+	flag       string // also the experiment's key
+	name       string
+	hypothesis string
+	metric     *hoistv1.Metric
+	arms       []experimentArm // the control first
+	shop       *installation
+	servers    []*remote.Node // one for each server, with an SDK key of production
 	logf       func(string, ...any)
 
 	summary string // summary of the results; written by run and read after it has returned
 }
 
+type experimentArm struct {
+	variant    string
+	conversion float64 // fraction of users who have the metric's event
+}
+
 const (
 	experimentRate  = 100             // users per second
+	experimentUsers = 50_000          // in total, because servers store every user
 	resultsInterval = 5 * time.Second // interval between polls of the results
 )
 
-// run starts the experiment and simulates new users until ctx ends.
-func (s *demoExperiment) run(ctx context.Context) {
-	// A new cluster rejects experiments until its servers have agreed on the state version.
-	for err := s.start(ctx); err != nil; err = s.start(ctx) {
-		s.summary = "not started: " + err.Error()
-		if !timing.SleepUntil(ctx, time.Now().Add(time.Second)) {
-			return
-		}
-	}
+// newExperiments returns an experiment whose variants differ, and one whose variants do not.
+func newExperiments() (effect, none *demoExperiment) {
+	effect = &demoExperiment{flag: "buy-button-colour", name: "Blue buy button",
+		hypothesis: "Red looks like a warning, so more customers buy with a blue button.",
+		metric:     &hoistv1.Metric{Key: "purchases", Name: "purchases", Event: "purchase"},
+		arms:       []experimentArm{{"red", 0.10}, {"blue", 0.14}}}
+	none = &demoExperiment{flag: "product-photo-layout", name: "Photo gallery",
+		hypothesis: "Customers who see all photos at once add the product to their cart more often.",
+		metric:     &hoistv1.Metric{Key: "cart-additions", Name: "cart additions", Event: "add-to-cart"},
+		arms:       []experimentArm{{"carousel", 0.2}, {"gallery", 0.2}}}
+	return effect, none
+}
+
+// run simulates new users and reports the results until ctx ends. pace returns the current interval between users, given the initial one.
+func (e *demoExperiment) run(ctx context.Context, pace func(time.Duration) time.Duration) {
 	client := &http.Client{Timeout: evaluationDeadline, Transport: &http.Transport{MaxIdleConnsPerHost: 1}}
 	defer client.CloseIdleConnections()
-	nextPoll, next := time.Now().Add(resultsInterval), time.Now()
-	var purchases []string
-	for visitor := 0; timing.SleepUntil(ctx, next); visitor++ {
-		next = next.Add(time.Second / experimentRate)
-		node, user := s.children[visitor%len(s.children)], fmt.Sprintf("visitor-%d", visitor)
-		variant, err := variantOf(ctx, client, node, s.flag, user)
-		if err == nil && rand.Float64() < s.conversion[variant] {
-			purchases = append(purchases, fmt.Sprintf(`{"event":"purchase-%s","id":%q,"units":{"targetingKey":%q}}`, s.flag, user, user))
+	nextPoll, nextFlush, next := time.Now(), time.Now(), time.Now()
+	var outcomes []string
+	for number := 0; timing.SleepUntil(ctx, next); number++ {
+		next = next.Add(pace(time.Second / experimentRate))
+		node, user := e.servers[number%len(e.servers)], fmt.Sprintf("visitor-%d", number)
+		if number < experimentUsers && e.simulateUser(ctx, client, node, user) {
+			outcomes = append(outcomes, fmt.Sprintf(`{"event":%q,"id":%q,"units":{"targetingKey":%q}}`, e.metric.GetEvent(), user, user))
 		}
 		// A batch that failed is retried on another server.
-		if len(purchases) >= experimentRate/10 {
-			if _, err := post(ctx, client, node, "/api/v1/events", `{"outcomes":[`+strings.Join(purchases, ",")+`]}`); err == nil {
-				purchases = nil
+		if len(outcomes) > 0 && time.Now().After(nextFlush) {
+			if _, err := post(ctx, client, node, "/api/v1/events", `{"outcomes":[`+strings.Join(outcomes, ",")+`]}`); err == nil {
+				outcomes, nextFlush = nil, time.Now().Add(time.Second)
 			}
 		}
 		if time.Now().After(nextPoll) {
 			nextPoll = time.Now().Add(resultsInterval)
-			s.pollResults(ctx, node)
+			e.pollResults(ctx)
 		}
 	}
-	for _, node := range s.children { // one server may be down
-		s.pollResults(context.WithoutCancel(ctx), node)
-	}
+	e.pollResults(context.WithoutCancel(ctx))
 }
 
-// pollResults fetches the results from a server and reports them if they have changed.
-func (s *demoExperiment) pollResults(ctx context.Context, node *processes.Server) {
+// simulateUser evaluates the flag for a user, and reports whether the user converts.
+func (e *demoExperiment) simulateUser(ctx context.Context, client *http.Client, node *remote.Node, user string) bool {
+	variant, err := variantOf(ctx, client, node, e.flag, user)
+	arm := slices.IndexFunc(e.arms, func(a experimentArm) bool { return a.variant == variant })
+	return err == nil && arm >= 0 && rand.Float64() < e.arms[arm].conversion
+}
+
+// pollResults fetches the results and reports them if they have changed.
+func (e *demoExperiment) pollResults(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, evaluationDeadline)
 	defer cancel()
-	got, err := node.Node.Experiments.Get(ctx, &hoistv1.GetExperimentRequest{Environment: remote.DefaultEnvironment, Key: s.flag})
-	if summary := got.GetExperiment().GetResults().GetWords(); err == nil && summary != s.summary {
-		s.summary = summary
-		s.logf("experiment %s: %s", s.flag, summary)
+	got, err := e.shop.admin.Experiments.Get(ctx, &hoistv1.GetExperimentRequest{Environment: production, Key: e.flag})
+	if summary := got.GetExperiment().GetResults().GetWords(); err == nil && summary != e.summary {
+		e.summary = summary
+		e.logf("experiment %s: %s", e.flag, summary)
 	}
 }
 
-// start creates the flag, the metric and the experiment. It tolerates a leader failure.
-func (s *demoExperiment) start(ctx context.Context) error {
-	n := s.children[0].Node
-	retrier := &command.App{Stdout: io.Discard, Stderr: io.Discard, Timeout: 20 * time.Second}
-	w := &command.Writing{Comment: "demo experiment"}
-	flag := &hoistv1.Flag{Key: s.flag, Type: "string", Enabled: true, Off: "red", Owner: "demo", Default: &hoistv1.Serve{Variant: "red"},
-		Variants: []*hoistv1.Variant{{Key: "red", Value: structpb.NewStringValue("red")}, {Key: "blue", Value: structpb.NewStringValue("blue")}}}
-	metric := &hoistv1.Metric{Key: "sales-" + s.flag, Name: "sales", Kind: "rate", Event: "purchase-" + s.flag, Good: "up", Window: "5s"}
-	experiment := &hoistv1.Experiment{Key: s.flag, Flag: s.flag, Metric: metric.GetKey(), Arms: []*hoistv1.ExperimentArm{{Variant: "red", Weight: 50}, {Variant: "blue", Weight: 50}}}
-	_, flagged := command.Send(ctx, retrier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {
-		return n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: flag, Write: o})
+// start creates the metric and the experiment, and starts it as the flag's owner.
+func (e *demoExperiment) start(ctx context.Context) error {
+	n, err := e.shop.ownerOf(e.flag)
+	if err != nil {
+		return err
+	}
+	app, w := newQuietApp(), &command.Writing{}
+	e.metric.Kind, e.metric.Good, e.metric.Window, e.metric.Grace = "rate", "up", "10s", "5s"
+	experiment := &hoistv1.Experiment{Key: e.flag, Name: e.name, Hypothesis: e.hypothesis, Flag: e.flag, Metric: e.metric.GetKey()}
+	for _, arm := range e.arms {
+		experiment.Arms = append(experiment.Arms, &hoistv1.ExperimentArm{Variant: arm.variant, Weight: 100 / float64(len(e.arms))})
+	}
+	_, errMetric := command.Send(ctx, app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
+		return n.Experiments.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: production, Metric: e.metric, Write: o})
 	})
-	_, measured := command.Send(ctx, retrier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.MetricReceipt, error) {
-		return n.Experiments.PutMetric(ctx, &hoistv1.PutMetricRequest{Environment: remote.DefaultEnvironment, Metric: metric, Write: o})
+	_, errCreate := command.Send(ctx, app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
+		return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: production, Experiment: experiment, Write: o})
 	})
-	_, made := command.Send(ctx, retrier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
-		return n.Experiments.Put(ctx, &hoistv1.PutExperimentRequest{Environment: remote.DefaultEnvironment, Experiment: experiment, Write: o})
+	_, errStart := command.Send(ctx, app, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
+		return n.Experiments.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: production, Key: e.flag, Move: "start", Write: o})
 	})
-	_, started := command.Send(ctx, retrier, w, func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.ExperimentReceipt, error) {
-		return n.Experiments.Move(ctx, &hoistv1.MoveExperimentRequest{Environment: remote.DefaultEnvironment, Key: s.flag, Move: "start", Write: o})
-	})
-	return cmp.Or(flagged, measured, made, started) // the first error causes the later ones
+	if err := cmp.Or(errMetric, errCreate, errStart); err != nil { // the first error causes the later ones
+		return fmt.Errorf("starting the experiment %s: %w", e.flag, err)
+	}
+	return nil
 }

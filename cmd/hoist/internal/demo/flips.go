@@ -25,9 +25,9 @@ type flipper struct {
 
 const flippedFlag = "gift-cards"
 
-func (f *flipper) run(ctx context.Context, every time.Duration) {
+func (f *flipper) run(ctx context.Context, pause func() time.Duration) {
 	f.certain = true
-	for turn := 0; timing.SleepUntil(ctx, time.Now().Add(every)); turn++ {
+	for turn := 0; timing.SleepUntil(ctx, time.Now().Add(pause())); turn++ {
 		f.flip(context.WithoutCancel(ctx), turn, !f.enabled)
 	}
 }
@@ -46,7 +46,7 @@ func (f *flipper) flip(ctx context.Context, turn int, enable bool) {
 	defer cancel()
 	for attempt := 0; ctx.Err() == nil; attempt++ {
 		c := f.children[(turn+attempt)%len(f.children)]
-		command := exec.CommandContext(ctx, self, "flag", verb, flippedFlag, "--addr", c.HTTP, "--comment", "flipped by the demo")
+		command := exec.CommandContext(ctx, self, "flag", verb, flippedFlag, "--addr", c.HTTP, "--tenant", c.Node.Tenant)
 		command.Env = append(launcher.Environment(), "HOIST_TOKEN="+c.Node.Token)
 		if command.Run() == nil {
 			f.acknowledged++

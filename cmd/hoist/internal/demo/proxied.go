@@ -97,6 +97,13 @@ func (s *site) release(ctx context.Context, rate int) (out release, err error) {
 	return out, err
 }
 
+func rollbackReason(e *hoistv1.RolloutEvent) string {
+	if e.GetKind() == "rolled_back" {
+		return ": " + e.GetWhy()
+	}
+	return ""
+}
+
 // sendRequests sends requests for different users through the proxy until stop is called.
 func (s *site) sendRequests(ctx context.Context, rate int) (stop func() (requests, metNew, lost int64)) {
 	visiting, cancel := context.WithCancel(ctx)

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -42,8 +43,8 @@ func (r *demonstration) verify(ctx context.Context) (result, error) {
 	res := result{
 		Evaluations: r.traffic.done.Load(), FailedEvaluations: r.traffic.failed.Load(),
 		BackwardReads:      r.traffic.backward.Load() + r.writes.backward.Load(),
-		AcknowledgedWrites: len(r.writes.acknowledged) + r.flipper.acknowledged,
-		UnknownWrites:      r.writes.unknown + r.flipper.unknown,
+		AcknowledgedWrites: int(r.writes.acknowledged.Load()) + r.flipper.acknowledged,
+		UnknownWrites:      int(r.writes.unknown.Load()) + r.flipper.unknown,
 		LeaderKills:        r.killer.kills,
 		FailoverMs:         timing.QuantilesOf(r.killer.failovers),
 		PropagationMs:      timing.QuantilesOf(r.subscribers.times),
@@ -59,6 +60,14 @@ func (r *demonstration) verify(ctx context.Context) (result, error) {
 		return res, err
 	}
 	res.StateHashesEqual = equal
+	if res.canariesFinished && res.canaryViolations() != "" {
+		var errHealthy, errPoisoned error
+		res.Healthy.disturbed, errHealthy = r.healthy.disturbedByVisitor(ctx, r.startedAt)
+		res.Poisoned.disturbed, errPoisoned = r.poisoned.disturbedByVisitor(ctx, r.startedAt)
+		if err := cmp.Or(errHealthy, errPoisoned); err != nil {
+			return res, err
+		}
+	}
 	lost, err := r.writes.lost(ctx)
 	if err != nil {
 		return res, err
@@ -139,6 +148,9 @@ func showResult(a *command.App, r result) error {
 	}
 	if problems := r.violations(); problems != "" {
 		return failure.New("check the servers' logs in the directory named below", "%s", problems)
+	}
+	if a.Output != "json" {
+		a.Print("\nAll checks passed: no evaluation failed, and no acknowledged write was lost.\n")
 	}
 	return nil
 }

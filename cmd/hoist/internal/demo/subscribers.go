@@ -69,5 +69,5 @@ func (f *subscribers) record(index int, took time.Duration) {
 	f.seen[index].Store(took.Milliseconds())
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.times = append(f.times, took)
+	f.times = appendSample(f.times, took)
 }

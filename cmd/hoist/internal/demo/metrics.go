@@ -3,6 +3,7 @@ package demo
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"regexp"
@@ -10,12 +11,13 @@ import (
 	"time"
 )
 
-// application simulates the service behind the canaries. It records requests by flag, variant and outcome, and serves the one query that
+// shopMetrics simulates the monitoring of the shop. It records requests by flag, variant and outcome, and serves the one query that
 // the plans use through the Prometheus HTTP API, so that the demo needs no Prometheus server. The error ratio covers the last few seconds.
-type application struct {
+type shopMetrics struct {
 	listener     net.Listener
 	server       *http.Server
 	queryPattern *regexp.Regexp           // matches the supported query
+	breaksAt     time.Time                // when the candidate of brokenFlag begins to fail; set before the first request
 	mu           sync.Mutex               // guards the fields below
 	requests     map[cohort][]shopRequest // oldest first
 	firstBad     map[string]time.Time     // time of the candidate's first failure, by flag
@@ -36,33 +38,50 @@ const (
 	minSample   = 60
 )
 
-func startApplication() (*application, error) {
+func startShopMetrics() (*shopMetrics, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, fmt.Errorf("starting the demo's metrics endpoint: %w", err)
 	}
-	s := &application{listener: listener, requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{},
+	m := &shopMetrics{listener: listener, requests: map[cohort][]shopRequest{}, firstBad: map[string]time.Time{},
 		queryPattern: regexp.MustCompile(`^shop_error_ratio\{hoist_flag="([^"]+)",hoist_variant="([^"]+)"\}$`)}
 	mux := http.NewServeMux()
-	mux.HandleFunc("/api/v1/query", s.query)
-	s.server = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
-	go func() { _ = s.server.Serve(listener) }() // returns after close
-	return s, nil
+	mux.HandleFunc("/api/v1/query", m.query)
+	m.server = &http.Server{Handler: mux, ReadHeaderTimeout: 5 * time.Second}
+	go func() { _ = m.server.Serve(listener) }() // returns after close
+	return m, nil
 }
 
-func (s *application) close() error { return s.server.Close() }
+func (m *shopMetrics) close() error { return m.server.Close() }
 
-func (s *application) address() string { return "http://" + s.listener.Addr().String() }
+func (m *shopMetrics) address() string { return "http://" + m.listener.Addr().String() }
+
+// The fractions of requests that fail.
+const (
+	normalErrorRate = 0.002
+	brokenErrorRate = 0.3
+)
+
+// serveRequest simulates the request of a user who received a variant.
+func (m *shopMetrics) serveRequest(flag, variant string) {
+	rate := normalErrorRate
+	if flag == brokenFlag && variant == "on" {
+		if rate = brokenErrorRate; time.Now().Before(m.breaksAt) {
+			rate = 0 // the first failure marks the start of the incident
+		}
+	}
+	m.recordRequest(flag, variant, rand.Float64() < rate)
+}
 
 // recordRequest records one simulated request.
-func (s *application) recordRequest(flag, variant string, failed bool) {
+func (m *shopMetrics) recordRequest(flag, variant string, failed bool) {
 	key, now := cohort{flag, variant}, time.Now()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if _, known := s.firstBad[flag]; failed && !known && variant == "on" {
-		s.firstBad[flag] = now
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if _, known := m.firstBad[flag]; failed && !known && variant == "on" {
+		m.firstBad[flag] = now
 	}
-	s.requests[key] = sampleAt(append(s.requests[key], shopRequest{now, failed}), now)
+	m.requests[key] = sampleAt(append(m.requests[key], shopRequest{now, failed}), now)
 }
 
 // sampleAt drops the requests that an error ratio no longer covers.
@@ -74,11 +93,11 @@ func sampleAt(requests []shopRequest, now time.Time) []shopRequest {
 }
 
 // ratio returns the fraction of failed requests, and false if there are too few requests or no recent one.
-func (s *application) ratio(flag, variant string) (float64, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (m *shopMetrics) ratio(flag, variant string) (float64, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	now := time.Now()
-	sample := sampleAt(s.requests[cohort{flag, variant}], now)
+	sample := sampleAt(m.requests[cohort{flag, variant}], now)
 	if len(sample) < minSample || now.Sub(sample[len(sample)-1].at) > ratioWindow {
 		return 0, false
 	}
@@ -92,8 +111,8 @@ func (s *application) ratio(flag, variant string) (float64, bool) {
 }
 
 // query responds like Prometheus, with a vector of one sample or an empty vector.
-func (s *application) query(w http.ResponseWriter, r *http.Request) {
-	match := s.queryPattern.FindStringSubmatch(r.FormValue("query"))
+func (m *shopMetrics) query(w http.ResponseWriter, r *http.Request) {
+	match := m.queryPattern.FindStringSubmatch(r.FormValue("query"))
 	w.Header().Set("Content-Type", "application/json")
 	if match == nil {
 		w.WriteHeader(http.StatusBadRequest)
@@ -105,7 +124,7 @@ func (s *application) query(w http.ResponseWriter, r *http.Request) {
 		Value  [2]any            `json:"value"`
 	}
 	samples := []sample{}
-	if share, ok := s.ratio(match[1], match[2]); ok {
+	if share, ok := m.ratio(match[1], match[2]); ok {
 		samples = append(samples, sample{map[string]string{"hoist_flag": match[1], "hoist_variant": match[2]},
 			[2]any{float64(time.Now().UnixMilli()) / 1000, fmt.Sprintf("%.6f", share)}})
 	}

@@ -11,6 +11,9 @@ type difference struct {
 	before, after []decision
 	off           result // the off variant, whose percentage a sentence leaves out
 	statements    []statement
+
+	created  bool // the flag did not exist before the write
+	disabled bool // the created flag is disabled
 }
 
 func (d *difference) differs() bool { return len(d.statements) > 0 }
@@ -59,7 +62,8 @@ type pairing struct {
 
 // compareFlag compares the decisions of a flag. withoutValues compares only the variants, which is all that dependent flags see.
 func (c *comparison) compareFlag(key string, withoutValues bool) *difference {
-	d := &difference{}
+	d := &difference{created: c.before.view.Flag(key).Definition == nil}
+	d.disabled = d.created && c.after.isDisabled(key)
 	d.before, _ = c.before.decisions(key, withoutValues)
 	d.after, d.off = c.after.decisions(key, withoutValues)
 	was, wasUniform := uniformResult(d.before)
@@ -158,7 +162,7 @@ func (d *difference) addGain(before, after []pairing, j int) {
 		return
 	}
 	s := statement{audience: a, to: []serve{withFallback(after, j)}}
-	if len(from) == 1 && (own.sameCondition || from[0].servesAll() && !s.to[0].skipsBuckets()) {
+	if !d.created && len(from) == 1 && (own.sameCondition || from[0].servesAll() && !s.to[0].skipsBuckets()) {
 		if s.from = &from[0]; own.sameCondition {
 			*s.from = withFallback(before, own.partner)
 		}

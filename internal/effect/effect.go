@@ -23,14 +23,14 @@ const (
 const (
 	maxExamined     = 1000 // flags that are compared
 	maxListed       = 100  // flags in Effect.Flags
-	maxSummarized   = 3    // flags whose sentences are in the summary
+	maxSummarized   = 3    // flags whose sentences are in the summary; more created flags than this share one sentence
 	maxSummaryBytes = 2000
 )
 
 // Effect is what one write does to users.
 type Effect struct {
 	Summary  string
-	Flags    []Flag // the flags whose results can change: those that were written, and then the others, each sorted by key
+	Flags    []Flag // the flags whose results can change: written ones, their dependents, then summarized creations, each sorted by key
 	Count    int    // of such flags, including those that Flags omits
 	Complete bool   // false if flags that were not examined may be affected as well
 }
@@ -57,15 +57,20 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 		options.Limit = maxExamined
 	}
 	affected, complete := write.Affected(options.Limit)
-	slices.SortStableFunc(affected, func(a, b fsm.AffectedFlag) int { return rank(a) - rank(b) })
+	if options.Visible != nil {
+		affected = slices.DeleteFunc(affected, func(a fsm.AffectedFlag) bool { return !options.Visible(a) })
+	}
 	e, d := &Effect{Complete: complete}, &describer{write: write, now: options.Now}
+	created := d.findCreations(affected, complete)
+	slices.SortStableFunc(affected, func(a, b fsm.AffectedFlag) int { return rank(a, created) - rank(b, created) })
+	stated := 0 // the first flags, which are not summarized as created
 	for _, a := range affected {
-		if options.Visible != nil && !options.Visible(a) {
-			continue
-		}
 		sentence, later := d.describeFlag(a.Key)
 		if sentence == "" {
 			continue
+		}
+		if !created.summarizes(a.Key) {
+			stated++
 		}
 		if e.Count++; len(e.Flags) == maxListed {
 			continue
@@ -79,38 +84,48 @@ func Describe(write *fsm.WriteEffect, options Options) *Effect {
 		}
 		e.Flags = append(e.Flags, f)
 	}
-	e.Summary = e.summarize(write.Routes())
+	e.Summary = e.summarize(created.text(), stated, write.Routes())
 	return e
 }
 
 // Unexamined returns the effect of a write that is not examined at all.
 func Unexamined() *Effect {
 	e := &Effect{}
-	e.Summary = e.summarize(nil)
+	e.Summary = e.summarize("", 0, nil)
 	return e
 }
 
-func rank(a fsm.AffectedFlag) int {
-	if a.Written {
+// rank orders Effect.Flags. Summarized creations come last, so that they cannot displace a change to an existing flag.
+func rank(a fsm.AffectedFlag, created creations) int {
+	switch {
+	case created.summarizes(a.Key):
+		return 2
+	case a.Written:
 		return 0
 	}
 	return 1
 }
 
-// summarize joins the sentences of the first flags. It omits the key only if the write affects nothing but the flag that it changed.
-func (e *Effect) summarize(routes []string) string {
-	if e.Count == 1 && e.Complete && e.Flags[0].Written && len(routes) == 0 && len(e.Flags[0].Sentence) <= maxSummaryBytes {
+// summarize joins the sentence about the created flags, if there is one, and the sentences of the first flags. stated is the number of
+// flags that creationsText does not cover. summarize omits the key only if the write affects nothing but the flag that it changed.
+func (e *Effect) summarize(creationsText string, stated int, routes []string) string {
+	isAlone := e.Count == 1 && e.Complete && creationsText == "" && len(routes) == 0
+	if isAlone && e.Flags[0].Written && len(e.Flags[0].Sentence) <= maxSummaryBytes {
 		return e.Flags[0].Sentence
 	}
 	var parts []string
-	size := 0
-	for _, f := range e.Flags[:min(len(e.Flags), maxSummarized)] {
+	size := len(creationsText)
+	for _, f := range e.Flags[:min(stated, maxSummarized)] {
 		if size += len(f.Line()) + 1; size > maxSummaryBytes {
 			break
 		}
 		parts = append(parts, f.Line())
 	}
-	if rest := e.Count - len(parts); rest > 0 {
+	rest := stated - len(parts)
+	if creationsText != "" {
+		parts = slices.Insert(parts, 0, creationsText)
+	}
+	if rest > 0 {
 		parts = append(parts, fmt.Sprintf("Results change for %d%s %s.", rest, ifTrue(len(parts) > 0, " more"), plural(rest, "flag", "flags")))
 	}
 	if !e.Complete {

@@ -118,11 +118,17 @@ func TestDescribe_Sentences(t *testing.T) {
 		"Before: `a` (`1`) for everyone. After: `a` (`2`) for everyone.": {
 			anyFlag(`{"key":"f","type":"number","variants":[{"key":"a","value":1}],"enabled":true,"default":{"variant":"a"}}`),
 			anyFlag(`{"key":"f","type":"number","variants":[{"key":"a","value":2}],"enabled":true,"default":{"variant":"a"}}`)},
-		"Before: the caller's default for everyone. After: `off` for everyone.": {flag("f", disabled)},
-		"After: the caller's default for everyone.":                             {flag("f", on), fsm.DeleteFlag{Scope: dev, Key: "f"}},
-		"Client tokens now get the flag.":                                       {flag("f", on), flag("f", `"clientVisible":true,`+on)},
-		None:                                                                    {flag("f", on), flag("g", needsF+on), flag("f", `"description":"text",`+on)},
-		"`a\\u0060\\u000a<b>` gets `on`. No other user is affected.":            {flag("f", off), flag("f", rules(listed("\"a`\\n<b>\""))+off)},
+		"New flag, disabled: everyone gets `off`.": {flag("f", disabled)},
+		"New flag: everyone gets `off`.":           {flag("f", off)},
+		"New flag: everyone gets `30`.": {
+			anyFlag(`{"key":"f","kind":"config","type":"number","value":30}`)},
+		"New flag. Users whose `plan` is `pro` get `on`. Users who match no rule get `off`.": {flag("f", rules(pro)+off)},
+		"New flag. All users: `on` for 10 % and `off` for 90 %; those without `targetingKey` get the caller's default.": {
+			flag("f", splitDefault(10))},
+		"After: the caller's default for everyone.": {flag("f", on), fsm.DeleteFlag{Scope: dev, Key: "f"}},
+		"Client tokens now get the flag.":           {flag("f", on), flag("f", `"clientVisible":true,`+on)},
+		None:                                        {flag("f", on), flag("g", needsF+on), flag("f", `"description":"text",`+on)},
+		"`a\\u0060\\u000a<b>` gets `on`. No other user is affected.": {flag("f", off), flag("f", rules(listed("\"a`\\n<b>\""))+off)},
 
 		"Flag `f`, through segment `beta`: `acme-corp` gets `on`. No other user is affected.": {
 			segment(`{"key":"beta"}`), flag("f", rules(inBeta)+off), add("acme-corp")},

@@ -95,6 +95,15 @@ func (c checker) checkSentence(e *Effect, key string) {
 			c.require(was == is, key, user, "the result changes")
 			continue
 		}
+		if _, after, ok := strings.Cut(e.Flags[at].Sentence, ": everyone gets "); ok {
+			require.True(c.t, strings.HasPrefix(after, is.text(false)+"."), c.name)
+		}
+		if strings.HasPrefix(e.Flags[at].Sentence, "New flag") {
+			c.require(c.before.Evaluate(key, user).ErrorCode == evaluator.ErrorFlagNotFound, key, user, "the flag existed")
+		}
+		if strings.HasPrefix(e.Flags[at].Sentence, "New flag, disabled") {
+			c.require(c.after.Evaluate(key, user).Reason == evaluator.ReasonDisabled, key, user, "the flag is enabled")
+		}
 		if before, after, ok := strings.Cut(e.Flags[at].Sentence, ". After: "); ok {
 			require.True(c.t, strings.HasPrefix(after, is.text(false)+" for everyone.") || strings.HasPrefix(after, is.text(true)+" for everyone."), c.name)
 			if strings.HasSuffix(before, " for everyone") {

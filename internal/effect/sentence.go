@@ -19,12 +19,20 @@ func (d *difference) text() string {
 	if !d.differs() {
 		return ""
 	}
+	if d.created {
+		return d.creationText()
+	}
 	if is, uniform := uniformResult(d.after); uniform {
 		before, after := d.beforeText(), d.resultText(is)+" for everyone"
 		return "Before: " + before + ". After: " + choose(before == after, "another value for everyone", after) + "." // long values are cut
 	}
+	return d.statementsText() + d.restText()
+}
+
+// restText returns the sentence about the users whom no statement covers, or "" if there are none or statements were left out.
+func (d *difference) restText() string {
 	coversRest := d.statements[len(d.statements)-1].audience.decision.kind == defaultDecision
-	return d.statementsText() + ifTrue(!coversRest && len(d.groups()) <= maxGroups, " No other user is affected.")
+	return ifTrue(!coversRest && len(d.groups()) <= maxGroups, " No other user is affected.")
 }
 
 // laterText returns the sentence that follows the name of a later moment.

@@ -40,7 +40,7 @@ func TestEffect_IsTheFirstLineEverywhere(t *testing.T) {
 	before := strings.TrimSpace(written.Stdout[strings.LastIndex(written.Stdout, " "):])
 
 	promotion := strings.Fields(mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging"))[1]
-	require.Equal(t, "Before: the caller's default for everyone. After: `on` for everyone.", firstLine(mustRun(t, "promotion", "get", promotion)))
+	require.Equal(t, "New flag: everyone gets `on`.", firstLine(mustRun(t, "promotion", "get", promotion)))
 
 	require.Equal(t, "Before: `on` for everyone. After: `off` for everyone.", firstLine(hoist(t, "flag", "kill", "pilot").Stderr))
 	mustRun(t, "flag", "unkill", "pilot")

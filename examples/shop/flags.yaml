@@ -1,7 +1,7 @@
 # The flags of a small web shop: one of every shape hoist knows. Try it with
 #
 #	hoist dev examples/shop
-#	hoist eval new-checkout -c targetingKey=user-1 -c plan=pro --explain
+#	hoist eval new-checkout -c targetingKey=user-7 --explain
 flags:
   # A boolean that is on for the staff and for testers, and off for all other users.
   - key: new-checkout

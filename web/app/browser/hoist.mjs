@@ -71,7 +71,7 @@ export async function serve(definitions, args = []) {
   /** The one-time sign-in link that the server prints. */
   const link = new Promise((found) => {
     createInterface({ input: server.stderr }).on("line", (line) => {
-      const address = /^ *(http\S+#code=\S+)$/.exec(line)?.[1];
+      const address = / (http\S+#code=\S+)$/.exec(line)?.[1];
       if (address) {
         found(address);
       } else {

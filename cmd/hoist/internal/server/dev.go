@@ -32,10 +32,11 @@ func Dev(a *command.App) *cobra.Command {
 	c := &cobra.Command{
 		Use: "dev [DIR|FILE]", Short: "Run a development server with the flags of a directory or file",
 		Long: `Run a server that listens only on --http and keeps its state in memory unless --data-dir is set. The flags and segments of DIR or FILE are
-loaded into the environment dev and reloaded whenever the files change. A reload writes only the definitions that changed. Once they are
-loaded, the server is ready (/readyz) and prints its address on standard output. Port 0 selects a free port.
+loaded into the environment dev and reloaded whenever the files change. A reload writes only the definitions that changed, and states its
+effect. Once they are loaded, the server is ready (/readyz) and prints its address, a link to the web UI, commands to try and three tokens:
+admin (full access), server (for a backend) and client (for a web page on this machine). Port 0 selects a free port.
 
-Three tokens follow the address, one per line: admin (full access), server (for a backend) and client (for a web page on this machine).
+If standard output is not a terminal, it gets four lines: the address and the three tokens. The rest then goes to standard error.
 Other hoist commands run by the same user find the admin token automatically. --token-file keeps the tokens across restarts, for scripts.`,
 		Example: "  hoist dev\n  hoist dev examples/shop\n  hoist dev --http 127.0.0.1:0 --data-dir /tmp/hoist-dev\n" +
 			"  hoist dev --token-file tokens.yaml &\n  export HOIST_TOKEN=$(sed -n 's/^admin: //p' tokens.yaml)",
@@ -110,37 +111,43 @@ func runDev(ctx context.Context, a *command.App, d *devOptions, path string) err
 	return running.serveUntilDone(ctx, 0)
 }
 
-// announce loads the files and prints the server's address, the tokens and example commands. forget deletes the token that was saved for
-// the user's other hoist commands.
+// announce loads the files, and prints the greeting and the lines for scripts. forget deletes the token that was saved for the user's other
+// hoist commands.
 func announce(ctx context.Context, a *command.App, addr string, d *devOptions, files *devFiles, loaded *atomic.Bool) (forget func(), err error) {
 	forget = func() {}
-	w := remote.Target{Addr: addr, Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
+	w := remote.Target{Addr: dialAddress(addr), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment}
 	made := &command.Tokens{}
 	if !d.insecure {
 		if made, err = d.tokens(ctx, w); err != nil {
 			return forget, err
 		}
-		forget = remote.SaveToken(a.Variables, addr, made.Admin)
+		forget = remote.SaveToken(a.Variables, w.Addr, made.Admin)
 	}
 	w.Token = made.Admin
 	n, err := remote.Dial(w)
 	if err != nil {
 		return forget, err
 	}
-	key, err := loadFiles(ctx, a, n, files)
+	if err := loadFiles(ctx, a, n, files); err != nil {
+		return forget, err
+	}
+	g, err := newGreeting(ctx, a, n, d, files, made)
 	if err != nil {
 		return forget, err
 	}
 	loaded.Store(true)
+	if isScreen(a.Stdout) {
+		g.write(a.Stdout, true)
+	} else {
+		g.write(a.Stderr, false)
+		fmt.Fprintln(a.Stdout, "http://"+addr)
+		if !d.insecure {
+			fmt.Fprint(a.Stdout, made.Lines())
+		}
+	}
 	if files.path != "" {
 		go files.watch(ctx, a, n)
 	}
-	a.ShowPage(ctx, n)
-	fmt.Fprintln(a.Stdout, n.Base)
-	if !d.insecure {
-		fmt.Fprint(a.Stdout, made.Lines())
-	}
-	a.Notef("try: %s\n     HOIST_ADDR=%s hoist flag list\nCtrl-C stops it", command.CurlLine(n.Base, key, made.Server), addr)
 	return forget, nil
 }
 
@@ -156,20 +163,17 @@ func (d *devOptions) tokens(ctx context.Context, w remote.Target) (*command.Toke
 	return command.MakeTokens(ctx, w, command.NewSeed())
 }
 
-// loadFiles waits for a leader, loads the files, and returns a flag key for the example command.
-func loadFiles(ctx context.Context, a *command.App, n *remote.Node, files *devFiles) (key string, err error) {
+// loadFiles waits for a leader and loads the files. It states the effect only if a data directory already had flags, which the files may
+// overwrite.
+func loadFiles(ctx context.Context, a *command.App, n *remote.Node, files *devFiles) error {
 	a.Timeout = 30 * time.Second
-	if err := remote.AwaitLeader(ctx, n); err != nil {
-		return "", err
+	if err := remote.AwaitLeader(ctx, n); err != nil || files.path == "" {
+		return err
 	}
-	if files.path == "" {
-		return "KEY", nil
+	stored, err := countFlags(ctx, n)
+	if err != nil {
+		return err
 	}
-	if err := files.load(ctx, a, n); err != nil {
-		return "", err
-	}
-	if flags := files.found.Flags; len(flags) > 0 {
-		return flags[0].Key, nil
-	}
-	return "KEY", nil
+	_, err = files.load(ctx, a, n, stored > 0)
+	return err
 }

@@ -14,11 +14,13 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/message"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -31,48 +33,82 @@ type devFiles struct {
 	lastFingerprint string // fingerprint of the files when they were last read, even if they had errors
 	// found is the last valid content of the files, and wrote is the content last sent to the server. load writes the difference.
 	found, wrote fsm.Content
+	defined      []*evaluator.Flag // the flags of found, without placeholders
+	hadFiles     bool              // an earlier read found flag files
 }
 
-// read parses the files and reports their errors.
+// read parses the files and reports their errors. A folder may be empty until it gets its first file. Later that is an error, so that a
+// moved folder or a checkout in progress does not delete all flags.
 func (d *devFiles) read(a *command.App) error {
 	d.lastFingerprint = fingerprint(d.path) // taken first, so that a concurrent change triggers another read
-	l, err := flagfiles.Load(a, &flagfiles.Source{Path: d.path, Format: flagfiles.FormatHoist})
+	l, err := flagfiles.Read(a, &flagfiles.Source{Path: d.path, Format: flagfiles.FormatHoist})
 	if err != nil {
 		return err
 	}
+	if isEmpty := len(l.Findings) == 1 && l.Findings[0].Rule == "tree"; isEmpty && !d.hadFiles {
+		return nil
+	}
+	printFindings(a, l.Findings)
+	if count := l.Findings.Errors(); count > 0 {
+		return failure.New("correct the lines named above", "%s in %s", message.Counted(count, "error"), output.Escaped(d.path, ""))
+	}
+	d.defined, d.hadFiles = l.Content.Flags, true
 	if d.found = l.Content; d.allowExternal {
 		var warnings manifest.Findings
 		d.found, warnings = l.WithPlaceholders()
-		if flagfiles.PrintFindings(a, warnings); len(warnings) > 0 {
+		if printFindings(a, warnings); len(warnings) > 0 {
 			a.Notef("using placeholders: such a segment is empty, and such a flag serves the first variant that is required of it")
 		}
 	}
 	return nil
 }
 
+// printFindings prints findings with their user text escaped. It modifies the list.
+func printFindings(a *command.App, list manifest.Findings) {
+	for i := range list {
+		for _, text := range []*string{&list[i].File, &list[i].Object, &list[i].Path, &list[i].Message} {
+			*text = output.Escaped(*text, "")
+		}
+	}
+	flagfiles.PrintFindings(a, list)
+}
+
 // load writes the changes since the last load. It retries on a conflict with a manual write. Retries are limited, because deleting a
 // referenced object is also a conflict.
-func (d *devFiles) load(ctx context.Context, a *command.App, n *remote.Node) error {
-	done, err := d.send(ctx, a, n)
+func (d *devFiles) load(ctx context.Context, a *command.App, n *remote.Node, statesEffect bool) (*hoistv1.ApplyResponse, error) {
+	done, err := d.send(ctx, a, n, statesEffect)
 	for again := 0; again < 5 && client.Info(err).GetCode() == string(model.KindConflict); again++ {
-		done, err = d.send(ctx, a, n)
+		done, err = d.send(ctx, a, n, statesEffect)
 	}
 	if !d.allowExternal && slices.ContainsFunc(client.Info(err).GetProblems(), func(p *hoistv1.Problem) bool { return flagfiles.IsMissingReference(p.GetCode()) }) {
-		return failure.New("correct the keys; if they are defined elsewhere, run hoist dev with --allow-external", "%s", failure.From(err).Message)
+		return nil, failure.New("correct the keys; if they are defined elsewhere, run hoist dev with --allow-external",
+			"%s", failure.From(err).Message)
 	}
+	if err == nil {
+		d.wrote = d.found
+	}
+	return done, err
+}
+
+// reload reads the files, writes what changed, and reports the result.
+func (d *devFiles) reload(ctx context.Context, a *command.App, n *remote.Node) error {
+	if err := d.read(a); err != nil {
+		return err
+	}
+	done, err := d.load(ctx, a, n, true)
 	if err != nil {
 		return err
 	}
-	a.Notef("%s: %d flag(s) and %d segment(s) in %s, %s", d.path, len(d.found.Flags), len(d.found.Segments), n.Environment, flagfiles.Applied(done))
-	d.wrote = d.found
+	changes := max(len(done.GetChanges()), int(done.GetReceipt().GetItems())) // the response to a retry has only the number
+	a.Notef("%s: reloaded, %s", d.path, message.Counted(changes, "change"))
 	return nil
 }
 
 // send makes one attempt for load. The API deletes objects only by pruning against a complete manifest, so when an object was removed from
 // the files, send exports the environment and applies it without that object. The write is conditional on the exported revision, because
 // objects created in between would be pruned too.
-func (d *devFiles) send(ctx context.Context, a *command.App, n *remote.Node) (*hoistv1.ApplyResponse, error) {
-	content, prune, w := d.changed(), false, &command.Writing{Comment: "loaded by hoist dev"}
+func (d *devFiles) send(ctx context.Context, a *command.App, n *remote.Node, statesEffect bool) (*hoistv1.ApplyResponse, error) {
+	content, prune, w := d.changed(), false, &command.Writing{Comment: "loaded by hoist dev", EffectShown: !statesEffect}
 	if removed := d.removed(); len(removed) > 0 {
 		all, revision, err := flagfiles.DeclaredAt(ctx, n)
 		if err != nil {
@@ -122,11 +158,7 @@ func (d *devFiles) watch(ctx context.Context, a *command.App, n *remote.Node) {
 			last = now
 			continue
 		}
-		err := d.read(a)
-		if err == nil {
-			err = d.load(ctx, a, n)
-		}
-		if err != nil && ctx.Err() == nil {
+		if err := d.reload(ctx, a, n); err != nil && ctx.Err() == nil {
 			a.Notef("%s: reload failed, flags are unchanged: %s", d.path, failure.From(err).Message)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
@@ -78,13 +79,11 @@ func TestDev_DeletesOnlyObjectsFromFiles(t *testing.T) {
 			require.NoError(t, err)
 			path := file(t, "flags.yaml", "flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: old, kind: config, type: number, value: 1}\n")
 			a, files := &command.App{Stdout: io.Discard, Stderr: io.Discard, Timeout: time.Minute}, &devFiles{path: path}
-			require.NoError(t, files.read(a))
-			require.NoError(t, files.load(t.Context(), a, n))
+			require.NoError(t, files.reload(t.Context(), a, n))
 
 			n.Manifest = &whileReading{n.Manifest, func() { mustRun(t, byHand...) }}
 			require.NoError(t, os.WriteFile(path, []byte("flags:\n  - {key: title, kind: config, type: string, value: one}\n"), 0o600))
-			require.NoError(t, files.read(a))
-			require.NoError(t, files.load(t.Context(), a, n))
+			require.NoError(t, files.reload(t.Context(), a, n))
 			left := mustRun(t, "export")
 			require.Contains(t, left, "tried")
 			require.NotContains(t, left, "old")
@@ -118,4 +117,29 @@ func TestDev_CountsEvents(t *testing.T) {
 	url := dev(t, "--insecure-no-auth")
 	call(t, http.MethodPost, url+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"at":"`+now()+`"}]}`)
 	require.Regexp(t, `hoist_events_total\{result="\w+"\} 1\n`, call(t, http.MethodGet, url+"/metrics", ""))
+}
+
+func TestDev_RejectsFilesWithErrors(t *testing.T) {
+	isolate(t)
+	got := mustFail(t, failure.ExitFailed, "error yaml.syntax", "dev", file(t, "flags.yaml", "flags: ["), "--http", "127.0.0.1:0")
+	require.Regexp(t, `hoist: 1 error in \S+\n  try: correct the lines named above\n$`, got.Stderr)
+	require.Empty(t, got.Stdout)
+}
+
+func TestFindCLIOptions_OmitsOnlyTheDefaultAddress(t *testing.T) {
+	isolate(t)
+	findOptions := func(listening string) cliOptions {
+		return findCLIOptions(hoisttest.Variables(t), remote.Target{Addr: dialAddress(listening), Environment: remote.DefaultEnvironment})
+	}
+	require.Zero(t, findOptions(remote.DefaultAddr))
+	require.Zero(t, findOptions("[::]:7700"))
+	require.Equal(t, cliOptions{server: " --addr '[::1]:7700'"}, findOptions("[::1]:7700"))
+	hoisttest.Setenv(t, "HOIST_ADDR", "127.0.0.1:7701")
+	require.Equal(t, cliOptions{server: " --addr 127.0.0.1:7700"}, findOptions(remote.DefaultAddr))
+	require.Equal(t, cliOptions{server: " --addr 127.0.0.1:7701"}, findOptions("127.0.0.1:7701"))
+}
+
+func TestQuoteShellWord(t *testing.T) {
+	require.Equal(t, "bin/hoist", quoteShellWord("bin/hoist"))
+	require.Equal(t, `'/my tools/it'\''s $HOME/hoist'`, quoteShellWord("/my tools/it's $HOME/hoist"))
 }

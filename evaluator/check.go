@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/hoistflags/hoist/internal/pattern"
 )
 
 // Limits of a single definition. The state machine validates everything that involves other flags: dangling references, cycles, depth and
@@ -341,15 +343,15 @@ func (c *checker) checkRules(root *fieldPath, f *Flag) {
 }
 
 // checkPattern validates a regular expression and adds its cost to the definition's total.
-func (c *checker) checkPattern(at fieldPath, pattern string, ignoreCase bool) {
+func (c *checker) checkPattern(at fieldPath, text string, ignoreCase bool) {
 	if c.parsed++; c.parsed > maxParsedPatterns { // the definition has a problem already
 		return
 	}
-	if len(pattern) > MaxPatternBytes {
+	if len(text) > MaxPatternBytes {
 		c.add(at, "pattern.long", "a pattern is at most %d bytes", MaxPatternBytes)
 		return
 	}
-	parsed, err := syntax.Parse(patternText(pattern, ignoreCase), syntax.Perl)
+	parsed, err := pattern.Parse(patternText(text, ignoreCase))
 	if err != nil {
 		c.add(at, "pattern", "invalid RE2 pattern (%v); look-around and back-references are not supported", err)
 		return

@@ -38,7 +38,7 @@ func newInMatcher(from *Clause) matcher {
 	}
 	if m.fold {
 		for i := range texts {
-			texts[i] = strings.ToLower(texts[i])
+			texts[i] = lowerText(texts[i])
 		}
 	}
 	slices.Sort(m.numbers)

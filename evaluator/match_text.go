@@ -24,7 +24,7 @@ func newAffixMatcher(from *Clause) matcher {
 	m.needles = textsOf(from.Values)
 	if m.fold {
 		for i := range m.needles {
-			m.needles[i] = strings.ToLower(m.needles[i])
+			m.needles[i] = lowerText(m.needles[i])
 		}
 	}
 	if m.where != OpContains && len(m.needles) > smallSet {

@@ -3,9 +3,11 @@ package evaluator
 import (
 	"math"
 	"strconv"
-	"unicode"
+	"strings"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/hoistflags/hoist/internal/unicode15"
 )
 
 // stackText returns a string that aliases b, so that a stack buffer can be compared without allocating. The string must not outlive b.
@@ -45,13 +47,16 @@ func isLower(s string) bool {
 	return true
 }
 
-// appendLower appends strings.ToLower(s) without allocating for it.
+// lowerText returns the form of s that ignoreCase compares.
+func lowerText(s string) string { return strings.Map(unicode15.ToLower, s) }
+
+// appendLower appends lowerText(s) without allocating for it.
 func appendLower(dst []byte, s string) []byte {
 	for i := 0; i < len(s); i++ {
 		c := s[i]
 		if c >= utf8.RuneSelf {
 			for _, r := range s[i:] {
-				dst = utf8.AppendRune(dst, unicode.ToLower(r))
+				dst = utf8.AppendRune(dst, unicode15.ToLower(r))
 			}
 			return dst
 		}

@@ -63,14 +63,17 @@ var (
 var restrictions = []restriction{
 	// Evaluation, the state machine and the statistics give the same result on every server.
 	{folder: "internal/duration", imports: none, modules: none, pure: true},
-	{folder: "internal/message", imports: none, pure: true},
-	{folder: "internal/pattern", imports: none, modules: none, pure: true},
-	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern"}, modules: []string{semver, strictJSON, "github.com/twmb/murmur3"}, pure: true},
+	{folder: "internal/unicode15", imports: none, modules: none, pure: true},
+	{folder: "internal/message", imports: []string{"internal/unicode15"}, pure: true},
+	{folder: "internal/pattern", imports: []string{"internal/unicode15"}, modules: none, pure: true},
+	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern", "internal/unicode15"},
+		modules: []string{semver, strictJSON, "github.com/twmb/murmur3"}, pure: true},
 	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: none, pure: true},
-	{folder: "fsm", imports: []string{"evaluator", "fsm/model", "fsm/internal", "internal/cleanup", "internal/duration", "internal/message"}, modules: []string{semver, strictJSON, "github.com/klauspost/compress"}, pure: true},
+	{folder: "fsm", imports: []string{"evaluator", "fsm/model", "fsm/internal", "internal/cleanup", "internal/duration", "internal/message",
+		"internal/pattern"}, modules: []string{semver, strictJSON, "github.com/klauspost/compress"}, pure: true},
 	{folder: "fsm/zone", imports: none, modules: none},
 	{folder: "fsm/manifest"},
-	{folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm"}, modules: []string{strictJSON}, pure: true},
+	{folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/pattern"}, modules: []string{strictJSON}, pure: true},
 	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: none, pure: true},
 	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: none, pure: true},
 

@@ -2,11 +2,11 @@ package model
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hoistflags/hoist/evaluator"
+	"github.com/hoistflags/hoist/internal/pattern"
 )
 
 // Limits of a plan.
@@ -298,12 +298,12 @@ func (c *planChecker) checkAnalyses() {
 	}
 	// Matching is expensive, so it is done once for all patterns; one matching pattern is enough.
 	reports := slices.ContainsFunc(metrics, func(m *Metric) bool { return p.DryRun(m.Name) })
-	for i, pattern := range p.Analysis.DryRun {
+	for i, text := range p.Analysis.DryRun {
 		at := fmt.Sprintf("/analysis/dryRun/%d", i)
-		if _, err := regexp.Compile(pattern); err != nil {
-			c.add(at, "plan.pattern", "invalid pattern %q: %v", pattern, err)
+		if _, err := pattern.Parse(text); err != nil {
+			c.add(at, "plan.pattern", "invalid pattern %q: %v", text, err)
 		} else if !reports {
-			c.add(at, "plan.pattern", "%q matches no metric", pattern)
+			c.add(at, "plan.pattern", "%q matches no metric", text)
 		}
 	}
 }

@@ -10,6 +10,8 @@ package message
 import (
 	"fmt"
 	"strings"
+
+	"github.com/hoistflags/hoist/internal/unicode15"
 )
 
 // Text is a formatted message in both wordings. They are equal unless the message or one of its arguments was edited after a release.
@@ -46,7 +48,7 @@ func Format(format string, args ...any) Text {
 	if released, edited := storedFormats[format]; edited {
 		stored = stored[:min(len(stored), argumentCount(released))]
 	}
-	return Text{Current: decorate(fmt.Sprintf(format, current...)), Stored: fmt.Sprintf(storedFormat(format), stored...)}
+	return Text{Current: decorate(fmt.Sprintf(format, current...)), Stored: unicode15.Sprintf(storedFormat(format), stored...)}
 }
 
 // Record formats text that every state version stores, such as the reason of an event. It returns the stored wording; Reword turns

@@ -25,7 +25,7 @@ type Size struct {
 
 // Measure returns the size of an RE2 pattern, or its syntax error. The caller must limit the length of text.
 func Measure(text string) (Size, error) {
-	parsed, err := syntax.Parse(text, syntax.Perl)
+	parsed, err := Parse(text)
 	if err != nil {
 		return Size{}, err
 	}

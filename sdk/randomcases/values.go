@@ -13,7 +13,7 @@ import (
 // that UTF-16 sorts differently.
 var letters = []rune("aaabbABkKsSiI019_-.:@+ \n\r\t\v\x00" + "éÉßẞİıſ\u212aΣσςǅȺⱥµя中" + "٣１\u00a0\u0085\u2028\ufeff" + "\u0307" + "😀𐐀𐐨\ufffd")
 
-// newLetters only got a case with Unicode 16, which Go does not have yet. The engines for patterns of other languages bring their own
+// newLetters only got a case with Unicode 16, so ignoreCase must not fold them. Every engine for patterns brings its own
 // tables, so a file has either these or patterns.
 var newLetters = []rune("\ua7cbɤ\u1c89\u1c8a")
 

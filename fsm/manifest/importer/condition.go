@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/pattern"
 )
 
 // Condition is a clause, or a constant from Bool. And, Or and Not fold constants, so they never appear in a definition.
@@ -160,7 +161,7 @@ func Readable(operator string, values ...Value) []Value {
 		case evaluator.OpLess, evaluator.OpLessEqual, evaluator.OpGreater, evaluator.OpGreaterEqual:
 			return v.Kind() != evaluator.KindNumber && v.Kind() != evaluator.KindUnusable
 		case evaluator.OpMatches:
-			_, err := syntax.Parse(v.AsString(), syntax.Perl)
+			_, err := pattern.Parse(v.AsString())
 			return v.Kind() != evaluator.KindString || err != nil
 		}
 		return len(probeFlag(Condition{Attribute: TargetingKey, Operator: operator, Values: []Value{v}}).Check()) > 0
@@ -228,14 +229,14 @@ func (it *Item) Clock(operator string, moment, now time.Time) Condition {
 
 // Pattern reports whether a pattern written for a backtracking engine is valid RE2. A pattern that needs backtracking excludes the item. A
 // pattern that is invalid in every engine never matches.
-func (it *Item) Pattern(pattern string) bool {
-	_, err := syntax.Parse(pattern, syntax.Perl)
+func (it *Item) Pattern(text string) bool {
+	_, err := pattern.Parse(text)
 	var syntaxErr *syntax.Error
 	broken := []syntax.ErrorCode{syntax.ErrMissingParen, syntax.ErrUnexpectedParen, syntax.ErrMissingRepeatArgument, syntax.ErrInvalidRepeatOp, syntax.ErrMissingBracket}
 	if errors.As(err, &syntaxErr) && slices.Contains(broken, syntaxErr.Code) {
-		it.Differs("%q is not a valid regular expression and never matches", pattern)
+		it.Differs("%q is not a valid regular expression and never matches", text)
 	} else if err != nil {
-		it.Exclude("the pattern %q is not RE2; write it without look-around and back-references", pattern)
+		it.Exclude("the pattern %q is not RE2; write it without look-around and back-references", text)
 	}
 	return err == nil
 }

@@ -1,5 +1,7 @@
 # hoist builds with Go and nothing else; `make help` lists what can be done.
 
+include tools/versions.env
+
 GO      ?= go
 BIN     ?= bin/hoist
 VERSION ?= $(shell tools/version.sh)
@@ -45,6 +47,23 @@ chaos: build ## Inject faults into a cluster of real processes and check its his
 
 test: build ## Run the Go tests, and the OpenFeature conformance suite where its data is present
 	@HOIST_BINARY=$(abspath $(BIN)) $(MAKE) --no-print-directory -k -j 2 units openfeature
+
+NEWEST_GO_BIN = bin/$(NEWEST_GO)/hoist
+WITH_NEWEST_GO = GOTOOLCHAIN=$(NEWEST_GO) $(MAKE) --no-print-directory BIN=$(NEWEST_GO_BIN)
+.PHONY: test-newest-go modules-newest-go compat-go
+test-newest-go: ## Run `make test` with the newest supported Go (downloads it)
+	@$(WITH_NEWEST_GO) test
+
+modules-newest-go: ## Compile the Go modules that `make test` leaves out, and their tests, with the newest supported Go
+	for module in bench conformance/engines deploy/terraform examples/go-service; do \
+		GOTOOLCHAIN=$(NEWEST_GO) $(GO) list -C $$module -export -test ./... >/dev/null || exit 1; done
+
+OLDEST_GO_BIN = bin/$(OLDEST_GO)/hoist
+compat-go: ## Check that builds with the oldest and the newest supported Go store and hash the same bytes
+	@GOTOOLCHAIN=$$(tools/oldest-go.sh) $(MAKE) --no-print-directory BIN=$(OLDEST_GO_BIN) build
+	@$(WITH_NEWEST_GO) build
+	GOTOOLCHAIN=$(NEWEST_GO) $(TEST) -count=1 -run EveryRelease ./cmd/hoist
+	HOIST_GO_BUILDS=$(abspath $(OLDEST_GO_BIN)):$(abspath $(NEWEST_GO_BIN)) $(TEST) -count=1 -run '^TestGoVersions_' ./chaos
 
 # Servers that tests run against and that Debian does not have.
 TEST_SERVERS = $(CURDIR)/bin/test-servers
@@ -246,8 +265,27 @@ CONTRACT_SDKS = go node browser python $(if $(shell command -v mvn),java)
 comma := ,
 contract_sdks = $(subst $(comma), ,$(or $(SDK),$(CONTRACT_SDKS)))
 .PHONY: contract contract-service-go contract-service-node contract-service-python contract-service-java
-contract: build $(addprefix package-,$(filter-out go,$(contract_sdks))) ## Install the SDKs as their guides say, and run the contract tests: SDK=node,go RUN=Cache for some
-	HOIST_BINARY=$(abspath $(BIN)) HOIST_CONTRACT_SDKS='$(contract_sdks)' $(TEST) -count=1 -parallel 64 -timeout 20m -run '$(RUN)' ./sdk/contract
+contract_packages = $(addprefix package-,$(filter-out go,$(contract_sdks)))
+CONTRACT = HOIST_BINARY=$(abspath $(BIN)) HOIST_CONTRACT_SDKS='$(contract_sdks)' \
+	$(TEST) -count=1 -parallel 64 -timeout 20m -run '$(RUN)' ./sdk/contract
+contract: build $(contract_packages) ## Install the SDKs as their guides say, and run the contract tests: SDK=node,go RUN=Cache for some
+	$(CONTRACT)
+
+# The packages are built with the machine's tools, as for a release, and Maven keeps the machine's Java and its certificates.
+# Each runtime has its own prefix, because their libraries conflict.
+bin/runtimes/oldest: RUNTIMES = $(OLDEST_RUNTIMES)
+bin/runtimes/newest: RUNTIMES = $(NEWEST_RUNTIMES)
+bin/runtimes/oldest bin/runtimes/newest: tools/versions.env
+	rm -rf $@ && for package in $(subst $(comma), ,$(RUNTIMES)); do \
+		micromamba create -q -y -p $(abspath $@)/$${package%=*} -c conda-forge $$package || { rm -rf $@; exit 1; }; done
+with_runtimes = PATH="$(abspath $(1))/nodejs/bin:$$PATH" PYTHON=$(abspath $(1))/python/bin/python3 JAVA=$(abspath $(1))/openjdk/bin/java
+
+.PHONY: contract-oldest contract-newest
+contract-oldest: build $(contract_packages) bin/runtimes/oldest ## Run the contract tests on the oldest supported Go, Node, Python and Java (needs micromamba)
+	GOTOOLCHAIN=$$(tools/oldest-go.sh) $(call with_runtimes,bin/runtimes/oldest) $(CONTRACT)
+
+contract-newest: build $(contract_packages) bin/runtimes/newest ## Run the contract tests on the newest Go, Node, Python and Java (needs micromamba)
+	GOTOOLCHAIN=$(NEWEST_GO) $(call with_runtimes,bin/runtimes/newest) $(CONTRACT)
 
 # The former names of the targets that build what a test service needs.
 contract-service-go:

@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -26,7 +27,7 @@ var sdks = []sdk{
 	{name: "node", command: []string{"node", "service.js"}},
 	{name: "python", command: []string{"venv/bin/python", "service.py"}},
 	{name: "java", command: []string{
-		"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
+		cmp.Or(os.Getenv("JAVA"), "java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
 		"-Djava.util.logging.SimpleFormatter.format=%5$s%n", // the JDK's default format has two lines
 		"-cp", "lib/*:classes", "com.github.hoistflags.contract.ContractService",
 	}},

@@ -137,7 +137,7 @@ func (in *installation) createTokens(ctx context.Context) (err error) {
 		}
 	}
 	for _, app := range in.Applications {
-		request := &hoistv1.CreateTokenRequest{Kind: "srv", Name: app.Name, Environments: []string{app.Environment}}
+		request := &hoistv1.CreateTokenRequest{Kind: "srv", Name: app.Name, Owner: "platform-team", Environments: []string{app.Environment}}
 		if in.keys[sdkKey{app.Name, app.Environment}], err = createToken(ctx, in.admin, request); err != nil {
 			return err
 		}

@@ -141,9 +141,12 @@ func showResult(a *command.App, r result) error {
 			r.PropagationMs.P50, r.PropagationMs.P99, output.YesNo(r.StateHashesEqual))
 	}
 	if a.Output != "json" {
-		a.Print("canaries      %s: %s; %s: %s\n              %.2f %% of users received the broken variant (its step: %g %%); "+
-			"%.0f ms from the first failed request until it was last served\n",
-			r.Healthy.Rollout, phaseOrNotStarted(r.Healthy.Phase), r.Poisoned.Rollout, phaseOrNotStarted(r.Poisoned.Phase), r.Poisoned.SharePct, r.Poisoned.StepPct, r.Poisoned.WithdrawnMs)
+		a.Print("canaries      %s: %s; %s: %s\n              %.2f %% of users received the broken variant (its step: %g %%)\n",
+			r.Healthy.Rollout, phaseOrNotStarted(r.Healthy.Phase), r.Poisoned.Rollout, phaseOrNotStarted(r.Poisoned.Phase),
+			r.Poisoned.SharePct, r.Poisoned.StepPct)
+		if r.Poisoned.WithdrawnMs > 0 {
+			a.Print("              it was last served %.0f ms after its first failed request\n", r.Poisoned.WithdrawnMs)
+		}
 		a.Print("experiments   a real difference: %s\n              no difference: %s\n", r.Effect, r.NoEffect)
 	}
 	if problems := r.violations(); problems != "" {

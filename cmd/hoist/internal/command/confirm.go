@@ -33,24 +33,13 @@ func (a *App) Confirming(c *cobra.Command, w *Writing, removes func() bool) *cob
 		// A script that redirects any stream, or runs in CI with a pseudo-terminal, is never asked.
 		in, isFile := cmd.InOrStdin().(*os.File)
 		interactive := isFile && output.IsTerminal(in) && output.IsTerminal(a.Stdout) && output.IsTerminal(a.Stderr) &&
-			!slices.ContainsFunc([]any{in, a.Stdout, a.Stderr}, isNullDevice) && a.Variables.Raw("CI") == ""
+			a.Variables.Raw("CI") == ""
 		if interactive && !*yes && (removes == nil || removes()) {
 			w.terminal = in
 		}
 		return inner(cmd, args)
 	}
 	return c
-}
-
-// isNullDevice reports whether a stream is /dev/null, which is a character device like a terminal.
-func isNullDevice(stream any) bool {
-	file, ok := stream.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	null, nullErr := os.Stat(os.DevNull)
-	return err == nil && nullErr == nil && os.SameFile(info, null)
 }
 
 // confirmRemoval makes a dry run, and asks the operator if it warns that a flag may be in use. It reports whether it printed those

@@ -292,7 +292,7 @@ func PrintFindings(a *command.App, list manifest.Findings) {
 	count := map[manifest.Severity]int{}
 	for _, f := range list {
 		if count[f.Severity]++; count[f.Severity] <= maxShownFindings[f.Severity] {
-			a.Notef("%s", f)
+			a.Notef("%s", f.String()) // Notef escapes strings
 		}
 	}
 	for _, s := range []manifest.Severity{manifest.SeverityError, manifest.SeverityWarning} {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,4 +27,11 @@ func TestYAML_ChunkedListsMatchWholeOutput(t *testing.T) {
 		require.NoError(t, YAML(&parts, data))
 		require.Equal(t, once.String(), parts.String())
 	}
+}
+
+func TestIsTerminal_RejectsNullDevice(t *testing.T) {
+	null, err := os.Open(os.DevNull)
+	require.NoError(t, err)
+	defer null.Close()
+	require.False(t, IsTerminal(null))
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
+	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 )
 
@@ -136,7 +137,7 @@ func announce(ctx context.Context, a *command.App, addr string, d *devOptions, f
 		return forget, err
 	}
 	loaded.Store(true)
-	if isScreen(a.Stdout) {
+	if output.IsTerminal(a.Stdout) {
 		g.write(a.Stdout, true)
 	} else {
 		g.write(a.Stderr, false)

@@ -48,7 +48,7 @@ func (d *devFiles) read(a *command.App) error {
 	if isEmpty := len(l.Findings) == 1 && l.Findings[0].Rule == "tree"; isEmpty && !d.hadFiles {
 		return nil
 	}
-	printFindings(a, l.Findings)
+	flagfiles.PrintFindings(a, l.Findings)
 	if count := l.Findings.Errors(); count > 0 {
 		return failure.New("correct the lines named above", "%s in %s", message.Counted(count, "error"), output.Escaped(d.path, ""))
 	}
@@ -56,21 +56,11 @@ func (d *devFiles) read(a *command.App) error {
 	if d.found = l.Content; d.allowExternal {
 		var warnings manifest.Findings
 		d.found, warnings = l.WithPlaceholders()
-		if printFindings(a, warnings); len(warnings) > 0 {
+		if flagfiles.PrintFindings(a, warnings); len(warnings) > 0 {
 			a.Notef("using placeholders: such a segment is empty, and such a flag serves the first variant that is required of it")
 		}
 	}
 	return nil
-}
-
-// printFindings prints findings with their user text escaped. It modifies the list.
-func printFindings(a *command.App, list manifest.Findings) {
-	for i := range list {
-		for _, text := range []*string{&list[i].File, &list[i].Object, &list[i].Path, &list[i].Message} {
-			*text = output.Escaped(*text, "")
-		}
-	}
-	flagfiles.PrintFindings(a, list)
 }
 
 // load writes the changes since the last load. It retries on a conflict with a manual write. Retries are limited, because deleting a

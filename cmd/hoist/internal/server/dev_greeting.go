@@ -193,14 +193,3 @@ func dialAddress(listening string) string {
 	}
 	return listening
 }
-
-// isScreen reports whether w is a terminal. output.IsTerminal also accepts the null device.
-func isScreen(w io.Writer) bool {
-	file, isFile := w.(*os.File)
-	if !isFile || !output.IsTerminal(file) {
-		return false
-	}
-	info, err := file.Stat()
-	null, nullErr := os.Stat(os.DevNull)
-	return err == nil && (nullErr != nil || !os.SameFile(info, null))
-}

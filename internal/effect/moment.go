@@ -1,6 +1,7 @@
 package effect
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -54,7 +55,9 @@ func (m moment) advance(view *fsm.EnvironmentView, overrides []model.Override) [
 			runs = append(runs, scheduleRun{x, "", 1})
 		}
 	}
-	slices.SortStableFunc(runs, func(a, b scheduleRun) int { return strings.Compare(a.at, b.at) })
+	slices.SortStableFunc(runs, func(a, b scheduleRun) int { // the order of fsm.Environment.NextSchedule
+		return cmp.Or(strings.Compare(a.at, b.at), strings.Compare(a.schedule.Owner, b.schedule.Owner))
+	})
 	var permanent []model.Override // they stand for edits of the definition, which every override hides
 	for _, run := range runs {
 		s := run.schedule.Schedule

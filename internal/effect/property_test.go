@@ -23,7 +23,10 @@ var seeds = flagpackage.Int("seeds", 25, "number of random environments in the p
 // TestDescribe_IsNeverFalse checks the effects of random writes against the evaluator.
 func TestDescribe_IsNeverFalse(t *testing.T) {
 	contexts, statements := sampleContexts(), 0
-	regressions := []uint64{302} // edits a rule's condition, and makes its split pass all users on
+	regressions := []uint64{
+		302,              // edits a rule's condition, and makes its split pass all users on
+		4935610566272503, // schedules s9 and s19 are due at the same instant, and s19 runs first
+	}
 	for _, seed := range append(regressions, proptest.Seeds(t, *seeds)...) {
 		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 0))}
 		for i := range flagCount {

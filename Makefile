@@ -59,10 +59,11 @@ modules-newest-go: ## Compile the Go modules that `make test` leaves out, and th
 		GOTOOLCHAIN=$(NEWEST_GO) $(GO) list -C $$module -export -test ./... >/dev/null || exit 1; done
 
 OLDEST_GO_BIN = bin/$(OLDEST_GO)/hoist
-compat-go: ## Check that builds with the oldest and the newest supported Go store and hash the same bytes
+compat-go: ## Check that builds with the oldest and the newest supported Go store the same bytes, and that go get works with the newest
 	@GOTOOLCHAIN=$$(tools/oldest-go.sh) $(MAKE) --no-print-directory BIN=$(OLDEST_GO_BIN) build
 	@$(WITH_NEWEST_GO) build
 	GOTOOLCHAIN=$(NEWEST_GO) $(TEST) -count=1 -run EveryRelease ./cmd/hoist
+	cd conformance && GOTOOLCHAIN=$(NEWEST_GO) $(TEST) -count=1 -run '^TestGoGet_ResolvesSDKAndProvider$$' ./released
 	HOIST_GO_BUILDS=$(abspath $(OLDEST_GO_BIN)):$(abspath $(NEWEST_GO_BIN)) $(TEST) -count=1 -run '^TestGoVersions_' ./chaos
 
 # Servers that tests run against and that Debian does not have.

@@ -1,6 +1,7 @@
 // The Connect protocol with protobuf over HTTP/1.1. Servers encode each frame once for all subscribers that use this encoding.
 import http from "node:http";
 import https from "node:https";
+import type { Socket } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
@@ -83,7 +84,7 @@ export class Server {
     const body = envelope(toBinary<I>(method.input, create<I>(method.input, request)));
     // Chunks are joined only when they complete a header or a message. Joining each one would take quadratic time.
     let [chunks, size, needed] = [[] as Buffer[], 0, HEAD_BYTES];
-    for await (const chunk of (await this.#post(method, "application/connect+proto", body, signal)) as AsyncIterable<Buffer>) {
+    for await (const chunk of readChunks(await this.#post(method, "application/connect+proto", body, signal))) {
       chunks.push(chunk);
       if ((size += chunk.length) < needed) continue;
       let pending = Buffer.concat(chunks);
@@ -139,10 +140,22 @@ export function envelope(message: Uint8Array): Buffer {
   return framed;
 }
 
-async function readAll(response: AsyncIterable<Buffer>): Promise<Buffer> {
+/**
+ * Reads a response, and closes its connection if the reader stops early. Node 26 leaves the connection open if the response has arrived
+ * completely, which would keep the process alive.
+ */
+async function* readChunks(response: http.IncomingMessage): AsyncGenerator<Buffer> {
+  try {
+    yield* response as AsyncIterable<Buffer>;
+  } finally {
+    if (!response.readableEnded) (response.socket as Socket | null)?.destroy();
+  }
+}
+
+async function readAll(response: http.IncomingMessage): Promise<Buffer> {
   const chunks = [];
   let size = 0;
-  for await (const chunk of response) {
+  for await (const chunk of readChunks(response)) {
     if ((size += chunk.length) > MAX_MESSAGE_BYTES) throw new Error("the response is too large to be from hoist");
     chunks.push(chunk);
   }

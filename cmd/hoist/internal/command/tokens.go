@@ -7,7 +7,6 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	"fmt"
 	"io"
 	"time"
 
@@ -16,16 +15,6 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
-
-// CurlLine returns a curl command that evaluates a flag over OFREP. An empty token omits the Authorization header.
-func CurlLine(base, key, token string) string {
-	authorization := ""
-	if token != "" {
-		authorization = "-H 'Authorization: Bearer " + token + "' "
-	}
-	return fmt.Sprintf(`curl -s %s-H 'Content-Type: application/json' -d '{"context":{"targetingKey":"user-1"}}' %s/ofrep/v1/evaluate/flags/%s`,
-		authorization, base, key)
-}
 
 // Tokens holds the tokens that dev and demo create, one per kind.
 type Tokens struct {

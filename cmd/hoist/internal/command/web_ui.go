@@ -35,15 +35,3 @@ func PageAddress(ctx context.Context, n *remote.Node) (string, error) {
 	}
 	return "", &failure.Error{Code: failure.ExitDenied, Message: result.Detail}
 }
-
-// ShowPage prints a sign-in URL for the web UI of a server that has just started. If it cannot get a code, it prints the plain URL, where
-// the UI prompts for a token.
-func (a *App) ShowPage(ctx context.Context, n *remote.Node) {
-	requestCtx, cancel := context.WithTimeout(ctx, a.Timeout) // plain HTTP requests have no default timeout
-	defer cancel()
-	address, err := PageAddress(requestCtx, n)
-	if err != nil {
-		address = n.Base + "/ui/"
-	}
-	a.Notef("open the web UI in a browser:\n  %s\nthe link signs you in once, within a minute; for a new link run: hoist ui --addr %s\n", address, n.Addr)
-}

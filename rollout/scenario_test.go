@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/sentence"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -50,6 +51,7 @@ func TestController_CompletesHealthyCanary(t *testing.T) {
 		require.GreaterOrEqual(t, r.EndedAt-r.CreatedAt, (180 * time.Second).Milliseconds(), "no hold is cut short")
 		require.Equal(t, model.RunSuccessful, r.Runs[0].Phase)
 		require.Equal(t, 1, r.RunCount)
+		require.Equal(t, "The last step is done.", sentence.Event(r, &r.History()[len(r.History())-2]))
 	})
 }
 

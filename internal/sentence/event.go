@@ -68,6 +68,7 @@ func Event(r *model.Rollout, e *model.Event) string {
 }
 
 var automaticEvents = map[model.RolloutAction]string{
+	model.RolloutActionComplete: "The last step is done.", // the event before the completion
 	model.RolloutActionContinue: "The metrics have data again.",
 	model.RolloutActionSeen:     "Users can get the new variant again.",
 	model.RolloutActionStall:    "The progress deadline passed.",

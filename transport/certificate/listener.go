@@ -1,8 +1,10 @@
 package certificate
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"slices"
@@ -40,11 +42,28 @@ type conn struct {
 const plaintextResponse = "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n" +
 	`{"code":"unknown","message":"this port requires TLS: use an https:// address"}` + "\n"
 
-// Read records a failed handshake, and sends an explanation to a plaintext HTTP client.
+// HandshakeContext reports a failed handshake. Since Go 1.27, net/http calls it before the first Read.
+func (c *conn) HandshakeContext(ctx context.Context) error {
+	if err := c.Conn.HandshakeContext(ctx); err != nil {
+		c.reportFailure(err)
+		return fmt.Errorf("handshake: %w", err) // net/http would send a second response for an unwrapped tls.RecordHeaderError
+	}
+	return nil
+}
+
+// Read reports a failed handshake.
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if err == nil || errors.Is(err, io.EOF) || c.ConnectionState().HandshakeComplete || c.failed.Swap(true) {
-		return n, err
+	if err != nil {
+		c.reportFailure(err)
+	}
+	return n, err
+}
+
+// reportFailure records a failed handshake once, and sends an explanation to a plaintext HTTP client. It ignores later errors.
+func (c *conn) reportFailure(err error) {
+	if errors.Is(err, io.EOF) || c.ConnectionState().HandshakeComplete || c.failed.Swap(true) {
+		return
 	}
 	// The data is not TLS. Its first five bytes show whether it is plaintext HTTP, which is the usual mistake.
 	var other tls.RecordHeaderError
@@ -52,7 +71,6 @@ func (c *conn) Read(p []byte) (int, error) {
 		rejectPlaintext(other.Conn)
 	}
 	c.reloader.failures.record(c.reloader.logger, c.RemoteAddr(), err)
-	return n, err
 }
 
 // rejectPlaintext sends plaintextResponse and then drains the connection, because closing it with unread data sends a reset that can

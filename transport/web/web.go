@@ -39,7 +39,7 @@ func compress(name string, content []byte) []byte {
 		return packed
 	}
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
 	_, _ = w.Write(content) // writing to a bytes.Buffer cannot fail
 	_ = w.Close()
 	compressed.Store(name, packed.Bytes())

@@ -40,7 +40,7 @@ func compress(name string, content []byte) []byte {
 	}
 	var packed bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&packed, gzip.BestCompression) // the level is valid
-	_, _ = w.Write(content) // writing to a bytes.Buffer cannot fail
+	_, _ = w.Write(content)                                    // writing to a bytes.Buffer cannot fail
 	_ = w.Close()
 	compressed.Store(name, packed.Bytes())
 	return packed.Bytes()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -99,7 +100,7 @@ func TestBudget_FastBurnBlocksRolloutWithHealthyMetrics(t *testing.T) {
 		require.Equal(t, model.PhaseHolding, r.Phase)
 		require.Equal(t, model.BurnPage, w.burn().Tier)
 		d := rollout.Decide(time.Now(), r, rollout.Gates{Burn: w.burn()})
-		require.Equal(t, "D6", d.Rule)
+		require.Equal(t, rolloutrule.Blocked, d.Rule)
 		require.Equal(t, rollout.BudgetBurning, d.Conditions[0].Name)
 		w.provide(ratios(nil))
 		w.after(2 * time.Minute)
@@ -116,7 +117,7 @@ func TestDecide_WakesForMeasurementsDuringBurn(t *testing.T) {
 		r := w.get(id)
 		for name, burn := range map[string]model.Burn{"none": {}, "fast": {Tier: model.BurnPage}} {
 			d := rollout.Decide(time.Now(), r, rollout.Gates{Burn: burn})
-			require.Equal(t, "D7", d.Rule, name)
+			require.Equal(t, rolloutrule.StepPending, d.Rule, name)
 			require.WithinDuration(t, time.Now(), d.Wake, 5*time.Second, name)
 		}
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -68,7 +69,7 @@ func TestHold_StateMachineRejectsEarlyAdvance(t *testing.T) {
 		d := rollout.Decide(time.Now().Add(time.Hour), r, rollout.Gates{}) // a controller whose clock is an hour ahead
 		require.Equal(t, model.RolloutActionAdvance, d.Move, "such a controller believes that the hold is served")
 		revision := r.Revision
-		command, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: r.Seq + 1, Rule: "D11", Reason: "early"})
+		command, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: r.Seq + 1, Rule: rolloutrule.Advance, Reason: "early"})
 		require.NoError(t, err)
 		w.mu.Lock()
 		out := w.apply(&fsm.Proposal{RequestID: "early", Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: w.term, ExpectedRevision: &revision, Command: command})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 )
 
 // Gates holds the external conditions that can block a rollout.
@@ -63,7 +64,7 @@ const (
 func Decide(now time.Time, r *model.Rollout, g Gates) Decision {
 	c := &decider{now: now.UnixMilli(), r: r, gates: g, deadline: progressDeadline(r.Plan())}
 	if !r.Phase.Live() {
-		return Decision{Rule: "D1", Why: "the rollout has ended: " + string(r.Phase)}
+		return Decision{Rule: rolloutrule.Ended, Why: "the rollout has ended: " + string(r.Phase)}
 	}
 	c.collectConditions()
 	// Rules are in priority order: roll back, wait, advance. checkEarlyAdvance precedes checkStepPending because it shortens a hold.
@@ -201,7 +202,7 @@ func (c *decider) findRun(phases ...model.RunPhase) (*model.Run, *model.MetricSt
 func (c *decider) checkFailure() (Decision, bool) {
 	run, m := c.findRun(model.RunFailed, model.RunError)
 	if run == nil && c.suspectedOfBurn() {
-		return Decision{Move: model.RolloutActionRollback, Rule: "D2", Why: "the error budget is burning since the last raise, and no metric can rule this rollout out as the cause: " +
+		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: "the error budget is burning since the last raise, and no metric can rule this rollout out as the cause: " +
 			c.gates.Burn.Numbers}, true
 	}
 	if run == nil {
@@ -209,12 +210,12 @@ func (c *decider) checkFailure() (Decision, bool) {
 	}
 	why := c.describeMetric(run, m)
 	if c.r.Plan().OnFailure != model.OnPause {
-		return Decision{Move: model.RolloutActionRollback, Rule: "D2", Why: why}, true
+		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Failure, Why: why}, true
 	}
 	if c.r.WaitsFor(model.ReasonFailed) {
-		return Decision{Rule: "D2", Why: why}, true
+		return Decision{Rule: rolloutrule.Failure, Why: why}, true
 	}
-	return Decision{Move: model.RolloutActionHold, Pause: model.ReasonFailed, Rule: "D2", Why: why}, true
+	return Decision{Move: model.RolloutActionHold, Pause: model.ReasonFailed, Rule: rolloutrule.Failure, Why: why}, true
 }
 
 // describeMetric returns a metric's result as a human-readable reason.
@@ -256,12 +257,12 @@ func (c *decider) checkDeadline() (Decision, bool) {
 	why := fmt.Sprintf("it has made no progress for %s, longer than the progress deadline of %s", model.Duration(c.now-c.stuckSince), model.Duration(c.deadline))
 	switch c.r.Plan().OnDeadline {
 	case model.OnRollback:
-		return Decision{Move: model.RolloutActionRollback, Rule: "D3", Why: why}, true
+		return Decision{Move: model.RolloutActionRollback, Rule: rolloutrule.Deadline, Why: why}, true
 	case model.OnPause:
-		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonDeadline, Rule: "D4", Why: why}, true
+		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonDeadline, Rule: rolloutrule.Inconclusive, Why: why}, true
 	}
 	if !c.r.Stalled {
-		return Decision{Move: model.RolloutActionStall, Rule: "D3", Why: why}, true
+		return Decision{Move: model.RolloutActionStall, Rule: rolloutrule.Deadline, Why: why}, true
 	}
 	return Decision{}, false
 }
@@ -270,7 +271,7 @@ func (c *decider) checkDeadline() (Decision, bool) {
 // operator acts.
 func (c *decider) checkInconclusive() (Decision, bool) {
 	hold := func(reason model.Reason, why string) (Decision, bool) {
-		return Decision{Move: model.RolloutActionHold, Pause: reason, Rule: "D4", Why: why}, !c.alreadyPausedFor(reason)
+		return Decision{Move: model.RolloutActionHold, Pause: reason, Rule: rolloutrule.Inconclusive, Why: why}, !c.alreadyPausedFor(reason)
 	}
 	if run, m := c.findRun(model.RunInconclusive); run != nil {
 		reason, why := model.ReasonInconclusive, c.describeMetric(run, m)
@@ -289,12 +290,12 @@ func (c *decider) checkInconclusive() (Decision, bool) {
 	if silent := c.r.MetricsWithoutData(); len(silent) > 0 {
 		why, starting := c.describeMissingData(silent)
 		if starting {
-			return Decision{Rule: "D4", Why: why + " yet", Wake: c.nextMeasurement()}, c.r.Phase != model.PhasePaused
+			return Decision{Rule: rolloutrule.Inconclusive, Why: why + " yet", Wake: c.nextMeasurement()}, c.r.Phase != model.PhasePaused
 		}
 		return hold(model.ReasonNoData, why)
 	}
 	if c.r.WaitsFor(model.ReasonNoData) {
-		return Decision{Move: model.RolloutActionContinue, Rule: "D4", Why: "there is data again"}, true
+		return Decision{Move: model.RolloutActionContinue, Rule: rolloutrule.Inconclusive, Why: "there is data again"}, true
 	}
 	return Decision{}, false
 }
@@ -345,22 +346,22 @@ func (c *decider) checkPaused() (Decision, bool) {
 	for _, w := range c.r.Waiting() {
 		all = append(all, string(w.Reason))
 	}
-	return Decision{Rule: "D5", Why: "the rollout is paused: " + strings.Join(all, ", "), Wake: c.nextMeasurement()}, true
+	return Decision{Rule: rolloutrule.Paused, Why: "the rollout is paused: " + strings.Join(all, ", "), Wake: c.nextMeasurement()}, true
 }
 
 // checkBlocked implements D6. A freeze always blocks. A burning error budget and out-of-sync proxies block only once the step is done.
 func (c *decider) checkBlocked() (Decision, bool) {
 	f := c.frozen()
 	if f == nil && c.burning() && c.r.StepDone(c.now) {
-		return Decision{Rule: "D6", Why: "the environment's error budget is burning: " + c.gates.Burn.Numbers, Wake: c.nextMeasurement()}, true
+		return Decision{Rule: rolloutrule.Blocked, Why: "the environment's error budget is burning: " + c.gates.Burn.Numbers, Wake: c.nextMeasurement()}, true
 	}
 	if f == nil && c.gates.Proxies != "" && (c.r.StepDone(c.now) || c.r.CanPromoteEarly()) {
-		return Decision{Rule: "D6", Why: "proxies do not follow its flag yet: " + c.gates.Proxies, Wake: c.nextMeasurement()}, true
+		return Decision{Rule: rolloutrule.Blocked, Why: "proxies do not follow its flag yet: " + c.gates.Proxies, Wake: c.nextMeasurement()}, true
 	}
 	if f == nil {
 		return Decision{}, false
 	}
-	d := Decision{Rule: "D6", Why: "its environment is frozen: " + f.Reason, Wake: c.nextMeasurement()}
+	d := Decision{Rule: rolloutrule.Blocked, Why: "its environment is frozen: " + f.Reason, Wake: c.nextMeasurement()}
 	if f.Until > 0 {
 		d.Wake = earliest(d.Wake, time.UnixMilli(f.Until))
 	}
@@ -373,7 +374,7 @@ func (c *decider) checkEarlyAdvance() (Decision, bool) {
 		return Decision{}, false
 	}
 	d := c.advance()
-	d.Rule, d.Why = "D9", fmt.Sprintf("the evidence is complete: the last %s of the hold are skipped", model.Duration(c.r.HoldEnd-c.now))
+	d.Rule, d.Why = rolloutrule.EarlyAdvance, fmt.Sprintf("the evidence is complete: the last %s of the hold are skipped", model.Duration(c.r.HoldEnd-c.now))
 	return d, true
 }
 
@@ -382,7 +383,7 @@ func (c *decider) checkStepPending() (Decision, bool) {
 	if c.r.StepDone(c.now) && !c.gates.Unconfirmed {
 		return Decision{}, false
 	}
-	d := Decision{Rule: "D7", Why: "the step is not done", Wake: c.nextMeasurement()}
+	d := Decision{Rule: rolloutrule.StepPending, Why: "the step is not done", Wake: c.nextMeasurement()}
 	switch s := c.r.Current(); {
 	case s.Hold != nil:
 		d.Why = fmt.Sprintf("the hold has %s left", model.Duration(c.r.HoldEnd-c.now))
@@ -417,15 +418,15 @@ func (c *decider) checkEvidence() (Decision, bool) {
 		return Decision{}, false
 	}
 	if missing := c.missingEvidence(); len(missing) > 0 {
-		return Decision{Rule: "D8", Why: "the hold has elapsed, but there is no success since the last raise: " + strings.Join(missing, ", "),
+		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but there is no success since the last raise: " + strings.Join(missing, ", "),
 			Wake: earliest(c.nextMeasurement(), c.deadlineExpiry())}, true
 	}
 	if doubtful := c.errorProneMetrics(); len(doubtful) > 0 {
-		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonInconclusive, Rule: "D8",
+		return Decision{Move: model.RolloutActionHold, Pause: model.ReasonInconclusive, Rule: rolloutrule.EvidenceMissing,
 			Why: "the hold has elapsed, but more measurements ended in errors than in successes: " + strings.Join(doubtful, ", ")}, true
 	}
 	if stale := c.staleMetrics(); len(stale) > 0 {
-		return Decision{Rule: "D8", Why: "the hold has elapsed, but its end is not measured yet: " + strings.Join(stale, ", "), Wake: c.nextMeasurement()}, true
+		return Decision{Rule: rolloutrule.EvidenceMissing, Why: "the hold has elapsed, but its end is not measured yet: " + strings.Join(stale, ", "), Wake: c.nextMeasurement()}, true
 	}
 	return Decision{}, false
 }
@@ -489,9 +490,9 @@ func (c *decider) advance() Decision {
 		why = c.r.Gates.String()
 	}
 	if c.r.Step >= len(c.r.Steps())-1 {
-		return Decision{Move: model.RolloutActionComplete, Rule: "D10", Why: "the last step is done: " + why, Conditions: c.conditions}
+		return Decision{Move: model.RolloutActionComplete, Rule: rolloutrule.Complete, Why: "the last step is done: " + why, Conditions: c.conditions}
 	}
-	return Decision{Move: model.RolloutActionAdvance, Rule: "D11", Why: fmt.Sprintf("step %d is done: %s", c.r.Step, why), Conditions: c.conditions}
+	return Decision{Move: model.RolloutActionAdvance, Rule: rolloutrule.Advance, Why: fmt.Sprintf("step %d is done: %s", c.r.Step, why), Conditions: c.conditions}
 }
 
 // nextMeasurement returns when the next measurement of any open run is due, or the zero time.

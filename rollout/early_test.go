@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -27,7 +28,7 @@ func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
 		require.Equal(t, 3, r.RunCount, "one run for each weight")
 		for _, e := range r.History() {
 			if e.Kind == "step" && e.From == 1 {
-				require.Equal(t, "D9", e.Rule)
+				require.Equal(t, rolloutrule.EarlyAdvance, e.Rule)
 				require.Contains(t, e.Why, "skipped")
 			}
 		}
@@ -52,7 +53,7 @@ func TestEarlyAdvance_IncompleteEvidenceKeepsHold(t *testing.T) {
 		w.after(10 * time.Second)
 		require.Equal(t, 3, w.get(id).Step)
 		for _, e := range w.get(id).History() {
-			require.NotEqual(t, "D9", e.Rule)
+			require.NotEqual(t, rolloutrule.EarlyAdvance, e.Rule)
 		}
 	})
 }

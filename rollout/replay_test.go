@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 	"github.com/hoistflags/hoist/rollout"
 )
 
@@ -81,7 +82,7 @@ func TestReplay_DetectsAlteredRecord(t *testing.T) {
 		require.Empty(t, alter(func(*model.Event) {})[0].Doubts)
 		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Last[0].Value = "[0.001]" })[0].Doubts[0], "Successful by its conditions")
 		require.Contains(t, alter(func(e *model.Event) { e.Evidence[0].Failed = 0 })[0].Doubts[0], "by its counters")
-		require.Contains(t, alter(func(e *model.Event) { e.Move, e.Rule = model.RolloutActionAdvance, "D11" })[0].Doubts[0], "would decide rollback by rule D2")
+		require.Contains(t, alter(func(e *model.Event) { e.Move, e.Rule = model.RolloutActionAdvance, rolloutrule.Advance })[0].Doubts[0], "would decide rollback by rule D2")
 	})
 }
 
@@ -114,6 +115,6 @@ func TestReplay_AlternativePlan(t *testing.T) {
 		require.NoError(t, err)
 		all := replay(t, w.get(id), laxer)
 		require.Empty(t, all[len(all)-1].Other.Move)
-		require.Equal(t, "D7", all[len(all)-1].Other.Rule)
+		require.Equal(t, rolloutrule.StepPending, all[len(all)-1].Other.Rule)
 	})
 }

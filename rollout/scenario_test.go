@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 	"github.com/hoistflags/hoist/internal/sentence"
 	"github.com/hoistflags/hoist/rollout"
 )
@@ -71,7 +72,7 @@ func TestController_RollsBackFailingCanary(t *testing.T) {
 		require.Contains(t, r.Cause, "[0.4]")
 		require.Contains(t, r.Cause, "result[0] > 0.05")
 		last := r.History()[len(r.History())-1]
-		require.Equal(t, "D2", last.Rule)
+		require.Equal(t, rolloutrule.Failure, last.Rule)
 		require.Equal(t, "[0.4]", last.Evidence[0].Last[0].Value)
 		queries := w.queryCount()
 		w.after(time.Hour)
@@ -239,7 +240,7 @@ func TestController_FreezeExtendsHold(t *testing.T) {
 		w.do(fsm.Freeze{Scope: dev, Reason: "incident", For: model.Duration((7 * time.Minute).Milliseconds())})
 		w.after(6 * time.Minute)
 		require.Equal(t, model.Percent(10_000), w.get(id).Weight)
-		require.Equal(t, "D6", rollout.Decide(time.Now(), w.get(id), rollout.Gates{Frozen: frozen(w)}).Rule)
+		require.Equal(t, rolloutrule.Blocked, rollout.Decide(time.Now(), w.get(id), rollout.Gates{Frozen: frozen(w)}).Rule)
 		w.after(61 * time.Second)
 		require.Nil(t, frozen(w), "the rollout ended without another write")
 		require.Equal(t, end+(7*time.Minute).Milliseconds(), w.get(id).HoldEnd)

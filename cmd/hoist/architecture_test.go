@@ -78,7 +78,7 @@ var restrictions = []restriction{
 	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: none, pure: true},
 
 	// Formats and sentences describe definitions and need no state.
-	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: none},
+	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message", "internal/rolloutrule"}, modules: none},
 	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// The Go SDK and its test support add few dependencies to an application.

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 )
 
 func TestFailure_ComparesWithTheLimit(t *testing.T) {
@@ -35,8 +36,8 @@ func TestMetrics_DescribesTheWorstDecidingMetric(t *testing.T) {
 	require.Equal(t, "There is no data for quiet. The rollout continues when data arrives. “not enough users”", describePause(model.ReasonNoData, list))
 	add(model.MetricState{Name: "tolerated", Phase: model.RunRunning}, model.VerdictFailed)
 	require.Equal(t, "tolerated was significantly worse: 100 %.", list.describe())
-	require.Equal(t, "The environment's error budget burned too fast after the last increase.", describeRollback("D2", list))
+	require.Equal(t, "The environment's error budget burned too fast after the last increase.", describeRollback(rolloutrule.Failure, list))
 	add(model.MetricState{Name: "down", Phase: model.RunError, ConsecutiveErrors: 5}, model.VerdictError)
-	require.Equal(t, "The query of down failed 5 times in a row.", describeRollback("D2", list))
-	require.Equal(t, missedDeadline, describeRollback("D3", list))
+	require.Equal(t, "The query of down failed 5 times in a row.", describeRollback(rolloutrule.Failure, list))
+	require.Equal(t, missedDeadline, describeRollback(rolloutrule.Deadline, list))
 }

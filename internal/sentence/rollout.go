@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/rolloutrule"
 )
 
 const missedDeadline = "The rollout made no progress before its deadline."
@@ -115,11 +116,11 @@ func describeCompletion(r *model.Rollout) string {
 // describeRollback describes the cause of a rollback. rule is the controller's decision rule.
 func describeRollback(rule string, list metrics) string {
 	switch {
-	case rule == "D3":
+	case rule == rolloutrule.Deadline:
 		return missedDeadline
 	case list.anyFailed():
 		return list.describe()
-	case rule == "D2":
+	case rule == rolloutrule.Failure:
 		return "The environment's error budget burned too fast after the last increase."
 	}
 	return "The rollout was rolled back automatically."

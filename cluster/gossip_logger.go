@@ -33,7 +33,7 @@ func (h gossipLog) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, line)
 }
 
-// keyAdvice returns a remedy if a memberlist message indicates a gossip key mismatch, and "" otherwise.
+// keyAdvice returns a remedy if a memberlist message indicates a gossip key mismatch, and "" otherwise. memberlist logs only text.
 func keyAdvice(text string) string {
 	for _, found := range []string{"encryption is not configured", "remote state is not encrypted", "no installed keys could decrypt"} {
 		if strings.Contains(strings.ToLower(text), found) {

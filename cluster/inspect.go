@@ -145,7 +145,7 @@ func (i *Inspection) read(stores *storage.Stores) error {
 		return err
 	}
 	i.Applied, i.Current = max(p.Index, stores.Marked), time.UnixMilli(p.Current)
-	// A server that never took part in an election has no term.
+	// A server that never took part in an election has no term. Raft's stores report a missing key only by this text.
 	if i.VoteTerm, err = stores.Stable.GetUint64([]byte("CurrentTerm")); err != nil && err.Error() != "not found" {
 		return storage.Corrupted("the term", err)
 	}

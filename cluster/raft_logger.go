@@ -27,7 +27,7 @@ type raftLogger struct {
 const logRepeatInterval = 10 * time.Second
 
 // isExpectedWarning reports whether a Raft message is caused by deliberate behavior: listing snapshots while one is being written, or
-// closing connections that used a removed key.
+// closing connections that used a removed key. Raft identifies its log messages only by their text.
 func isExpectedWarning(msg string, args []any) bool {
 	return msg == "found temporary snapshot" || msg == "failed to decode incoming command" && slices.ContainsFunc(args, func(a any) bool {
 		err, ok := a.(error)

@@ -9,6 +9,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/manifest"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // diffOf returns the first lines of the diff of the items that a receiver sees, as "hoist apply" prints them, and whether there may be more.
@@ -61,10 +62,10 @@ func segmentDiff(write *fsm.WriteEffect, key string) (lines, owners []string) {
 		}
 	}
 	if edit, ok := write.MemberEdit(key); ok {
-		return []string{fmt.Sprintf("segment %s: included +%d −%d", key, len(edit.Append), len(edit.Remove))}, owners
+		return []string{fmt.Sprintf("segment %s: %s +%d −%d", key, phrase.IncludedMembers, len(edit.Append), len(edit.Remove))}, owners
 	}
 	lines = manifest.Describe(sides[0], sides[1], true)
-	if counts := "segment " + key + ": included "; !exact { // the counts would refer to an older list
+	if counts := "segment " + key + ": " + phrase.IncludedMembers + " "; !exact { // the counts would refer to an older list
 		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, counts) })
 	}
 	return lines, owners

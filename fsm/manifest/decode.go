@@ -62,7 +62,7 @@ func parseFirstDocument(data []byte) (*yaml.Node, error) {
 	switch {
 	case err != nil && isBlank(data):
 		return nil, nil
-	case err != nil && strings.HasSuffix(err.Error(), "found multiple"):
+	case err != nil && strings.HasSuffix(err.Error(), "found multiple"): // the YAML library has no type for this error
 		// Earlier releases read only the first document of such a file, and servers must still start with it.
 		if err = yaml.NewDecoder(bytes.NewReader(data)).Decode(&document); err != nil {
 			return nil, &SyntaxError{Message: err.Error()}

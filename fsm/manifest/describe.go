@@ -10,6 +10,7 @@ import (
 
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // Describe returns a readable diff between two contents, one change per line, flags first and sorted by key. Examples are "flag checkout:
@@ -330,7 +331,7 @@ func (d *diffDescriber) describeSegment(old, now *evaluator.Segment) {
 	}
 	before := len(d.lines)
 	d.addChange("by", old.By, now.By)
-	d.describeMembers("included", old.Include, now.Include)
+	d.describeMembers(phrase.IncludedMembers, old.Include, now.Include)
 	d.describeMembers("excluded", old.Exclude, now.Exclude)
 	if len(now.Rules) == 0 && len(old.Rules) > 0 {
 		d.addLine("all rules deleted")

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // The sentences for a write that changes no result, and for a flag whose earlier state is lost.
@@ -143,8 +144,8 @@ func (e *Effect) summarize(creationsText string, stated int, routes []string) st
 // Line returns the flag's sentence after its key and the first changed item that it depends on.
 func (f *Flag) Line() string {
 	if f.Written || len(f.Through) == 0 {
-		return "Flag " + quote(f.Key) + ": " + f.Sentence
+		return phrase.FlagSubject + quote(f.Key) + ": " + f.Sentence
 	}
 	kind, key, _ := strings.Cut(f.Through[0], "/")
-	return fmt.Sprintf("Flag %s, through %s %s: %s", quote(f.Key), kind, quote(key), f.Sentence)
+	return phrase.FlagSubject + fmt.Sprintf("%s, through %s %s: %s", quote(f.Key), kind, quote(key), f.Sentence)
 }

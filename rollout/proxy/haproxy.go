@@ -123,6 +123,7 @@ func (h haproxy) Write(ctx context.Context, split *Split) error {
 }
 
 // runCommand sends one command to the socket and returns the response. HAProxy closes the connection after it.
+// The runtime API has no status codes, so errors are recognized by their text.
 func (h haproxy) runCommand(ctx context.Context, command string) (string, error) {
 	dialer := net.Dialer{Timeout: time.Second}
 	connection, err := dialer.DialContext(ctx, "unix", h.socket)

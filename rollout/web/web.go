@@ -19,6 +19,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/hoistflags/hoist/internal/phrase"
 	"github.com/hoistflags/hoist/rollout"
 	"github.com/hoistflags/hoist/rollout/internal/rejection"
 )
@@ -61,7 +62,7 @@ func (s *Source) Query(ctx context.Context, q rollout.Query) (rollout.Response, 
 	if list, isList := response.Value.([]any); response.Value == nil || isList && len(list) == 0 {
 		response.Note = "it was " + rejection.Explanation(raw)
 		if text := rejection.Messages(raw); text != "" { // some sources reject a query with status 200
-			response.Note = "the source reports an error: " + text
+			response.Note = phrase.SourceError + ": " + text
 		}
 	} else if isDataWithErrors(raw) && strings.HasPrefix(q.JSONPath, "$.data") {
 		response.Partial = rejection.Messages(raw)

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 const (
@@ -72,10 +74,10 @@ func (e *MemoryError) Busy() bool { return e.Needs <= e.Free }
 
 func (e *MemoryError) Error() string {
 	if e.Busy() {
-		return fmt.Sprintf("it needs %d MiB of memory, which other large requests are using; try again in a moment", e.Needs>>20)
+		return fmt.Sprintf("it needs %d %s, which other large requests are using; try again in a moment", e.Needs>>20, phrase.MemoryNeeded)
 	}
-	return fmt.Sprintf("it needs %d MiB of memory or more, and this server has %d MiB to spare; read or send less at once, or give the servers more memory",
-		e.Needs>>20+1, max(e.Free, 0)>>20)
+	return fmt.Sprintf("it needs %d %s or more, and this server has %d MiB to spare; read or send less at once, or give the servers more memory",
+		e.Needs>>20+1, phrase.MemoryNeeded, max(e.Free, 0)>>20)
 }
 
 // Need raises the reservation to the given size. The error is a *MemoryError.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 )
@@ -68,7 +69,7 @@ func FindEnvironment(state *fsm.State, scope model.Scope) (*fsm.Environment, err
 		return nil, NotReadyError("")
 	}
 	return nil, &model.Error{Kind: model.KindNotFound, Op: "find environment", Target: scope.Environment,
-		Detail: "tenant " + scope.Tenant + " has no such environment; `hoist env list` shows its environments"}
+		Detail: "tenant " + scope.Tenant + " has " + phrase.UnknownEnvironment + "; `hoist env list` shows its environments"}
 }
 
 // ParsePosition reads "<epoch>.<revision>". Epochs hold no dot; the last one separates.

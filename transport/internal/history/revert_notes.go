@@ -7,6 +7,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // Note describes an object that will not serve exactly what it served at the point.
@@ -60,7 +61,7 @@ func nameRollout(detail string) string {
 	if !ok {
 		return detail
 	}
-	return "rollout " + strings.Replace(rest, " that first", " the rollout first", 1)
+	return "rollout " + strings.Replace(rest, phrase.OwnerFirst, " the rollout first", 1)
 }
 
 func (r *planner) currentOverrideNotes(n node) (out []string) {

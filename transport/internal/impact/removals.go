@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/cleanup"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
@@ -58,7 +59,7 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 		use := advisor.Use(r.key)
 		warning := r.describeUse(counted[r.key])
 		if warning == "" && use.Last > advisor.Since && !r.clientsOnly { // only the log has the evaluation
-			warning = fmt.Sprintf(inUse+"flag %s was evaluated today; %s makes callers use the default in their code", r.key, r.action)
+			warning = fmt.Sprintf(phrase.InUse+"flag %s was evaluated today; %s makes callers use the default in their code", r.key, r.action)
 		}
 		if warning != "" {
 			out.warnings = append(out.warnings, warning)
@@ -75,13 +76,13 @@ func checkRemovals(env *fsm.Environment, removals []removal, counts *hoistv1.Lis
 	}
 	distinct := func(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
 	if len(unknown) > 0 {
-		out.caveat = usageUnknown + " for " + summarize(unknown, ", ") + ": " + summarize(distinct(gaps), "; ")
+		out.caveat = phrase.UsageUnknown + " for " + summarize(unknown, ", ") + ": " + summarize(distinct(gaps), "; ")
 	} else if len(out.warnings) > 0 {
 		out.gaps = gapsOf(counts, "started") // a shorter history cannot change the verdict
 	}
 	if len(possible) > 0 {
 		out.warnings = append(out.warnings, fmt.Sprintf(
-			possiblyInUse+"no evaluation of %s was reported in 24h, but %s read all flags at once and may not report which they use",
+			phrase.PossiblyInUse+"no evaluation of %s was reported in 24h, but %s read all flags at once and may not report which they use",
 			summarize(slices.Compact(possible), ", "), summarize(distinct(readers), ", ")))
 	}
 	return out
@@ -112,6 +113,6 @@ func (r removal) describeUse(u *hoistv1.FlagUsage) string {
 	if len(u.GetThrough()) > 0 && !r.clientsOnly {
 		details += ", as a prerequisite of " + summarize(u.GetThrough(), ", ")
 	}
-	return fmt.Sprintf(inUse+"flag %s is evaluated by %s (%s); %s makes them use the default in their code",
+	return fmt.Sprintf(phrase.InUse+"flag %s is evaluated by %s (%s); %s makes them use the default in their code",
 		r.key, summarize(slices.Compact(names), ", "), details, r.action)
 }

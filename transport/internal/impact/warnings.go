@@ -12,23 +12,17 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/message"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/clients"
 	"github.com/hoistflags/hoist/transport/internal/usage"
 )
 
-// The prefixes of warnings. They are part of the API.
+// The prefixes of warnings. They are part of the API. Package phrase has the prefixes that other packages use too.
 const (
-	inUse            = "in use: "
-	possiblyInUse    = "possibly in use: "
 	unknownAttribute = "unknown attribute: "
 	attributeType    = "attribute type: "
 	unreadable       = "unreadable: "
-
-	// PartialData starts a warning that a check lacked some of its data.
-	PartialData = "partial data: "
-	// usageUnknown starts the warning that a removed flag may be in use despite its counts. The CLI asks for confirmation.
-	usageUnknown = PartialData + "usage is unknown"
 )
 
 const (
@@ -130,7 +124,7 @@ func mergeFindings(results []findings) (warnings []string) {
 		}
 	}
 	if slices.Sort(gaps); len(gaps) > 0 {
-		warnings = append(warnings, PartialData+"the checks against clients may be incomplete: "+summarize(slices.Compact(gaps), "; "))
+		warnings = append(warnings, phrase.PartialData+"the checks against clients may be incomplete: "+summarize(slices.Compact(gaps), "; "))
 	}
 	return warnings
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/internal/impact"
 )
@@ -161,7 +162,7 @@ func (s Changes) Review(ctx context.Context, v *ChangeView) (effect *hoistv1.Eff
 // warnings checks a pending request against clients.
 func (p *changePreview) warnings(ctx context.Context, check writeCheck, state *fsm.State) []string {
 	if p.change.Oversized() {
-		return []string{impact.PartialData + "the change request is too large to check against clients before it is applied"}
+		return []string{phrase.PartialData + "the change request is too large to check against clients before it is applied"}
 	}
 	if p.after == nil {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/internal/admission/patternlimit"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/internal/impact"
@@ -118,7 +119,7 @@ func (s Manifests) reviewDiff(ctx context.Context, caller auth.Caller, state *fs
 			out.Effect = describeEffect(fsm.EffectBetween(env, after))
 			warnings = s.checker.Review(ctx, state, impact.Write{Before: env, After: after, Revision: state.Index() + 1, Authors: []model.Actor{caller.Actor}})
 		} else {
-			warnings = []string{impact.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}
+			warnings = []string{phrase.PartialData + "the changes were not checked against clients, because applying them would fail: " + errorText(err)}
 		}
 	}
 	for _, message := range warnings {

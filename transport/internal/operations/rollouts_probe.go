@@ -11,6 +11,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 )
@@ -47,7 +48,7 @@ func (s Rollouts) addProbes(ctx context.Context, req Request, c rolloutStart, ou
 		case model.VerdictError:
 			out.Warnings = append(out.Warnings, fmt.Sprintf("%s cannot be measured (a dry run waits at most %s): %s", names[i], probeTimeout, m.Detail))
 		case model.VerdictNoData:
-			if strings.Contains(m.Detail, "the source reports an error") {
+			if strings.Contains(m.Detail, phrase.SourceError) {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("%s has no data: %s", names[i], m.Detail))
 				continue
 			}

@@ -3,7 +3,6 @@ package operations
 import (
 	"fmt"
 	"math"
-	"strings"
 	"time"
 
 	"github.com/hoistflags/hoist/evaluator"
@@ -46,25 +45,31 @@ func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*mo
 	if err := setTarget(out, in, record.Flag()); err != nil {
 		return nil, err
 	}
-	if in.Cron != "" || in.Zone != "" {
-		cron := in.Cron
-		if cron == "" {
-			cron = "0 0 * * *" // a valid placeholder, so that only the zone is checked
-		}
-		if _, err := s.calendars.Next(cron, in.Zone, time.Now()); err != nil {
-			// Calendars returns one error type for both fields, so find the invalid field from the message.
-			field := "/cron"
-			if strings.Contains(err.Error(), "time zone") {
-				field = "/timezone"
-			}
-			return nil, FieldProblem(field, "schedule.calendar", err.Error())
-		}
+	if err := s.checkCalendar(in.Cron, in.Zone); err != nil {
+		return nil, err
 	}
 	var err error
 	if out.Start, err = s.parseInstant("/startTime", in.Start, in.Zone); err == nil {
 		out.End, err = s.parseInstant("/endTime", in.End, in.Zone)
 	}
 	return out, err
+}
+
+// checkCalendar validates the time zone and then the cron expression, if they are set. It checks them separately, because an error of
+// Calendars does not identify the invalid argument.
+func (s Schedules) checkCalendar(cron, zone string) error {
+	const validCron = "0 0 * * *"
+	if zone != "" {
+		if _, err := s.calendars.Next(validCron, zone, time.Now()); err != nil {
+			return FieldProblem("/timezone", "schedule.calendar", err.Error())
+		}
+	}
+	if cron != "" {
+		if _, err := s.calendars.Next(cron, zone, time.Now()); err != nil {
+			return FieldProblem("/cron", "schedule.calendar", err.Error())
+		}
+	}
+	return nil
 }
 
 // setTarget sets what the schedule serves. fsm stores weights in thousandths of a percent, so a finer percentage is rejected instead of

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/alerts"
@@ -76,7 +77,7 @@ func (s Triggers) Fire(ctx context.Context, req Request, token *fsm.Token, n ale
 		incomplete.Detail = "the trigger did not fire, but may have missed a firing alert: " + incomplete.Detail
 		return nil, incomplete
 	}
-	out.Receipt.Warnings = append(out.Receipt.Warnings, "partial data: "+incomplete.Detail)
+	out.Receipt.Warnings = append(out.Receipt.Warnings, phrase.PartialData+incomplete.Detail)
 	return out, nil
 }
 

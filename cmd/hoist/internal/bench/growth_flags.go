@@ -14,6 +14,7 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/timing"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -213,7 +214,7 @@ func (g *growthBench) measureMemoryLimit(ctx context.Context) error {
 			}
 			if _, err := g.apply(ctx, s, environment, g.flags); err == nil {
 				accepted++
-			} else if !strings.Contains(err.Error(), "MiB of memory") {
+			} else if !strings.Contains(err.Error(), phrase.MemoryNeeded) {
 				return err
 			}
 		}

@@ -117,7 +117,13 @@ func TestWatch_FailsImmediatelyIfServerNeverResponded(t *testing.T) {
 
 // The hint to start a server would mislead when it is the proxy that is down.
 func TestConnection_ReportsUnreachableProxy(t *testing.T) {
-	err := failure.Unreachable("flags.test", connect.NewError(connect.CodeUnavailable, &net.OpError{Op: "proxyconnect", Net: "tcp", Err: errors.New("connection refused")}))
+	proxied := &http.Client{Transport: &http.Transport{
+		Proxy:       http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"}),
+		DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") },
+	}}
+	flags := connect.NewClient[hoistv1.GetFlagRequest, hoistv1.Flag](proxied, "http://flags.test/hoist.v1.FlagService/Get")
+	_, err := flags.CallUnary(t.Context(), connect.NewRequest(&hoistv1.GetFlagRequest{}))
+	err = failure.Unreachable("flags.test", err)
 	told := (*failure.Error)(nil)
 	require.ErrorAs(t, err, &told)
 	require.Equal(t, "cannot reach the proxy for flags.test: connection refused", told.Message)

@@ -13,15 +13,14 @@ import (
 
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// usageUnknown starts the warning that the usage of a removed flag could not be determined.
-const usageUnknown = "partial data: usage is unknown"
-
 // needsConfirmation reports whether a warning means that a write removes a flag that applications use or may use.
 func needsConfirmation(warning string) bool {
-	return slices.ContainsFunc([]string{"in use: ", "possibly in use: ", usageUnknown}, func(prefix string) bool { return strings.HasPrefix(warning, prefix) })
+	prefixes := []string{phrase.InUse, phrase.PossiblyInUse, phrase.UsageUnknown}
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(warning, prefix) })
 }
 
 // Confirming adds --yes to a write command. At a terminal the command then asks before it removes a flag that may be in use. removes
@@ -58,7 +57,7 @@ func confirmRemoval[T writeResponse](ctx context.Context, a *App, w *Writing, ca
 		if ctx.Err() != nil || trying.Err() == nil && !worthRetrying(err) {
 			return false, nil // the write reports the same error
 		}
-		warnings = []string{usageUnknown + ", because the check failed: " + failure.From(err).Message} // the write may still succeed
+		warnings = []string{phrase.UsageUnknown + ", because the check failed: " + failure.From(err).Message} // the write may still succeed
 	}
 	for _, warning := range warnings {
 		if needsConfirmation(warning) {

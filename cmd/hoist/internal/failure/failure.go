@@ -166,6 +166,12 @@ func IsConnectionRefused(err error) bool {
 	return errors.As(err, &op) && op.Op == "dial"
 }
 
+// HasNetworkOp reports whether err wraps a net.OpError of the operation, at any depth: the error of a proxy wraps that of its connection.
+func HasNetworkOp(err error, op string) bool {
+	network, ok := errors.AsType[*net.OpError](err)
+	return ok && (network.Op == op || HasNetworkOp(network.Err, op))
+}
+
 // Unresponsive is the error of a call that was abandoned because its server hangs. If connected, the request may have arrived and Lost
 // reports true; otherwise Refused does.
 func Unresponsive(addr string, connected bool) error {
@@ -193,7 +199,7 @@ func Unreachable(addr string, err error) error {
 		if i := strings.LastIndex(reason, ": "); i >= 0 {
 			reason = reason[i+2:]
 		}
-		if strings.Contains(remote.Message(), "proxyconnect") {
+		if HasNetworkOp(err, "proxyconnect") {
 			return &Error{Code: ExitUnavailable, Message: fmt.Sprintf("cannot reach the proxy for %s: %s", addr, reason),
 				Try: "correct HTTP_PROXY or HTTPS_PROXY, or add the host to NO_PROXY", Cause: err}
 		}

@@ -26,6 +26,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/operator"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/server"
+	"github.com/hoistflags/hoist/internal/phrase"
 )
 
 // Run executes one command line and returns the exit code of the process. Tests run the whole program with it.
@@ -55,19 +56,17 @@ func Run(ctx context.Context, args []string, vars input.Variables, stdout, stder
 	return f.Code
 }
 
-// notFoundHint returns the command that lists objects of the kind that was not found.
+// notFoundHint returns the command that lists objects of the kind that was not found. The error code is the same for every kind, so only
+// the message identifies the kind.
 func notFoundHint(command *cobra.Command, message string) string {
-	if strings.Contains(message, "no such environment") {
+	if strings.Contains(message, phrase.UnknownEnvironment) {
 		return "hoist env list"
 	}
-	if strings.HasPrefix(message, "find template") {
-		return "hoist template list, or another environment with -e"
-	}
-	if strings.Contains(message, "template.get") {
+	if strings.Contains(message, phrase.TemplateLookup) {
 		return "hoist template list"
 	}
 	list := "hoist flag list"
-	if parent := command.Parent(); parent != nil && !strings.Contains(message, "there is no flag") {
+	if parent := command.Parent(); parent != nil && !strings.Contains(message, phrase.UnknownFlag) {
 		for _, name := range []string{"members", "list"} { // a cluster lists its servers as members
 			if found, _, err := parent.Find([]string{name}); err == nil && found != parent && !found.HasSubCommands() {
 				list = found.CommandPath()

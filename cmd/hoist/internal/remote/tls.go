@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"errors"
-	"strings"
+	"net/http"
 
 	"github.com/spf13/pflag"
 
@@ -57,11 +57,11 @@ func explainTLS(addr string, err error) error {
 	case errors.As(err, &invalid):
 		f.Message = addr + " presented an invalid certificate: " + invalid.Err.Error()
 		f.Try = "--addr with a name that the certificate covers, or another certificate for the server"
-	case errors.As(err, &alert), strings.Contains(err.Error(), "remote error: tls:"):
+	case errors.As(err, &alert), failure.HasNetworkOp(err, "remote error"):
 		f.Code = failure.ExitDenied
 		f.Message = addr + " rejected the TLS connection: " + err.Error()
 		f.Try = "--cert-file and --key-file with a certificate signed by a CA in the server's tls_client_ca_file"
-	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
+	case errors.Is(err, http.ErrSchemeMismatch):
 		f.Message = addr + " does not use TLS"
 		f.Try = "the address with http:// instead of https://"
 	default:

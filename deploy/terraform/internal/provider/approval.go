@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"github.com/hoistflags/hoist/fsm/model"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
 // otherClientsAdvice matches the end of the server's message, which explains how the CLI and REST open a change request.
-var otherClientsAdvice = regexp.MustCompile(`[:;] send the same write.*`)
+var otherClientsAdvice = regexp.MustCompile(`[:;] ` + regexp.QuoteMeta(phrase.ChangeRequestAdvice) + `.*`)
 
 // approvalText returns why the server requires approval for a write, and the ways to make the write.
 func (r *objectResource) approvalText(ctx context.Context, w *write, cause error) string {

@@ -18,6 +18,9 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
+// commitPrefix precedes the commit ID in the comment of a write. A later run finds the ID in the audit log by it, so it must not change.
+const commitPrefix = "commit "
+
 // historyApply implements "hoist apply --history". Its progress is recorded only in the audit log, so any machine can resume it.
 type historyApply struct {
 	app          *command.App
@@ -105,7 +108,7 @@ func (h *historyApply) lastApplied(ctx context.Context) (commit string, err erro
 		return "", err
 	}
 	for _, event := range response.GetRows() {
-		if rest, ok := strings.CutPrefix(event.GetReason(), "commit "); ok {
+		if rest, ok := strings.CutPrefix(event.GetReason(), commitPrefix); ok {
 			commit, _, _ = strings.Cut(rest, " ")
 		}
 	}
@@ -159,6 +162,6 @@ func (h *historyApply) apply(ctx context.Context, c flagfiles.Commit, l *flagfil
 
 // commitReason describes a commit in one printable line that fits the comment of a write.
 func commitReason(c flagfiles.Commit) string {
-	text, _ := freetext.Normalize(fmt.Sprintf("commit %.12s by %s on %s: %s", c.ID, c.Author, c.Date, c.Message), freetext.Comment)
+	text, _ := freetext.Normalize(fmt.Sprintf(commitPrefix+"%.12s by %s on %s: %s", c.ID, c.Author, c.Date, c.Message), freetext.Comment)
 	return text
 }

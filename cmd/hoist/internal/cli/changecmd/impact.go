@@ -16,6 +16,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/output"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
+	"github.com/hoistflags/hoist/internal/phrase"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
@@ -160,8 +161,9 @@ func showEffect(a *command.App, e *hoistv1.Effect) {
 // omittedEffects returns the sentences of the listed flags that the summary lacks.
 func omittedEffects(e *hoistv1.Effect) (lines []string) {
 	for _, f := range e.GetFlags() {
-		if key := "`" + f.GetKey() + "`"; e.GetSummary() != f.GetSentence() && !strings.Contains(e.GetSummary(), "Flag "+key) {
-			lines = append(lines, "Flag "+key+": "+f.GetSentence())
+		subject := phrase.FlagSubject + "`" + f.GetKey() + "`"
+		if e.GetSummary() != f.GetSentence() && !strings.Contains(e.GetSummary(), subject) {
+			lines = append(lines, subject+": "+f.GetSentence())
 		}
 	}
 	return lines

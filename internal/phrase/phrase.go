@@ -1,0 +1,43 @@
+// Package phrase holds the parts of messages that hoist itself recognizes, because only text crosses the API or is stored. Prefer an error
+// type, a code or a structured field wherever one exists.
+//
+// The CLI and the Terraform provider also talk to released servers. Before you reword a phrase that they read, make them accept both
+// wordings.
+package phrase
+
+// The prefixes of the warnings about a write. They are part of the API.
+const (
+	InUse         = "in use: "
+	PossiblyInUse = "possibly in use: "
+	// PartialData starts a warning that a check lacked some of its data.
+	PartialData = "partial data: "
+	// UsageUnknown starts the warning that a removed flag may be in use despite its counts.
+	UsageUnknown = PartialData + "usage is unknown"
+)
+
+// Phrases that the producer and the consumer both take from here.
+const (
+	// UnknownEnvironment is part of the error for an environment that does not exist.
+	UnknownEnvironment = "no such environment"
+	// MemoryNeeded follows the size in the error for a request that exceeds the memory budget. Other limits use the same error codes.
+	MemoryNeeded = "MiB of memory"
+	// SourceError precedes the error that a metric provider returned with a successful status, in the detail of a measurement.
+	SourceError = "the source reports an error"
+	// FlagSubject precedes the quoted key at the start of a flag's sentence, in the summary of an effect.
+	FlagSubject = "Flag "
+	// IncludedMembers labels the line of a diff that counts the changes to the included members of a segment.
+	IncludedMembers = "included"
+)
+
+// Phrases of the state machine's errors. Package fsm must spell its messages as literals (see "Message text" in fsm/DESIGN.md), so tests
+// keep these constants and the literals equal.
+const (
+	// UnknownFlag starts the detail of the error for a command that refers to a flag that does not exist.
+	UnknownFlag = "there is no flag"
+	// TemplateLookup is the operation of the error for a plan template that does not exist.
+	TemplateLookup = "template.get"
+	// ChangeRequestAdvice follows a colon or a semicolon, and starts the advice on opening a change request with the CLI or REST.
+	ChangeRequestAdvice = "send the same write"
+	// OwnerFirst follows the action that removes an override, as in "abort that first".
+	OwnerFirst = " that first"
+)

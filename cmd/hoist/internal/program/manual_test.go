@@ -99,9 +99,30 @@ func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 
 // The architecture page refers to files, which may be moved.
 func TestManual_ReferencedFilesExist(t *testing.T) {
-	for _, path := range submatches(manual(t)["docs/development/architecture.md"], "`([a-z]+/[^ `]+)`") {
+	prose := featureRow.ReplaceAllString(manual(t)[architecturePage], "")
+	for _, path := range submatches(prose, "`([a-z]+/[^ `]+)`") {
 		_, err := os.Stat(repository + path)
 		require.NoError(t, err)
+	}
+}
+
+const architecturePage = "docs/development/architecture.md"
+
+// featureRow matches a row of the map of features, the only table of the architecture page with six columns.
+var featureRow = regexp.MustCompile(`(?m)^\|[^|\n]*` + strings.Repeat(`\|([^|\n]*)`, 5) + `\|$`)
+
+func TestManual_FeatureMapNamesExistingFiles(t *testing.T) {
+	columnFolders := []string{"fsm/", "", "transport/internal/operations/", "cmd/hoist/internal/cli/", "web/app/src/screens/"}
+	rows := featureRow.FindAllStringSubmatch(manual(t)[architecturePage], -1)
+	require.NotEmpty(t, rows)
+	for _, row := range rows {
+		for i, folder := range columnFolders {
+			for _, prefix := range submatches(row[1+i], "`([^`]+)`") {
+				files, err := filepath.Glob(repository + folder + prefix + "*")
+				require.NoError(t, err)
+				require.NotEmpty(t, files, "no file begins with %s%s", folder, prefix)
+			}
+		}
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/hoistflags/hoist/fsm/model"
-	"github.com/hoistflags/hoist/transport"
+	"github.com/hoistflags/hoist/transport/apierror"
 )
 
 // checkReads compares every read with the state at its reported revision, and with the writes acknowledged before it began.
@@ -63,7 +63,7 @@ const (
 
 // mayRejectRead reports whether a node that is catching up was entitled to reject a read: it started recently, or another node was serving.
 func mayRejectRead(ops []Op, starts markTimes, rejected Op) bool {
-	if rejected.Result.Code != string(model.KindBehind) && rejected.Result.Code != string(transport.KindNotReady) {
+	if rejected.Result.Code != string(model.KindBehind) && rejected.Result.Code != string(apierror.KindNotReady) {
 		return false
 	}
 	if rejected.Call < int64(soloStartDelay) || slices.ContainsFunc(starts[rejected.Node], func(at int64) bool { return at <= rejected.Return && rejected.Call-at < int64(soloStartDelay) }) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/cluster/storage"
 )
 
 // Virtual is a World inside a testing/synctest bubble. It runs real nodes, rollout controllers, APIs and subscribers over a simulated
@@ -146,7 +147,7 @@ func (v *Virtual) restart(node string) error {
 // start starts a process. An immediate exit, such as that of a removed server, is passed to exited.
 func (v *Virtual) start(m *clustertest.Member, seeds []string) error {
 	err := v.cluster.TryStart(m, 0, seeds)
-	if exit := (*cluster.ExitError)(nil); errors.As(err, &exit) {
+	if exit := (*storage.ExitError)(nil); errors.As(err, &exit) {
 		v.exited(m.Name, exit)
 		return nil
 	}
@@ -182,15 +183,15 @@ func (v *Virtual) exited(node string, why error) {
 	v.history.Mark(MarkExit, node, why.Error())
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	var exit *cluster.ExitError
+	var exit *storage.ExitError
 	if !errors.As(why, &exit) {
 		v.exits = append(v.exits, newViolation(Recovery, v.history.Now(), "%s ended: %v", node, why))
 		return
 	}
 	switch exit.Code {
-	case cluster.ExitRemoved:
+	case storage.ExitRemoved:
 		v.removed[node] = true
-	case cluster.ExitDivergence, cluster.ExitUnknownVersion:
+	case storage.ExitDivergence, storage.ExitUnknownVersion:
 		v.exits = append(v.exits, newViolation(EqualHashes, v.history.Now(), "%s ended with code %d: %v", node, exit.Code, exit))
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 )
@@ -82,7 +83,7 @@ type Hooks struct {
 type Network struct {
 	Listener net.Listener                                                  // accepts connections from peers
 	Dial     func(address string, timeout time.Duration) (net.Conn, error) // connects to the Listener of another server
-	Raft     func(raft.ServerAddressProvider) RaftTransport                // nil runs Raft over Listener and Dial
+	Raft     func(raft.ServerAddressProvider) peer.RaftTransport           // nil runs Raft over Listener and Dial
 	Gossip   memberlist.Transport                                          // nil disables gossip
 }
 

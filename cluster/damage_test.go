@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/internal/proptest"
 )
@@ -35,7 +36,7 @@ func flipsIn(path string) int {
 func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(proptest.Seeds(t, 1)[0], 0))
-	for _, log := range []cluster.LogStore{cluster.LogBolt, cluster.LogWAL} {
+	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
 		dir, before := written(t, log)
 		for _, path := range filesBelow(t, dir) {
 			places, heads := usedBytes(t, filepath.Join(dir, path))
@@ -63,9 +64,9 @@ func startDamaged(t *testing.T, dir string, alone bool, before string) string {
 	}
 	node, err := cluster.Open(t.Context(), config)
 	if err != nil {
-		var exit *cluster.ExitError
+		var exit *storage.ExitError
 		require.ErrorAs(t, err, &exit, "it ends in order")
-		require.True(t, alone && exit.Code == cluster.ExitDisk, "the server starts if it has peers: %v", err)
+		require.True(t, alone && exit.Code == storage.ExitDisk, "the server starts if it has peers: %v", err)
 		require.ErrorContains(t, err, "restore a backup")
 		return err.Error()
 	}
@@ -84,7 +85,7 @@ func startDamaged(t *testing.T, dir string, alone bool, before string) string {
 
 // With an empty segment table, raft-wal would start a new log on top of the old segment files.
 func TestOpen_EmptySegmentTableIsCorrupt(t *testing.T) {
-	dir, before := written(t, cluster.LogWAL)
+	dir, before := written(t, storage.WAL)
 	for _, alone := range []bool{true, false} {
 		damaged := filepath.Join(t.TempDir(), "data")
 		require.NoError(t, os.CopyFS(damaged, os.DirFS(dir)))
@@ -109,7 +110,7 @@ func deaf(t *testing.T) string {
 
 // A newer release may store more keys next to terms and votes. A downgrade must not treat them as corruption.
 func TestOpen_AcceptsStableKeysOfNewerRelease(t *testing.T) {
-	dir, before := written(t, cluster.LogBolt)
+	dir, before := written(t, storage.Bolt)
 	keep := func(value string) {
 		bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, "raft.db"), MsgpackUseNewTimeFormat: true})
 		require.NoError(t, err)
@@ -129,7 +130,7 @@ func fingerprint(s *fsm.Store) string {
 }
 
 // written creates a data directory with two snapshots and log entries after them.
-func written(t *testing.T, log cluster.LogStore) (dir, state string) {
+func written(t *testing.T, log storage.LogKind) (dir, state string) {
 	dir = t.TempDir()
 	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: logger(), DiskBallast: -1, BootstrapExpect: 1}
 	node, err := cluster.Open(t.Context(), config)

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 )
 
@@ -18,9 +19,9 @@ func TestOpen_RejectsDataOfNewerRelease(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"server_id":"x","law":7}`), 0o600))
 	_, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir})
-	var exit *cluster.ExitError
+	var exit *storage.ExitError
 	require.ErrorAs(t, err, &exit)
-	require.Equal(t, cluster.ExitUnknownVersion, exit.Code)
+	require.Equal(t, storage.ExitUnknownVersion, exit.Code)
 	require.ErrorContains(t, err, "start a release that supports cluster version 7")
 }
 
@@ -41,12 +42,12 @@ func TestConfig_RequiresKeyForNonLoopbackAddress(t *testing.T) {
 }
 
 func TestOpen_ReplaysSnapshotAndLog(t *testing.T) {
-	for _, log := range []cluster.LogStore{cluster.LogBolt, cluster.LogWAL} {
+	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
 		t.Run(string(log), func(t *testing.T) { snapshotAndLog(t, log) })
 	}
 }
 
-func snapshotAndLog(t *testing.T, log cluster.LogStore) {
+func snapshotAndLog(t *testing.T, log storage.LogKind) {
 	dir := t.TempDir()
 	config := func(store *fsm.Store) cluster.Config {
 		return cluster.Config{Store: store, DataDir: dir, LogStore: log, TrailingLogs: 1, Logger: logger()}
@@ -74,7 +75,7 @@ func snapshotAndLog(t *testing.T, log cluster.LogStore) {
 
 func TestOpen_KeepsOriginalLogStore(t *testing.T) {
 	t.Parallel()
-	open := func(dir string, log cluster.LogStore) error {
+	open := func(dir string, log storage.LogKind) error {
 		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: logger()})
 		if err != nil {
 			return err
@@ -83,9 +84,9 @@ func TestOpen_KeepsOriginalLogStore(t *testing.T) {
 		require.NoError(t, err)
 		return node.Close()
 	}
-	for _, made := range []cluster.LogStore{"", cluster.LogBolt, cluster.LogWAL} {
-		dir, kept, other := t.TempDir(), cluster.LogBolt, cluster.LogWAL
-		if made == cluster.LogWAL {
+	for _, made := range []storage.LogKind{"", storage.Bolt, storage.WAL} {
+		dir, kept, other := t.TempDir(), storage.Bolt, storage.WAL
+		if made == storage.WAL {
 			kept, other = other, kept
 		}
 		require.NoError(t, open(dir, made))
@@ -118,7 +119,7 @@ func TestNode_FailsWhenDataDirectoryIsDeleted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: cluster.LogWAL, Logger: logger()})
+			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: storage.WAL, Logger: logger()})
 			require.NoError(t, err)
 			defer node.Close()
 			_, err = node.Propose(t.Context(), put(t, "a"))
@@ -128,9 +129,9 @@ func TestNode_FailsWhenDataDirectoryIsDeleted(t *testing.T) {
 			case err = <-node.Fatal():
 			case <-time.After(30 * time.Second):
 			}
-			var exit *cluster.ExitError
+			var exit *storage.ExitError
 			require.ErrorAs(t, err, &exit)
-			require.Equal(t, cluster.ExitDisk, exit.Code)
+			require.Equal(t, storage.ExitDisk, exit.Code)
 			require.Contains(t, exit.Detail, "while this server ran")
 		})
 	}
@@ -138,7 +139,7 @@ func TestNode_FailsWhenDataDirectoryIsDeleted(t *testing.T) {
 
 func TestOpen_RejectsLockedDataDirectory(t *testing.T) {
 	t.Parallel()
-	for _, log := range []cluster.LogStore{cluster.LogBolt, cluster.LogWAL} {
+	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
 		dir := t.TempDir()
 		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: logger()})
 		require.NoError(t, err)

@@ -14,7 +14,7 @@ func exitError(e *model.UnsupportedEntryError) *storage.ExitError {
 	return &storage.ExitError{Code: e.ExitCode, Detail: e.Detail}
 }
 
-// Fatal returns a channel that delivers the reason why the process must exit. That is an *ExitError, or a plain error for a
+// Fatal returns a channel that delivers the reason why the process must exit. That is a *storage.ExitError, or a plain error for a
 // misconfiguration that was only detected on contact with other servers. At most one error is delivered.
 func (n *Node) Fatal() <-chan error { return n.fatal }
 

@@ -88,9 +88,9 @@ func (i *Inspection) reportError(err error) error {
 	switch {
 	case errors.As(err, &corrupt):
 		i.addFinding(SeverityProblem, "start the server: it quarantines the data and copies it from the others as soon as they have a quorum; a single server needs a backup, restored into an empty directory", "%v", err)
-	case errors.As(err, &exit) && exit.Code == ExitRemoved:
+	case errors.As(err, &exit) && exit.Code == storage.ExitRemoved:
 		i.addFinding(SeverityProblem, "to join again, start with an empty data directory", "%v", err)
-	case errors.As(err, &exit) && exit.Code == ExitUnknownVersion:
+	case errors.As(err, &exit) && exit.Code == storage.ExitUnknownVersion:
 		i.addFinding(SeverityProblem, "start the release that wrote it, or a newer one", "%v", err)
 	default:
 		return err

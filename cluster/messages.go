@@ -104,7 +104,7 @@ func decodeAttempt(b []byte) (attempt, error) {
 	return a, nil
 }
 
-// packedError is the wire format of an error. Only an *fsm.Error keeps its fields.
+// packedError is the wire format of an error. Only an *model.Error keeps its fields.
 type packedError struct {
 	Kind     model.Kind     `json:"kind,omitempty"`
 	Op       string         `json:"op,omitempty"`

@@ -69,7 +69,7 @@ func (a attempt) coversEarlierAttempts() bool {
 // Failed attempts are retried until the deadline of ctx, or for 10 s if it has none. Retries keep the request ID, so the write is executed
 // at most once.
 //
-// Errors are of type *fsm.Error. After UNKNOWN_OUTCOME the write may still take effect; retry it with the same request ID. After NO_QUORUM
+// Errors are of type *model.Error. After UNKNOWN_OUTCOME the write may still take effect; retry it with the same request ID. After NO_QUORUM
 // or NOT_LEADER it definitely did not. BEHIND comes with a valid receipt: the write is committed but not yet applied locally.
 func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	if _, ok := ctx.Deadline(); !ok {

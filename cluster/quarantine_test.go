@@ -13,6 +13,7 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/freeport"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 )
 
@@ -155,9 +156,9 @@ func TestQuarantine_SkippedWithoutPeers(t *testing.T) {
 			require.NoError(t, node.Close())
 			harm(t, dir)
 			_, err = open()
-			var exit *cluster.ExitError
+			var exit *storage.ExitError
 			require.ErrorAs(t, err, &exit)
-			require.Equal(t, cluster.ExitDisk, exit.Code)
+			require.Equal(t, storage.ExitDisk, exit.Code)
 			require.ErrorContains(t, err, "hoist cluster restore")
 			require.FileExists(t, filepath.Join(dir, "node.json"), "nothing is moved")
 		})

@@ -188,7 +188,7 @@ func (n startup) openNetwork() error {
 		}
 	}
 	n.network = peer.NewPort(n.ctx, cfg)
-	var inner RaftTransport
+	var inner peer.RaftTransport
 	if hooks != nil && hooks.Raft != nil {
 		inner = hooks.Raft(n.network)
 	} else {

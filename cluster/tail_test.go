@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/evaluator"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
@@ -18,7 +19,7 @@ import (
 // snapshot's size if that is more.
 func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		stores := cluster.MemoryStores()
+		stores := storage.MemoryStores()
 		open := func() *cluster.Node {
 			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: 8 * 4000, Hooks: cluster.Hooks{Stores: stores}})
 			require.NoError(t, err)
@@ -77,7 +78,7 @@ func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 // The commit entry of a large write is small, but replaying it processes everything that was written.
 func TestSnapshot_TriggeredByLargeCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		stores := cluster.MemoryStores()
+		stores := storage.MemoryStores()
 		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: 4 << 20, Hooks: cluster.Hooks{Stores: stores}})
 		require.NoError(t, err)
 		batch := fsm.Batch{Scope: model.Scope{Tenant: "default", Environment: "dev"}}
@@ -106,7 +107,7 @@ func TestSnapshot_TriggeredByLargeCommit(t *testing.T) {
 // Staged parts do not trigger a snapshot. Their commit triggers one immediately.
 func TestSnapshot_FollowsHeavyEntriesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		stores := cluster.MemoryStores()
+		stores := storage.MemoryStores()
 		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: 1 << 20, Hooks: cluster.Hooks{Stores: stores}})
 		require.NoError(t, err)
 		defer node.Close()
@@ -153,7 +154,7 @@ func TestSnapshot_WaitsForArchive(t *testing.T) {
 
 func TestReplay_LargeWriteIsReplayedOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		stores := cluster.MemoryStores()
+		stores := storage.MemoryStores()
 		open := func(bytes int64) *cluster.Node {
 			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: bytes, Hooks: cluster.Hooks{Stores: stores}})
 			require.NoError(t, err)

@@ -49,14 +49,14 @@ func (c Batch) apply(d *draft) error {
 
 // reason returns the reason of a batch that only kills, and otherwise "".
 func (c Batch) reason() string {
-	if !onlyKills(c.Commands) {
+	if !allKillFlags(c.Commands) {
 		return ""
 	}
 	return reasonOf(c.Commands[0])
 }
 
-// onlyKills reports whether there are commands, and all of them kill a flag.
-func onlyKills(commands []Command) bool {
+// allKillFlags reports whether there are commands, and all of them kill a flag.
+func allKillFlags(commands []Command) bool {
 	return len(commands) > 0 && !slices.ContainsFunc(commands, func(c Command) bool { return c.Verb() != verbKill })
 }
 

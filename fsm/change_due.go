@@ -31,7 +31,7 @@ func (e *Environment) NextChange() (next DueChange, ok bool) {
 // HoldingFreeze returns the freeze until whose end a scheduled change request waits, or nil. The freeze of a flag holds the requests that
 // write the flag or one of its dependencies. A request that only kills is never held, and a promotion fails instead.
 func (e *Environment) HoldingFreeze(c *Change) *model.Frozen {
-	if len(e.freezes) == 0 || c.Kind != ChangeEdit || c.Status != ChangeScheduled || onlyKills(c.Commands()) {
+	if len(e.freezes) == 0 || c.Kind != ChangeEdit || c.Status != ChangeScheduled || allKillFlags(c.Commands()) {
 		return nil
 	}
 	var affected []string

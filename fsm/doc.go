@@ -9,7 +9,7 @@
 // rejected, so a committed flag never fails at evaluation.
 //
 //	store := fsm.NewStore()
-//	command, err := fsm.EncodeCommand(fsm.Kill{Scope: fsm.Scope{Tenant: "default", Environment: "dev"}, Key: "checkout"})
+//	command, err := fsm.EncodeCommand(fsm.Kill{Scope: model.Scope{Tenant: "default", Environment: "dev"}, Key: "checkout"})
 //	proposal := fsm.Proposal{RequestID: id, Actor: actor, At: now, Command: command}
 //	outcome := store.Apply([]fsm.Entry{{Index: 7, Term: 2, Data: proposal.Encode()}})[0]
 //	live, _ := store.Live("default", "dev")

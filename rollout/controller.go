@@ -19,7 +19,7 @@ type Cluster interface {
 	Now() time.Time
 	// Changed returns a channel that is closed when leadership changes. Call it before Leading, so that no change is missed.
 	Changed() <-chan struct{}
-	// Propose blocks until the proposal is applied on this node. Errors are of type *fsm.Error.
+	// Propose blocks until the proposal is applied on this node. Errors are of type *model.Error.
 	Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error)
 }
 

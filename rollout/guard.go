@@ -118,7 +118,7 @@ func (a pendingMeasurement) failsGuard() bool {
 // guardProbeTimeout limits how long ProbeGuard delays a write.
 const guardProbeTimeout = 5 * time.Second
 
-// ProbeGuard measures each metric of a guard once, before its write. It returns fsm.Problems for the deciding metrics that cannot be
+// ProbeGuard measures each metric of a guard once, before its write. It returns model.Problems for the deciding metrics that cannot be
 // measured, and a warning for each metric that is not healthy.
 func (s Sources) ProbeGuard(ctx context.Context, environment string, g *model.Guard) (warnings []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, guardProbeTimeout)

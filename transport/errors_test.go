@@ -12,10 +12,11 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/source"
 )
 
 // panickingNode panics on every read and write.
-type panickingNode struct{ transport.Node }
+type panickingNode struct{ source.Node }
 
 func (panickingNode) ReadIndex(context.Context) (uint64, error) { panic("a fault of ours") }
 

@@ -25,7 +25,7 @@ func (s *Server) AuthorizedByApply(pattern string) bool { return s.permissions[p
 func (s *Server) RequiresTenant(pattern string) bool { return s.permissions[pattern].Tenant }
 
 // TryRoutes returns the error from mounting a route with the given verb.
-func TryRoutes(store *fsm.Store, n Node, pattern, verb string) error {
+func TryRoutes(store *fsm.Store, n source.Node, pattern, verb string) error {
 	s, err := newServer(Config{Store: store, Node: n}, source.NewLocal(store, n), auth.StateTokens{Store: store})
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func TryRoutes(store *fsm.Store, n Node, pattern, verb string) error {
 }
 
 // TryService returns the error from mounting a service at path.
-func TryService(store *fsm.Store, n Node, path string) error {
+func TryService(store *fsm.Store, n source.Node, path string) error {
 	s, err := newServer(Config{Store: store, Node: n}, source.NewLocal(store, n), auth.StateTokens{Store: store})
 	if err != nil {
 		return err

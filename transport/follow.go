@@ -90,7 +90,7 @@ func (s *Server) subscribe(ctx context.Context, caller auth.Caller, address stri
 	return sub, nil
 }
 
-// sendFrames sends the frames that next returns, until the stream ends or next parks the cursor. The error is nil, an *fsm.Error or the
+// sendFrames sends the frames that next returns, until the stream ends or next parks the cursor. The error is nil, an *model.Error or the
 // context's error. If more is set, another frame follows immediately, so send need not flush.
 func (s *subscription) sendFrames(ctx context.Context, next func(*stream.Cursor, context.Context) (*stream.Frame, error),
 	send func(f *stream.Frame, more bool) error) (parked bool, err error) {

@@ -131,7 +131,7 @@ func (c *uploadConn) Receive(m any) error {
 	return err
 }
 
-// streamError returns the *fsm.Error that canceled ctx, such as a token revocation, or else err.
+// streamError returns the *model.Error that canceled ctx, such as a token revocation, or else err.
 func streamError(ctx context.Context, err error) error {
 	var ended *model.Error
 	if ctx.Err() != nil && errors.As(context.Cause(ctx), &ended) {

@@ -19,6 +19,7 @@ import (
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
+	"github.com/hoistflags/hoist/transport/apierror"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
@@ -82,7 +83,7 @@ func TestListener_HoldsReadsAndRejectsWritesBeforeOpen(t *testing.T) {
 		r, ok := pollReply(call(web, http.MethodDelete, "/api/v1/config/feature-flags/ready?environment=dev", ""))
 		require.True(t, ok)
 		require.Equal(t, http.StatusServiceUnavailable, r.status)
-		require.Equal(t, string(transport.KindNotReady), apitest.Field(t, r.body, "code"))
+		require.Equal(t, string(apierror.KindNotReady), apitest.Field(t, r.body, "code"))
 		for probe, want := range map[string]int{"/healthz": 200, "/readyz": 503} {
 			r, ok := pollReply(call(web, http.MethodGet, probe, ""))
 			require.True(t, ok, probe)

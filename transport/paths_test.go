@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/federation"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
@@ -347,7 +348,7 @@ func webWithToken(token string) *http.Client {
 func startFederatedEdge(t *testing.T, n *apitest.Node, sourcesFile string) (string, *source.FederatedSources) {
 	token := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
 	upstream, _ := apitest.Serve(t, n, apitest.WithAuth)
-	keyring, err := transport.OpenKeyring(transport.KeyringConfig{Addresses: []string{upstream.URL}, Environments: []string{"dev"}, Token: token})
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: []string{upstream.URL}, Environments: []string{"dev"}, Token: token})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, keyring.Close()) })
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{upstream.URL}, Environment: "dev", Token: token})

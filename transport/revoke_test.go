@@ -20,6 +20,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
@@ -145,7 +146,7 @@ func (s *bubbleNetwork) guardedEdge(t *testing.T, name, dir, token string, upstr
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.web, Environment: "dev", Token: token,
 		CacheFile: filepath.Join(dir, name+".flags")})
 	require.NoError(t, err)
-	keyring, err := transport.OpenKeyring(transport.KeyringConfig{Addresses: upstreams, HTTPClient: s.web, Environments: []string{"dev"}, Token: token,
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: upstreams, HTTPClient: s.web, Environments: []string{"dev"}, Token: token,
 		CacheFile: filepath.Join(dir, name+".tokens")})
 	require.NoError(t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, Keyring: keyring})
@@ -325,7 +326,7 @@ func TestEdge_TokenStreamRotationLogsNoWarning(t *testing.T) {
 		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
 		defer stop()
 		var log bytes.Buffer
-		k, err := transport.OpenKeyring(transport.KeyringConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environments: []string{"dev"}, Token: edg,
+		k, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environments: []string{"dev"}, Token: edg,
 			Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		require.NoError(t, err)
 		time.Sleep(3 * time.Hour)

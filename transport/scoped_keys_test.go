@@ -22,6 +22,7 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 	"github.com/hoistflags/hoist/transport"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 	"github.com/hoistflags/hoist/transport/source"
@@ -80,7 +81,7 @@ func (c *scopedCluster) startEdge(name, upstream, flagsToken string, others *sou
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: addresses, HTTPClient: c.web, Environment: "dev", Token: flagsToken,
 		CacheFile: filepath.Join(c.dir, name+".flags"), ReportUse: true, Edge: true, Instance: name})
 	require.NoError(c.t, err)
-	keyring, err := transport.OpenKeyring(transport.KeyringConfig{Addresses: addresses, HTTPClient: c.web, Environments: []string{"dev"}, Token: c.edgeToken,
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: addresses, HTTPClient: c.web, Environments: []string{"dev"}, Token: c.edgeToken,
 		CacheFile: filepath.Join(c.dir, name+".tokens")})
 	require.NoError(c.t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring})

@@ -7,6 +7,6 @@
 //
 //	a, err := archive.Open("hoist-data/audit")
 //	err = a.Append(state.NewEvents())
-//	page, err := a.Find(fsm.AuditFilter{Tenant: "default", Target: "flag/checkout"}, 0, 100)
+//	page, err := a.Find(model.AuditFilter{Tenant: "default", Target: "flag/checkout"}, 0, 100)
 //	report, err := a.Verify()
 package archive

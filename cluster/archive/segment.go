@@ -18,7 +18,7 @@ import (
 // The format of a segment file. Numbers are big endian.
 //
 //	header      magic, first sequence number (8 bytes), hash of the previous event (32 bytes)
-//	each event  length (4 bytes), CRC-32C (4 bytes), and the event as encoded by fsm.Written
+//	each event  length (4 bytes), CRC-32C (4 bytes), and the event as encoded by model.Written
 const (
 	magic      = "HOISTAU1"
 	headerSize = len(magic) + 8 + 32

@@ -29,6 +29,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/peer"
 	"github.com/hoistflags/hoist/fsm"
 )
 
@@ -385,7 +386,7 @@ func (c *Cluster) close() {
 const lingerTime = time.Minute
 
 // raftTransport returns a FaultTransport factory, or nil to use the production transport.
-func (c *Cluster) raftTransport(m *Member) func(raft.ServerAddressProvider) cluster.RaftTransport {
+func (c *Cluster) raftTransport(m *Member) func(raft.ServerAddressProvider) peer.RaftTransport {
 	if c.options.Streams {
 		return nil
 	}

@@ -8,13 +8,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 )
 
 // Disk is a node's simulated storage, which survives crashes. A write becomes durable when its sync completes, so a crash loses exactly the
 // writes that have not returned yet.
 type Disk struct {
-	inner *cluster.Stores // the durable data
+	inner *storage.Stores // the durable data
 
 	mu          sync.Mutex
 	generation  int           // incremented at each crash
@@ -29,7 +29,7 @@ type Disk struct {
 
 // NewDisk makes an empty disk.
 func NewDisk() *Disk {
-	return &Disk{inner: cluster.MemoryStores(), sync: 100 * time.Microsecond, space: diskSpace{free: DiskSize}}
+	return &Disk{inner: storage.MemoryStores(), sync: 100 * time.Microsecond, space: diskSpace{free: DiskSize}}
 }
 
 // Crash discards unsynced writes, and all later writes of the old process.
@@ -111,11 +111,11 @@ func (d *Disk) release() {
 }
 
 // stores returns the current process's view of the disk.
-func (d *Disk) stores() *cluster.Stores {
+func (d *Disk) stores() *storage.Stores {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	v := &view{LogStore: d.inner.Log, StableStore: d.inner.Stable, disk: d, generation: d.generation}
-	return &cluster.Stores{Log: v, Stable: v, Snapshots: &snapshotView{d.inner.Snapshots, v}, Files: &filesView{d.inner.Files, v}, Room: d}
+	return &storage.Stores{Log: v, Stable: v, Snapshots: &snapshotView{d.inner.Snapshots, v}, Files: &filesView{d.inner.Files, v}, Room: d}
 }
 
 // view gives one process access to the disk. After a crash, its generation no longer matches the disk's, and its writes are discarded.
@@ -190,7 +190,7 @@ func (v *view) SetUint64(key []byte, value uint64) error {
 
 // filesView applies a view to the metadata files.
 type filesView struct {
-	cluster.Files
+	storage.Files
 	view *view
 }
 

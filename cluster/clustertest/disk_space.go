@@ -16,21 +16,21 @@ func (d *Disk) SetFree(bytes uint64) {
 	d.space.free = bytes
 }
 
-// Space implements cluster.DiskSpace.
+// Space implements storage.DiskSpace.
 func (d *Disk) Space() (free, size uint64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.space.free, DiskSize, nil
 }
 
-// Ballast implements cluster.DiskSpace.
+// Ballast implements storage.DiskSpace.
 func (d *Disk) Ballast() int64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return int64(d.space.ballast)
 }
 
-// SetBallast implements cluster.DiskSpace.
+// SetBallast implements storage.DiskSpace.
 func (d *Disk) SetBallast(bytes int64) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// kind returns the kind of an *fsm.Error, or "".
+// kind returns the kind of an *model.Error, or "".
 func kind(err error) model.Kind {
 	var e *model.Error
 	if errors.As(err, &e) {
@@ -216,9 +216,9 @@ func TestDisk_HangFailsNodeAndTriggersFailover(t *testing.T) {
 		_, err := others(c, leader)[0].Node().Propose(within(t, 10*time.Second), put(t, "a"))
 		require.NoError(t, err)
 		require.Less(t, time.Since(start), 4*time.Second)
-		var exit *cluster.ExitError
+		var exit *storage.ExitError
 		require.ErrorAs(t, ending(t, leader), &exit)
-		require.Equal(t, cluster.ExitDisk, exit.Code)
+		require.Equal(t, storage.ExitDisk, exit.Code)
 		require.ErrorContains(t, exit, "the disk hangs")
 		c.Crash(leader)
 		c.Restart(leader)
@@ -240,9 +240,9 @@ func TestDisk_FailingLeaderIsReplaced(t *testing.T) {
 				_, err := others(c, leader)[0].Node().Propose(within(t, 10*time.Second), put(t, "a"))
 				require.NoError(t, err)
 				require.Less(t, time.Since(start), 3*time.Second)
-				var exit *cluster.ExitError
+				var exit *storage.ExitError
 				require.ErrorAs(t, ending(t, leader), &exit)
-				require.Equal(t, cluster.ExitDisk, exit.Code)
+				require.Equal(t, storage.ExitDisk, exit.Code)
 				require.ErrorContains(t, exit, "input/output error")
 				c.Crash(leader) // a supervisor restarts it on a working disk
 				c.Restart(leader)
@@ -261,9 +261,9 @@ func TestDisk_SecondFailureFailsNode(t *testing.T) {
 		broken.Disk.Fail(errors.New("input/output error"))
 		_, err := leader.Node().Propose(t.Context(), put(t, "a"))
 		require.NoError(t, err, "a majority has it")
-		var exit *cluster.ExitError
+		var exit *storage.ExitError
 		require.ErrorAs(t, ending(t, broken), &exit)
-		require.Equal(t, cluster.ExitDisk, exit.Code)
+		require.Equal(t, storage.ExitDisk, exit.Code)
 		require.ErrorContains(t, exit, "input/output error")
 	})
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cluster/clustertest"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
@@ -116,12 +116,12 @@ func TestRemove_ServerExitsAndCannotRestart(t *testing.T) {
 					time.Sleep(10 * time.Second)
 					c.Restart(gone)
 				}
-				var exit *cluster.ExitError
+				var exit *storage.ExitError
 				require.ErrorAs(t, ending(t, gone), &exit)
-				require.Equal(t, cluster.ExitRemoved, exit.Code)
+				require.Equal(t, storage.ExitRemoved, exit.Code)
 				c.Stop(gone)
 				require.ErrorAs(t, c.TryStart(gone, 0, nil), &exit)
-				require.Equal(t, cluster.ExitRemoved, exit.Code)
+				require.Equal(t, storage.ExitRemoved, exit.Code)
 				require.ErrorContains(t, exit, "empty data directory")
 				_, err := leader.Node().Propose(t.Context(), put(t, "a"))
 				require.NoError(t, err)
@@ -153,9 +153,9 @@ func TestRemove_Leader(t *testing.T) {
 		leader := c.WaitLeader()
 		time.Sleep(3 * time.Second)
 		require.NoError(t, leader.Node().Remove(within(t, 10*time.Second), leader.Name, false))
-		var exit *cluster.ExitError
+		var exit *storage.ExitError
 		require.ErrorAs(t, ending(t, leader), &exit)
-		require.Equal(t, cluster.ExitRemoved, exit.Code)
+		require.Equal(t, storage.ExitRemoved, exit.Code)
 		_, err := others(c, leader)[0].Node().Propose(t.Context(), put(t, "a"))
 		require.NoError(t, err)
 	})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/peer"
 )
 
 // FaultTransport carries Raft RPCs over a Network. Faults apply to both the request and the response, and a lost RPC fails after a timeout.
@@ -23,10 +23,10 @@ type FaultTransport struct {
 	heartbeat atomic.Pointer[func(raft.RPC)]
 }
 
-var _ cluster.RaftTransport = (*FaultTransport)(nil)
+var _ peer.RaftTransport = (*FaultTransport)(nil)
 
 // transport creates the port's Raft transport. addresses resolves each server's current address.
-func (p *port) transport(addresses raft.ServerAddressProvider) cluster.RaftTransport {
+func (p *port) transport(addresses raft.ServerAddressProvider) peer.RaftTransport {
 	t := &FaultTransport{port: p, addresses: addresses, consumer: make(chan raft.RPC)}
 	p.mu.Lock()
 	defer p.mu.Unlock()

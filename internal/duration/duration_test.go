@@ -47,7 +47,7 @@ func TestParse_IsTheOnlyDurationParser(t *testing.T) {
 				return err
 			}
 			source, err := os.ReadFile(path)
-			assert.Empty(t, string(bypass.Find(source)), "%s: use duration.Parse, input.DurationFlag or fsm.Duration, which accept d and w", path)
+			assert.Empty(t, string(bypass.Find(source)), "%s: use duration.Parse, input.DurationFlag or model.Duration, which accept d and w", path)
 			return err
 		}))
 	}

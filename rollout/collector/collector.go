@@ -24,7 +24,7 @@ import (
 type Cluster interface {
 	// Leading reports whether this node is the leader and has applied all entries of earlier terms.
 	Leading() (term uint64, ok bool)
-	// Propose blocks until the proposal is applied on this node. Errors are of type *fsm.Error.
+	// Propose blocks until the proposal is applied on this node. Errors are of type *model.Error.
 	Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error)
 }
 

@@ -19,7 +19,7 @@ type Output interface {
 type State struct {
 	Split   *Split             // the split that was written last, or nil
 	Shares  []model.RouteShare // the active percentages; nil if unknown
-	Keeps   string             // the stickiness of the split, as in fsm.RouteOutput
+	Keeps   string             // the stickiness of the split, as in model.RouteOutput
 	Note    string             // describes features of the split that the proxy does not support
 	Problem error              // why the split is not active, if writing it again would not help
 	Rewrite bool               // the split has to be written again

@@ -94,10 +94,10 @@ var failures = map[model.Kind]errorMapping{
 	KindUnimplemented:        {connect.CodeUnimplemented, http.StatusNotImplemented, "Not available on this server", 0},
 }
 
-// From converts any error to an *fsm.Error. Validation problems and invalid evaluation contexts are client errors. An error without a kind
+// From converts any error to an *model.Error. Validation problems and invalid evaluation contexts are client errors. An error without a kind
 // is a server error: callers see "internal error", and its message appears only in the log.
 //
-// From returns nil if the request was cancelled or timed out. An fsm.Error that wraps such an error keeps its kind, because it is matched
+// From returns nil if the request was cancelled or timed out. An model.Error that wraps such an error keeps its kind, because it is matched
 // first.
 func From(err error) *model.Error {
 	var known *model.Error

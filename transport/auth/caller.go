@@ -50,7 +50,7 @@ type Caller struct {
 	Correlation string
 }
 
-// CallerOf authenticates a request from its headers. Errors are *fsm.Error.
+// CallerOf authenticates a request from its headers. Errors are *model.Error.
 //
 // The token determines the identity. X-User-ID and X-User-Email may name another user only if the token has act-as. Otherwise they must
 // match its owner or the call is rejected, because ignoring them would record the wrong name in the audit log.
@@ -99,7 +99,7 @@ func (g *Authenticator) Anonymous(h http.Header) (Caller, error) {
 	if err := validateHeaders(id, email, c); err != nil {
 		return Caller{}, err
 	}
-	// With authentication enabled, this is reached by calls that need no token (fsm.ReachOpen). Their identity headers are unverified.
+	// With authentication enabled, this is reached by calls that need no token (model.ReachOpen). Their identity headers are unverified.
 	if g.NoAuth && (id != "" || email != "") {
 		c.Actor = model.Actor{Kind: model.ActorUser, ID: id, Email: email}
 	}

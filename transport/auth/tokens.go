@@ -180,7 +180,7 @@ func unknownToken() *model.Error {
 	return &model.Error{Kind: model.KindUnknownToken, Op: "read", Target: "token", Detail: "the token is not known here; check that it belongs to this cluster"}
 }
 
-// Authenticate returns the token of a request. Errors are *fsm.Error with an AUTH_… kind or NOT_READY.
+// Authenticate returns the token of a request. Errors are *model.Error with an AUTH_… kind or NOT_READY.
 //
 // An unknown token is rejected only if this server's tokens are current. While it has none yet or is catching up, the error is NOT_READY,
 // which clients retry; they give up after an authentication error.

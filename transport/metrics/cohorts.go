@@ -45,7 +45,7 @@ func (c *Cohorts) Count(scope model.Scope, flag string, r *evaluator.Result) {
 	if r.Label == "" {
 		return
 	}
-	rollout, ok := strings.CutPrefix(strings.TrimPrefix(r.Label, model.OwnerExperiment), model.OwnerRollout) // see fsm.Rollout.Label
+	rollout, ok := strings.CutPrefix(strings.TrimPrefix(r.Label, model.OwnerExperiment), model.OwnerRollout) // see model.Rollout.Label
 	if !ok || rollout == "" {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/transport/apierror"
 )
 
-// ClusterAdmin provides the membership and maintenance operations behind ClusterService. Its errors are *fsm.Error.
+// ClusterAdmin provides the membership and maintenance operations behind ClusterService. Its errors are *model.Error.
 type ClusterAdmin interface {
 	// Status returns this server's view of the cluster. It may query the other servers for up to one second.
 	Status() ClusterStatus

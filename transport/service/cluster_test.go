@@ -13,6 +13,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 	"github.com/hoistflags/hoist/transport/internal/apitest"
+	"github.com/hoistflags/hoist/transport/service"
 )
 
 // admin is a fake ClusterAdmin that records its calls.
@@ -21,8 +22,8 @@ type admin struct {
 	restored []byte
 }
 
-func (a *admin) Status() transport.ClusterStatus {
-	return transport.ClusterStatus{ClusterID: "c", NodeID: "n1", Role: "leader", Members: []transport.ClusterMember{{ID: "n1", Role: "leader"}}}
+func (a *admin) Status() service.ClusterStatus {
+	return service.ClusterStatus{ClusterID: "c", NodeID: "n1", Role: "leader", Members: []service.ClusterMember{{ID: "n1", Role: "leader"}}}
 }
 
 func (a *admin) Join(context.Context, []string) error { return nil }
@@ -42,9 +43,9 @@ func (a *admin) Backup() ([]byte, error) { return bytes.Repeat([]byte("state"), 
 
 func (a *admin) MaxBackup() int { return 2_000_000 }
 
-func (a *admin) Restore(_ context.Context, file []byte) (transport.BackupRestored, error) {
+func (a *admin) Restore(_ context.Context, file []byte) (service.BackupRestored, error) {
 	a.restored = file
-	return transport.BackupRestored{Revision: 9, Verified: []string{"n1"}, Missing: []string{"n2"}}, nil
+	return service.BackupRestored{Revision: 9, Verified: []string{"n1"}, Missing: []string{"n2"}}, nil
 }
 
 func TestBackupService_StreamsChunksBothWays(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 )
 
 // Source is the data that evaluations read: a server's state or an edge's replicas. Where it is harmless, methods accept unknown scopes
-// without an error. Errors are *fsm.Error or context errors.
+// without an error. Errors are *model.Error or context errors.
 type Source interface {
 	// Live returns an environment's live snapshot, or false if the environment is not served here.
 	Live(tenant, environment string) (*evaluator.Live, bool)
@@ -46,7 +46,7 @@ type Source interface {
 	Waiting() string
 }
 
-// Node is the API server's interface to the replicated log. Errors are *fsm.Error.
+// Node is the API server's interface to the replicated log. Errors are *model.Error.
 type Node interface {
 	// Propose returns when the proposal is applied on this node.
 	Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error)

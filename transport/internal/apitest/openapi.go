@@ -10,14 +10,14 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 
-	"github.com/hoistflags/hoist/transport"
+	"github.com/hoistflags/hoist/transport/rest"
 )
 
 // OpenAPIDocument returns the server's OpenAPI document, as JSON and decoded.
 func OpenAPIDocument(t *testing.T) (string, map[string]any) {
 	t.Helper()
 	web, _ := Serve(t, NewNode(t), WithCalendars)
-	got := Do(t, "GET", web.URL+transport.OpenAPIPath, "")
+	got := Do(t, "GET", web.URL+rest.OpenAPIPath, "")
 	require.Equal(t, http.StatusOK, got.Status)
 	var document map[string]any
 	require.NoError(t, json.Unmarshal([]byte(got.Body), &document))

@@ -27,7 +27,7 @@ type Ledger interface {
 
 // Plans parses and validates rollout plans and error budgets.
 type Plans interface {
-	// Parse decodes YAML or JSON and rejects unknown fields. Errors are fsm.Problems with field paths.
+	// Parse decodes YAML or JSON and rejects unknown fields. Errors are model.Problems with field paths.
 	Parse(document []byte) (plan *model.Plan, warnings []string, err error)
 	// ParseBudget is like Parse, for an error budget.
 	ParseBudget(document []byte) (*model.Budget, error)
@@ -35,7 +35,7 @@ type Plans interface {
 
 // tenantPlans is an optional interface of Plans that restricts plans by tenant.
 type tenantPlans interface {
-	// Allows returns fsm.Problems if the tenant may not use what the plan names.
+	// Allows returns model.Problems if the tenant may not use what the plan names.
 	Allows(tenant string, plan *model.Plan) error
 }
 

@@ -28,7 +28,7 @@ type ScheduleRequest struct {
 	Metadata    map[string]string `json:"metadata,omitzero"`
 }
 
-// buildSchedule converts a request to an fsm.Schedule, with absolute times and a variant instead of a value. Local times are resolved
+// buildSchedule converts a request to an model.Schedule, with absolute times and a variant instead of a value. Local times are resolved
 // before the proposal, because servers with different time zone data must reach the same state.
 func (s Schedules) buildSchedule(env *fsm.Environment, in *ScheduleRequest) (*model.Schedule, error) {
 	if s.calendars == nil {

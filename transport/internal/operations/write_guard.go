@@ -29,7 +29,7 @@ func (s *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal,
 	if _, mayStoreGuard := cmd.(fsm.TransitionChange); text == "" && template == "" && !mayStoreGuard {
 		return nil
 	}
-	if onlyKills(cmd) {
+	if onlyKillsFlagsOrRollouts(cmd) {
 		if text != model.GuardOff {
 			req.guard.warnings = []string{"the guard is ignored: a kill is never reverted automatically"}
 		}
@@ -75,13 +75,13 @@ func (s *writer) prepareGuard(ctx context.Context, req Request, p *fsm.Proposal,
 	return err
 }
 
-// onlyKills reports whether the command kills flags or rollouts and does nothing else.
-func onlyKills(cmd fsm.Command) bool {
+// onlyKillsFlagsOrRollouts reports whether the command kills flags or rollouts and does nothing else.
+func onlyKillsFlagsOrRollouts(cmd fsm.Command) bool {
 	switch c := cmd.(type) {
 	case fsm.Kill, fsm.KillRollouts:
 		return true
 	case fsm.Batch:
-		return len(c.Commands) > 0 && !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !onlyKills(inner) })
+		return len(c.Commands) > 0 && !slices.ContainsFunc(c.Commands, func(inner fsm.Command) bool { return !onlyKillsFlagsOrRollouts(inner) })
 	}
 	return false
 }

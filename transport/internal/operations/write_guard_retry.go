@@ -114,7 +114,7 @@ func objectsOfChange(c *fsm.Change) namedObjects {
 
 // noteObjects remembers what a write that accepts a guard asks for, unless its builder has already set the objects.
 func (n *guardNotes) noteObjects(cmd fsm.Command) {
-	if !fsm.StartsGuard(cmd) || onlyKills(cmd) {
+	if !fsm.StartsGuard(cmd) || onlyKillsFlagsOrRollouts(cmd) {
 		return
 	}
 	if n.environment = fsm.TargetOf(cmd).Environment; n.objects == nil {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
@@ -88,7 +88,7 @@ type applyResult struct {
 
 func benchApply(ctx context.Context, a *command.App, rounds int, content fsm.Content) (err error) {
 	a.Notef("starting 3 servers …")
-	children, stop, err := processes.Start(processes.ClusterSize, cluster.LogBolt)
+	children, stop, err := processes.Start(processes.ClusterSize, storage.Bolt)
 	if err != nil {
 		return err
 	}

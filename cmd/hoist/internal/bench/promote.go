@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/flagfiles"
@@ -69,7 +69,7 @@ type promoteBench struct {
 // benchPromote sends all writes to the leader, so that the results do not include forwarding.
 func benchPromote(ctx context.Context, a *command.App, rounds, flags int) (err error) {
 	a.Notef("starting 3 servers …")
-	children, stop, err := processes.Start(processes.ClusterSize, cluster.LogBolt)
+	children, stop, err := processes.Start(processes.ClusterSize, storage.Bolt)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/processes"
@@ -47,7 +47,7 @@ measured in alternating rounds.`,
 // benchWrites starts all clusters first and measures them in alternating rounds, so that background noise affects all of them equally.
 func benchWrites(ctx context.Context, a *command.App, b *benchmark, cert testCertificate) (err error) {
 	var targets []target
-	for _, log := range []cluster.LogStore{cluster.LogBolt, cluster.LogWAL} {
+	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
 		a.Notef("starting 3 servers with log store %s …", log)
 		children, stop, err := processes.Start(processes.ClusterSize, log, cert.configure)
 		if err != nil {

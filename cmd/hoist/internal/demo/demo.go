@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
@@ -103,7 +103,7 @@ request failed.`,
 			if r.rate < 1 || r.killEvery < time.Second {
 				return failure.Usage(cmd, "--rate must be at least 1 and --kill-every at least 1s")
 			}
-			if r.log != string(cluster.LogBolt) && r.log != string(cluster.LogWAL) {
+			if r.log != string(storage.Bolt) && r.log != string(storage.WAL) {
 				return failure.Usage(cmd, "--log-store must be bolt or wal")
 			}
 			if changed := cmd.Flags().Changed; r.proxied && (r.chaos || changed("duration") || changed("kill-every")) {
@@ -121,7 +121,7 @@ request failed.`,
 	input.DurationFlag(f, &r.duration, "duration", 0, defaultDuration, "how long to run; 0 runs until Ctrl-C")
 	f.IntVar(&r.rate, "rate", 2000, "evaluations per second, or requests per second with --traffic")
 	input.DurationFlag(f, &r.killEvery, "kill-every", 0, 4*time.Second, "time between a recovery and the next kill")
-	f.StringVar(&r.log, "log-store", string(cluster.LogBolt), "Raft log store of the servers: bolt or wal")
+	f.StringVar(&r.log, "log-store", string(storage.Bolt), "Raft log store of the servers: bolt or wal")
 	return a.Printing(c, "table", "json")
 }
 

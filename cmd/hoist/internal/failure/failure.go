@@ -18,7 +18,7 @@ import (
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 	"github.com/hoistflags/hoist/transport/client"
 )
@@ -68,7 +68,7 @@ func From(err error) *Error {
 	if errors.As(err, &f) {
 		return f
 	}
-	var exit *cluster.ExitError
+	var exit *storage.ExitError
 	if errors.As(err, &exit) {
 		return &Error{Code: exit.Code, Message: exit.Detail}
 	}

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
@@ -20,7 +20,7 @@ const ClusterSize = 3
 
 // Start starts a cluster in a temporary directory, which stop removes. An empty logStore selects the default. Each option is
 // applied to each server before it starts.
-func Start(count int, logStore cluster.LogStore, options ...func(*Server) error) (servers []*Server, stop func() error, err error) {
+func Start(count int, logStore storage.LogKind, options ...func(*Server) error) (servers []*Server, stop func() error, err error) {
 	dir, err := os.MkdirTemp("", "hoist-bench-")
 	if err != nil {
 		return nil, nil, fmt.Errorf("creating the servers' directory: %w", err)

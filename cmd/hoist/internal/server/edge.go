@@ -27,6 +27,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/remote"
 	"github.com/hoistflags/hoist/transport"
+	"github.com/hoistflags/hoist/transport/auth"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/client"
 	"github.com/hoistflags/hoist/transport/federation"
@@ -217,7 +218,7 @@ func (o *edgeOptions) reload(certReloader *certificate.Reloader, logger *slog.Lo
 
 // awaitUpstream delays serving from the files until an upstream has responded, all have refused the connection, or the cache wait has
 // ended. Connections queue on the listener meanwhile. An edge without files does not wait: it reports that it is not ready.
-func awaitUpstream(ctx context.Context, followed []transport.Followed, keyring *transport.Keyring, cacheWait time.Duration) {
+func awaitUpstream(ctx context.Context, followed []transport.Followed, keyring *auth.Keyring, cacheWait time.Duration) {
 	deadline, connected := time.Now().Add(cacheWait), false
 	for _, f := range followed {
 		if f.Replica.Position().Epoch != "" && f.Replica.Ready(ctx) == nil {
@@ -337,11 +338,11 @@ func (o *edgeOptions) openSources(logger *slog.Logger) (*federation.Sources, err
 
 // openKeyring subscribes to the hashes of the valid tokens, so that clients are authenticated locally. It returns nil if authentication is
 // disabled.
-func (o *edgeOptions) openKeyring(logger *slog.Logger) (*transport.Keyring, error) {
+func (o *edgeOptions) openKeyring(logger *slog.Logger) (*auth.Keyring, error) {
 	if o.insecure {
 		return nil, nil
 	}
-	k, err := transport.OpenKeyring(transport.KeyringConfig{
+	k, err := auth.OpenKeyring(auth.KeyringConfig{
 		Addresses: o.upstreams, TLS: o.trust, Token: o.token, Tenant: o.tenant, Environments: o.environments,
 		CacheFile: filepath.Join(o.dataDir, url.PathEscape(o.tenant)+".tokens"), Logger: logger,
 	})
@@ -352,7 +353,7 @@ func (o *edgeOptions) openKeyring(logger *slog.Logger) (*transport.Keyring, erro
 }
 
 // closeKeyring closes k if it is not nil.
-func closeKeyring(k *transport.Keyring) error {
+func closeKeyring(k *auth.Keyring) error {
 	if k == nil {
 		return nil
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/limit"
+	"github.com/hoistflags/hoist/transport/service"
 	"github.com/hoistflags/hoist/transport/signon"
 )
 
@@ -145,7 +146,7 @@ func startComponents(ctx context.Context, early *transport.Listener, c Config) (
 
 // auditArchiveOf adapts an archive of audit events or rollout history to the API. It returns an untyped nil for a nil archive, because an
 // interface that holds a nil pointer is not nil.
-func auditArchiveOf(l *archive.Archive) transport.Ledger {
+func auditArchiveOf(l *archive.Archive) service.Ledger {
 	if l != nil {
 		return l
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/hoistflags/hoist/cluster"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/export"
-	"github.com/hoistflags/hoist/transport"
 	"github.com/hoistflags/hoist/transport/certificate"
 	"github.com/hoistflags/hoist/transport/service"
 )
@@ -20,10 +19,10 @@ type membership struct {
 	exporter     *export.Exporter      // nil if export is off
 }
 
-func (m membership) Status() transport.ClusterStatus {
+func (m membership) Status() service.ClusterStatus {
 	m.node.PollServers() // poll the peers now: a stale status could report that a server is safe to stop right after another has failed
 	s := m.node.Status()
-	status := transport.ClusterStatus{
+	status := service.ClusterStatus{
 		ClusterID: s.ClusterID, ClusterName: s.ClusterName, NodeID: s.NodeID, NodeName: s.NodeName, Role: s.Role,
 		Leader: s.Leader, Term: s.Term, Commit: s.Commit, Quorum: s.Quorum, CanLose: s.CanLose, Insecure: s.Insecure, InClear: m.plaintext,
 		Margin: s.Margin, Waiting: s.Waiting, NextVersion: s.Upgrade.Next, NextVersionAt: s.Upgrade.At, Upgrade: s.Upgrade.Description(),
@@ -35,7 +34,7 @@ func (m membership) Status() transport.ClusterStatus {
 		status.ExportProblem = m.exporter.Problem()
 	}
 	for _, member := range s.Members {
-		status.Members = append(status.Members, transport.ClusterMember(member))
+		status.Members = append(status.Members, service.ClusterMember(member))
 	}
 	return status
 }
@@ -74,12 +73,12 @@ func (m membership) Backup() ([]byte, error) {
 	return file, err
 }
 
-func (m membership) Restore(ctx context.Context, file []byte) (transport.BackupRestored, error) {
+func (m membership) Restore(ctx context.Context, file []byte) (service.BackupRestored, error) {
 	return m.RestoreWith(ctx, file, service.RestoreOptions{})
 }
 
-func (m membership) RestoreWith(ctx context.Context, file []byte, options service.RestoreOptions) (transport.BackupRestored, error) {
+func (m membership) RestoreWith(ctx context.Context, file []byte, options service.RestoreOptions) (service.BackupRestored, error) {
 	r, err := m.node.RestoreWith(ctx, file, cluster.RestoreOptions(options))
-	return transport.BackupRestored{Revision: r.Manifest.Revision, Epoch: r.Manifest.Epoch, DomainHash: r.Manifest.DomainHash,
+	return service.BackupRestored{Revision: r.Manifest.Revision, Epoch: r.Manifest.Epoch, DomainHash: r.Manifest.DomainHash,
 		Verified: r.Verified, Missing: r.Missing}, err
 }

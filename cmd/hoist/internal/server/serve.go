@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/build"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
@@ -134,7 +135,7 @@ func serve(ctx context.Context, a *command.App, s settings, reloadSettings func(
 		Debug:       (&debugInfo{s, recent}).handler(),
 		Certificate: certReloader, Plaintext: warnIfPlaintext(s.HTTP, certReloader, s.BehindProxy, logger),
 		Cluster: cluster.Config{
-			ClusterName: s.ClusterName, NodeName: s.NodeName, DataDir: s.DataDir, LogStore: cluster.LogStore(s.LogStore),
+			ClusterName: s.ClusterName, NodeName: s.NodeName, DataDir: s.DataDir, LogStore: storage.LogKind(s.LogStore),
 			PeerAddr: s.Peer, PeerAdvertise: s.PeerAdvertise, GossipAddr: s.Gossip, GossipAdvertise: s.GossipAdvertise,
 			APIAddr: s.HTTPAdvertise, GossipKey: key, Insecure: s.Insecure, Join: s.Join, BootstrapExpect: s.BootstrapExpect,
 			Profile: resolveProfile(s.Profile, os.DirFS("/"), logger), Logger: logger,

@@ -21,6 +21,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
@@ -354,7 +355,7 @@ func (s *settings) check() error {
 	if s.Profile != profileAuto && s.Profile != string(cluster.ProfileLAN) && s.Profile != string(cluster.ProfileWAN) {
 		return failure.New("--profile lan", "invalid profile %q: expected auto, lan or wan", s.Profile)
 	}
-	if s.LogStore != "" && s.LogStore != string(cluster.LogBolt) && s.LogStore != string(cluster.LogWAL) {
+	if s.LogStore != "" && s.LogStore != string(storage.Bolt) && s.LogStore != string(storage.WAL) {
 		return failure.New("--log-store wal", "invalid log_store %q: expected bolt or wal", s.LogStore)
 	}
 	if _, err := logLevel(s.LogLevel); err != nil {

@@ -2,6 +2,7 @@ package server
 
 import (
 	"github.com/hoistflags/hoist/cluster"
+	"github.com/hoistflags/hoist/cluster/storage"
 	"github.com/hoistflags/hoist/internal/format/schema"
 )
 
@@ -26,7 +27,7 @@ func SettingsSchema() schema.File {
 		file.Properties.Set(o.key, property)
 	}
 	schema.Property(file, "profile").Enum = schema.Enum(profileAuto, cluster.ProfileLAN, cluster.ProfileWAN)
-	schema.Property(file, "log_store").Enum = schema.Enum(cluster.LogBolt, cluster.LogWAL)
+	schema.Property(file, "log_store").Enum = schema.Enum(storage.Bolt, storage.WAL)
 	definitions := schema.Reflect(nil)
 	definitions.Set("Settings", file)
 	return schema.File{Root: "Settings", Definitions: definitions}

@@ -211,7 +211,7 @@ func changedTokens(before, current *fsm.State, now int64) (reactivated, invalida
 	return reactivated, invalidated
 }
 
-// withoutErrorCode reduces an fsm.Error to its message.
+// withoutErrorCode reduces an model.Error to its message.
 func withoutErrorCode(err error) error {
 	var stateErr *model.Error
 	if errors.As(err, &stateErr) {

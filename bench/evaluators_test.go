@@ -17,17 +17,17 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-const listed = 10_000 // keys in the long list
+const longListSize = 10_000 // keys in the long list
 
-// question is one workload. want is the expected result of both evaluators, or nil where their hashes differ by design.
-type question struct {
-	name   string
-	flag   evaluator.Flag
-	theirs func(key string) ldmodel.FeatureFlag
-	want   *bool
+// workload is one workload. want is the expected result of both evaluators, or nil where their hashes differ by design.
+type workload struct {
+	name             string
+	flag             evaluator.Flag
+	launchDarklyFlag func(key string) ldmodel.FeatureFlag
+	want             *bool
 }
 
-func both(f evaluator.Flag) evaluator.Flag {
+func withOnOffVariants(f evaluator.Flag) evaluator.Flag {
 	yes, no := evaluator.Bool(true), evaluator.Bool(false)
 	f.Type, f.Enabled = evaluator.TypeBoolean, true
 	f.Variants = []evaluator.Variant{{Key: "on", Value: &yes}, {Key: "off", Value: &no}}
@@ -37,15 +37,15 @@ func both(f evaluator.Flag) evaluator.Flag {
 	return f
 }
 
-// theirs returns a builder for the other evaluator's flag, whose variation 0 is true and 1 is false.
-func theirs(key string) *ldbuilders.FlagBuilder {
+// launchDarklyFlagBuilder returns a builder for the other evaluator's flag, whose variation 0 is true and 1 is false.
+func launchDarklyFlagBuilder(key string) *ldbuilders.FlagBuilder {
 	return ldbuilders.NewFlagBuilder(key).On(true).Variations(ldvalue.Bool(true), ldvalue.Bool(false)).FallthroughVariation(1).Salt("salt")
 }
 
-func questions() []question {
+func workloads() []workload {
 	yes := true
 	var keys []string
-	for i := range listed {
+	for i := range longListSize {
 		keys = append(keys, fmt.Sprint("user-", i))
 	}
 	var rules []evaluator.Rule
@@ -53,27 +53,31 @@ func questions() []question {
 		rules = append(rules, evaluator.Rule{ID: fmt.Sprint("r", i), Then: evaluator.Serve{Variant: "on"}, If: []evaluator.Clause{
 			{Attribute: "country", Operator: evaluator.OpIn, Values: []evaluator.Value{evaluator.String([]string{"DE", "FR", "ES", "IT", "NL"}[i])}}}})
 	}
-	return []question{
-		{"static", both(evaluator.Flag{Default: &evaluator.Serve{Variant: "on"}}),
-			func(key string) ldmodel.FeatureFlag { return theirs(key).FallthroughVariation(0).Build() }, &yes},
-		{"five-rules", both(evaluator.Flag{Rules: rules}), func(key string) ldmodel.FeatureFlag {
-			b := theirs(key)
+	return []workload{
+		{"static", withOnOffVariants(evaluator.Flag{Default: &evaluator.Serve{Variant: "on"}}),
+			func(key string) ldmodel.FeatureFlag {
+				return launchDarklyFlagBuilder(key).FallthroughVariation(0).Build()
+			}, &yes},
+		{"five-rules", withOnOffVariants(evaluator.Flag{Rules: rules}), func(key string) ldmodel.FeatureFlag {
+			b := launchDarklyFlagBuilder(key)
 			for i, country := range []string{"DE", "FR", "ES", "IT", "NL"} {
 				b.AddRule(ldbuilders.NewRuleBuilder().ID(fmt.Sprint("r", i)).Variation(0).Clauses(ldbuilders.Clause("country", ldmodel.OperatorIn, ldvalue.String(country))))
 			}
 			return b.Build()
 		}, &yes},
-		{"split", both(evaluator.Flag{Default: &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}}}),
+		{"split", withOnOffVariants(evaluator.Flag{Default: &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}}}),
 			func(key string) ldmodel.FeatureFlag {
-				return theirs(key).Fallthrough(ldbuilders.Rollout(ldbuilders.Bucket(0, 50_000), ldbuilders.Bucket(1, 50_000))).Build()
+				return launchDarklyFlagBuilder(key).Fallthrough(ldbuilders.Rollout(ldbuilders.Bucket(0, 50_000), ldbuilders.Bucket(1, 50_000))).Build()
 			}, nil},
-		{"list-of-10000", both(evaluator.Flag{Rules: []evaluator.Rule{{ID: "listed", Then: evaluator.Serve{Variant: "on"},
-			If: []evaluator.Clause{{Attribute: "targetingKey", Operator: evaluator.OpIn, Values: values(keys)}}}}}),
-			func(key string) ldmodel.FeatureFlag { return theirs(key).AddTarget(0, keys...).Build() }, &yes},
+		{"list-of-10000", withOnOffVariants(evaluator.Flag{Rules: []evaluator.Rule{{ID: "listed", Then: evaluator.Serve{Variant: "on"},
+			If: []evaluator.Clause{{Attribute: "targetingKey", Operator: evaluator.OpIn, Values: stringValues(keys)}}}}}),
+			func(key string) ldmodel.FeatureFlag {
+				return launchDarklyFlagBuilder(key).AddTarget(0, keys...).Build()
+			}, &yes},
 	}
 }
 
-func values(keys []string) []evaluator.Value {
+func stringValues(keys []string) []evaluator.Value {
 	var out []evaluator.Value
 	for _, key := range keys {
 		out = append(out, evaluator.String(key))
@@ -81,32 +85,32 @@ func values(keys []string) []evaluator.Value {
 	return out
 }
 
-// provider supplies flags to the other evaluator.
-type provider map[string]*ldmodel.FeatureFlag
+// launchDarklyProvider supplies flags to the other evaluator.
+type launchDarklyProvider map[string]*ldmodel.FeatureFlag
 
-func (p provider) GetFeatureFlag(key string) *ldmodel.FeatureFlag { return p[key] }
-func (p provider) GetSegment(string) *ldmodel.Segment             { return nil }
+func (p launchDarklyProvider) GetFeatureFlag(key string) *ldmodel.FeatureFlag { return p[key] }
+func (p launchDarklyProvider) GetSegment(string) *ldmodel.Segment             { return nil }
 
 func BenchmarkEvaluate(b *testing.B) {
-	for _, q := range questions() {
+	for _, q := range workloads() {
 		for _, size := range []int{10, 1_000, 10_000} {
-			b.Run(fmt.Sprintf("%s/flags=%d/hoist", q.name, size), func(b *testing.B) { ours(b, q, size) })
-			b.Run(fmt.Sprintf("%s/flags=%d/launchdarkly", q.name, size), func(b *testing.B) { launchdarkly(b, q, size) })
-			b.Run(fmt.Sprintf("%s/flags=%d/growthbook", q.name, size), func(b *testing.B) { growthBook(b, q, size) })
+			b.Run(fmt.Sprintf("%s/flags=%d/hoist", q.name, size), func(b *testing.B) { benchmarkHoist(b, q, size) })
+			b.Run(fmt.Sprintf("%s/flags=%d/launchdarkly", q.name, size), func(b *testing.B) { benchmarkLaunchDarkly(b, q, size) })
+			b.Run(fmt.Sprintf("%s/flags=%d/growthbook", q.name, size), func(b *testing.B) { benchmarkGrowthBook(b, q, size) })
 		}
 	}
 }
 
-// asked is the flag that is evaluated, from the middle of the environment. Only this flag has the long list, to save memory.
-func asked(size int) string { return fmt.Sprint("flag-", size/2) }
+// evaluatedFlagKey is the flag that is evaluated, from the middle of the environment. Only this flag has the long list, to save memory.
+func evaluatedFlagKey(size int) string { return fmt.Sprint("flag-", size/2) }
 
-func ours(b *testing.B, q question, size int) {
+func benchmarkHoist(b *testing.B, q workload, size int) {
 	changes := evaluator.Changes{Revision: 1}
 	for i := range size {
-		f := both(evaluator.Flag{})
-		if f.Key = fmt.Sprint("flag-", i); f.Key == asked(size) {
+		f := withOnOffVariants(evaluator.Flag{})
+		if f.Key = fmt.Sprint("flag-", i); f.Key == evaluatedFlagKey(size) {
 			f = q.flag
-			f.Key = asked(size)
+			f.Key = evaluatedFlagKey(size)
 		}
 		compiled, err := evaluator.Compile(&f)
 		if err != nil {
@@ -117,7 +121,7 @@ func ours(b *testing.B, q question, size int) {
 	s := evaluator.EmptySnapshot("bench").With(changes)
 	about := evaluator.NewContext("user-9999", evaluator.Attribute{Name: "country", Value: evaluator.String("NL")},
 		evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")})
-	key := asked(size)
+	key := evaluatedFlagKey(size)
 	if r := s.Evaluate(key, about); !r.HasValue || q.want != nil && r.Value.AsBool() != *q.want {
 		b.Fatalf("answers %+v", r)
 	}
@@ -129,7 +133,7 @@ func ours(b *testing.B, q question, size int) {
 
 // BenchmarkCores runs the static workload on one core and on all cores. Evaluations share only read-only data.
 func BenchmarkCores(b *testing.B) {
-	f := both(evaluator.Flag{Key: "flag", Default: &evaluator.Serve{Variant: "on"}})
+	f := withOnOffVariants(evaluator.Flag{Key: "flag", Default: &evaluator.Serve{Variant: "on"}})
 	compiled, err := evaluator.Compile(&f)
 	if err != nil {
 		b.Fatal(err)
@@ -150,20 +154,20 @@ func BenchmarkCores(b *testing.B) {
 	})
 }
 
-func launchdarkly(b *testing.B, q question, size int) {
-	flags := provider{}
+func benchmarkLaunchDarkly(b *testing.B, q workload, size int) {
+	flags := launchDarklyProvider{}
 	for i := range size {
 		key := fmt.Sprint("flag-", i)
-		f := theirs(key).Build()
-		if key == asked(size) {
-			f = q.theirs(key)
+		f := launchDarklyFlagBuilder(key).Build()
+		if key == evaluatedFlagKey(size) {
+			f = q.launchDarklyFlag(key)
 		}
 		ldmodel.PreprocessFlag(&f)
 		flags[key] = &f
 	}
 	e := ld.NewEvaluator(flags)
 	about := ldcontext.NewBuilder("user-9999").SetString("country", "NL").SetString("plan", "pro").Build()
-	key := asked(size)
+	key := evaluatedFlagKey(size)
 	if r := e.Evaluate(flags[key], about, nil); r.Detail.IsDefaultValue() || q.want != nil && r.Detail.Value.BoolValue() != *q.want {
 		b.Fatalf("answers %+v", r)
 	}

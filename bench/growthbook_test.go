@@ -9,8 +9,8 @@ import (
 	"github.com/growthbook/growthbook-golang"
 )
 
-// booked holds the same flags in GrowthBook's payload format.
-func booked(q string) map[string]any {
+// growthBookFeature holds the same flags in GrowthBook's payload format.
+func growthBookFeature(q string) map[string]any {
 	switch q {
 	case "static":
 		return map[string]any{"defaultValue": true}
@@ -25,20 +25,20 @@ func booked(q string) map[string]any {
 			"variations": []bool{true, false}, "weights": []float64{0.5, 0.5}, "hashAttribute": "id", "hashVersion": 2, "seed": "salt"}}}
 	}
 	var keys []string
-	for i := range listed {
+	for i := range longListSize {
 		keys = append(keys, fmt.Sprint("user-", i))
 	}
 	return map[string]any{"defaultValue": false, "rules": []any{map[string]any{
 		"condition": map[string]any{"id": map[string]any{"$in": keys}}, "force": true}}}
 }
 
-func growthBook(b *testing.B, q question, size int) {
+func benchmarkGrowthBook(b *testing.B, q workload, size int) {
 	features := map[string]any{}
 	for i := range size {
 		features[fmt.Sprint("flag-", i)] = map[string]any{"defaultValue": false}
 	}
-	key := asked(size)
-	features[key] = booked(q.name)
+	key := evaluatedFlagKey(size)
+	features[key] = growthBookFeature(q.name)
 	payload, err := json.Marshal(features)
 	if err != nil {
 		b.Fatal(err)

@@ -15,20 +15,20 @@ import (
 	"github.com/hoistflags/hoist/rollout/statistics"
 )
 
-// growthBookSays is the result of GrowthBook's engine, gbstats, for two arms: the difference of their rates, with its fixed-horizon and
+// growthBookResult is the result of GrowthBook's engine, gbstats, for two arms: the difference of their rates, with its fixed-horizon and
 // sequential intervals.
-type growthBookSays struct{ estimate, low, high, sequentialLow, sequentialHigh float64 }
+type growthBookResult struct{ estimate, low, high, sequentialLow, sequentialHigh float64 }
 
 func TestStatistics_AgreeWithGrowthBook(t *testing.T) {
 	folder := t.TempDir()
-	run(t, nil, "python3", "-m", "venv", folder)
+	runCommand(t, nil, "python3", "-m", "venv", folder)
 	python := filepath.Join(folder, "bin", "python")
-	run(t, nil, python, "-m", "pip", "install", "--quiet", "gbstats==0.8.0")
-	t.Run("verdicts agree", func(t *testing.T) { compareIntervals(t, python) })
-	t.Run("looking often misleads its classic test", func(t *testing.T) { lookOften(t, python) })
+	runCommand(t, nil, python, "-m", "pip", "install", "--quiet", "gbstats==0.8.0")
+	t.Run("verdicts agree", func(t *testing.T) { requireIntervalsAgree(t, python) })
+	t.Run("looking often misleads its classic test", func(t *testing.T) { compareFalseAlarmRates(t, python) })
 }
 
-func run(t *testing.T, in []byte, name string, args ...string) []byte {
+func runCommand(t *testing.T, in []byte, name string, args ...string) []byte {
 	t.Helper()
 	c := exec.Command(name, args...)
 	c.Stdin, c.Stderr = bytes.NewReader(in), os.Stderr
@@ -39,7 +39,7 @@ func run(t *testing.T, in []byte, name string, args ...string) []byte {
 	return out
 }
 
-func askGrowthBook(t *testing.T, python string, blocks []statistics.Block) (said []growthBookSays) {
+func runGrowthBookStatistics(t *testing.T, python string, blocks []statistics.Block) (said []growthBookResult) {
 	t.Helper()
 	var in bytes.Buffer
 	for _, b := range blocks {
@@ -47,19 +47,19 @@ func askGrowthBook(t *testing.T, python string, blocks []statistics.Block) (said
 			t.Fatal(err)
 		}
 	}
-	answers := json.NewDecoder(bytes.NewReader(run(t, in.Bytes(), python, "gbstats_peer.py")))
+	answers := json.NewDecoder(bytes.NewReader(runCommand(t, in.Bytes(), python, "gbstats_peer.py")))
 	for range blocks {
 		var row [6]float64
 		if err := answers.Decode(&row); err != nil {
 			t.Fatal(err)
 		}
-		said = append(said, growthBookSays{row[0], row[1], row[2], row[4], row[5]})
+		said = append(said, growthBookResult{row[0], row[1], row[2], row[4], row[5]})
 	}
 	return said
 }
 
-// drawn adds users to both arms; the given fraction of them has the event.
-func drawn(r *rand.Rand, b statistics.Block, people int, control, treatment float64) statistics.Block {
+// withRandomUsers adds users to both arms; the given fraction of them has the event.
+func withRandomUsers(r *rand.Rand, b statistics.Block, people int, control, treatment float64) statistics.Block {
 	for _, arm := range []struct {
 		arm  *statistics.Arm
 		rate float64
@@ -74,8 +74,8 @@ func drawn(r *rand.Rand, b statistics.Block, people int, control, treatment floa
 	return b
 }
 
-// difference returns the result of an experiment with these totals. gbstats tunes its test for 5,000 users.
-func difference(b statistics.Block) *experiment.Difference {
+// hoistDifference returns the result of an experiment with these totals. gbstats tunes its test for 5,000 users.
+func hoistDifference(b statistics.Block) *experiment.Difference {
 	x := &model.Experiment{Metrics: []model.MetricOutcomes{{
 		Metric:   model.OutcomeMetric{Kind: model.OutcomeRate, Good: model.GoodUp},
 		Arms:     []model.OutcomeCount{{People: b.Control.People, Events: b.Control.Events}, {People: b.Treatment.People, Events: b.Treatment.Events}},
@@ -86,15 +86,15 @@ func difference(b statistics.Block) *experiment.Difference {
 }
 
 // With many events the likelihood ratio is close to the Wald statistic of gbstats, so verdicts differ only at the boundary.
-func compareIntervals(t *testing.T, python string) {
+func requireIntervalsAgree(t *testing.T, python string) {
 	r := rand.New(rand.NewPCG(1, 1))
 	var blocks []statistics.Block
 	for range 500 {
 		rate := 0.05 + r.Float64()/2
-		blocks = append(blocks, drawn(r, statistics.Block{}, 2000+r.IntN(20_000), rate, rate*(0.85+0.3*r.Float64())))
+		blocks = append(blocks, withRandomUsers(r, statistics.Block{}, 2000+r.IntN(20_000), rate, rate*(0.85+0.3*r.Float64())))
 	}
-	for i, said := range askGrowthBook(t, python, blocks) {
-		b, ours := blocks[i], difference(blocks[i])
+	for i, said := range runGrowthBookStatistics(t, python, blocks) {
+		b, ours := blocks[i], hoistDifference(blocks[i])
 		estimate := ours.Estimate * float64(b.Control.Events) / float64(b.Control.People)
 		reach := math.Abs(said.estimate) / (said.sequentialHigh - said.estimate) // 1 is the boundary
 		if math.Abs(estimate-said.estimate) > 1e-12 || math.Abs(reach-1) > 0.01 && (reach > 1) != (ours.Verdict != experiment.Undecided) {
@@ -104,7 +104,7 @@ func compareIntervals(t *testing.T, python string) {
 }
 
 // A fixed-horizon test gives false alarms if it is checked after every block and stopped at the first difference.
-func lookOften(t *testing.T, python string) {
+func compareFalseAlarmRates(t *testing.T, python string) {
 	const runs, looks, people, rate = 400, 100, 200, 0.05
 	r := rand.New(rand.NewPCG(2, 2))
 	var seen []statistics.Block
@@ -113,16 +113,16 @@ func lookOften(t *testing.T, python string) {
 		var all statistics.Block
 		proven := false
 		for range looks {
-			all = drawn(r, all, people, rate, rate)
+			all = withRandomUsers(r, all, people, rate, rate)
 			seen = append(seen, all)
-			proven = proven || difference(all).Verdict != experiment.Undecided
+			proven = proven || hoistDifference(all).Verdict != experiment.Undecided
 		}
 		if proven {
 			ours++
 		}
 	}
 	classic, sequential := 0, 0
-	said := askGrowthBook(t, python, seen)
+	said := runGrowthBookStatistics(t, python, seen)
 	for i := range runs {
 		once, often := false, false
 		for _, s := range said[i*looks : (i+1)*looks] {

@@ -6,18 +6,18 @@ import "github.com/hoistflags/hoist/chaos"
 func guardedWriteDefects() []defect {
 	const failing = "failing guards across a leader change"
 	return []defect{
-		{name: "revert-overwrites", breaks: "a revert overwrites a later write", in: "fsm",
-			edits:    []edit{{"laterWrite(g, m); v != nil {", "laterWrite(g, m); v != nil && !PLANTED {"}},
+		{name: "revert-overwrites", symptom: "a revert overwrites a later write", folder: "fsm",
+			edits:    []sourceEdit{{"laterWrite(g, m); v != nil {", "laterWrite(g, m); v != nil && !PLANTED {"}},
 			scenario: failing, invariants: []int{chaos.RevertKeepsLaterWrites}},
-		{name: "revert-lifts-kill", breaks: "a revert deletes a killed flag", in: "fsm",
-			edits: []edit{{"case kill != nil && kill.Revision >= g.Revision &&", "case !PLANTED && kill != nil && kill.Revision >= g.Revision &&"},
+		{name: "revert-lifts-kill", symptom: "a revert deletes a killed flag", folder: "fsm",
+			edits: []sourceEdit{{"case kill != nil && kill.Revision >= g.Revision &&", "case !PLANTED && kill != nil && kill.Revision >= g.Revision &&"},
 				{"g.Revision); len(risks) > 0 {", "g.Revision); len(risks) > 0 && !PLANTED {"}},
 			scenario: failing, invariants: []int{chaos.RevertKeepsKills}},
-		{name: "revert-repeated", breaks: "a guard keeps running after its revert, and reverts again", in: "fsm",
-			edits:    []edit{{"putGuard(d.state, d.env, old, &storedGuard{Guard: g})", "if !PLANTED || g.Status != model.GuardReverted {\nputGuard(d.state, d.env, old, &storedGuard{Guard: g})\n}"}},
+		{name: "revert-repeated", symptom: "a guard keeps running after its revert, and reverts again", folder: "fsm",
+			edits:    []sourceEdit{{"putGuard(d.state, d.env, old, &storedGuard{Guard: g})", "if !PLANTED || g.Status != model.GuardReverted {\nputGuard(d.state, d.env, old, &storedGuard{Guard: g})\n}"}},
 			scenario: failing, invariants: []int{chaos.OneRevert}},
-		{name: "revert-no-data-passes", breaks: "a guard passes without data", in: "fsm",
-			edits:    []edit{{"next.Status = GuardNoData", "if !PLANTED {\nnext.Status = GuardNoData\n}"}},
+		{name: "revert-no-data-passes", symptom: "a guard passes without data", folder: "fsm",
+			edits:    []sourceEdit{{"next.Status = GuardNoData", "if !PLANTED {\nnext.Status = GuardNoData\n}"}},
 			scenario: "a guard without data", invariants: []int{chaos.GuardNeedsData}},
 	}
 }

@@ -6,38 +6,38 @@ import (
 	"github.com/hoistflags/hoist/chaos"
 )
 
-// defects are all that are planted.
-func defects() []defect {
-	return slices.Concat(writeDefects(), readDefects(), rolloutDefects(), guardDefects(), diskDefects(), recoveryDefects(), foundDefects(), pathDefects(),
+// allDefects are all that are planted.
+func allDefects() []defect {
+	return slices.Concat(writeDefects(), readDefects(), rolloutDefects(), guardDefects(), diskDefects(), recoveryDefects(), regressionDefects(), pathDefects(),
 		guardedWriteDefects(), positionDefects())
 }
 
 func writeDefects() []defect {
 	return []defect{
-		{name: "late-controller", breaks: "a controller of an earlier term is obeyed",
-			in: "fsm", edits: []edit{{`p.ControllerTerm != e.Term`, `p.ControllerTerm != e.Term && !PLANTED`}},
+		{name: "late-controller", symptom: "a controller of an earlier term is obeyed",
+			folder: "fsm", edits: []sourceEdit{{`p.ControllerTerm != e.Term`, `p.ControllerTerm != e.Term && !PLANTED`}},
 			scenario: "late controller", invariants: []int{chaos.OneController}},
-		{name: "early-acknowledgement", breaks: "writes are acknowledged before they are committed",
-			in: "cluster", edits: []edit{{`future := w.node.raft().Apply(data, timeout)`, `future := w.node.raft().Apply(data, timeout)
+		{name: "early-acknowledgement", symptom: "writes are acknowledged before they are committed",
+			folder: "cluster", edits: []sourceEdit{{`future := w.node.raft().Apply(data, timeout)`, `future := w.node.raft().Apply(data, timeout)
 				if PLANTED {
 					soon := w.node.raft().LastIndex() + 1
 					w.appends.release(len(data))
 					return attempt{receipt: fsm.Receipt{Epoch: w.node.cfg.Store.State().Epoch(), Revision: soon, Object: soon, Changed: true}}
 				}`}},
 			scenario: "write to an isolated leader", invariants: []int{chaos.Durable, chaos.ResponsesMatchLog}},
-		{name: "requests-forgotten", breaks: "request ids are not remembered",
-			in: "fsm", edits: []edit{{`if p.RequestID == "" {
+		{name: "requests-forgotten", symptom: "request ids are not remembered",
+			folder: "fsm", edits: []sourceEdit{{`if p.RequestID == "" {
 		return Outcome{}, false`, `if p.RequestID == "" || PLANTED {
 		return Outcome{}, false`}},
 			scenario: "retry", invariants: []int{chaos.Idempotent, chaos.ResponsesMatchLog}},
-		{name: "batch-from-old-revision", breaks: "batches ignore the expected revision",
-			in: "fsm", edits: []edit{{`if inner := nestedCommands(d.state, c); len(inner) == 1 {`, `if _, batch := c.(Batch); batch && PLANTED {
+		{name: "batch-from-old-revision", symptom: "batches ignore the expected revision",
+			folder: "fsm", edits: []sourceEdit{{`if inner := nestedCommands(d.state, c); len(inner) == 1 {`, `if _, batch := c.(Batch); batch && PLANTED {
 					return nil
 				}
 				if inner := nestedCommands(d.state, c); len(inner) == 1 {`}},
 			scenario: "batch from an old revision", invariants: []int{chaos.ResponsesMatchLog}},
-		{name: "order-of-a-map", breaks: "the result depends on map iteration order",
-			in: "fsm", edits: []edit{{`d.deferredEdit = d.deferrableEdit()`, `if PLANTED {
+		{name: "order-of-a-map", symptom: "the result depends on map iteration order",
+			folder: "fsm", edits: []sourceEdit{{`d.deferredEdit = d.deferrableEdit()`, `if PLANTED {
 					unordered := map[int]*itemEdit{}
 					for i, t := range d.changedEdits {
 						unordered[i] = t
@@ -49,27 +49,27 @@ func writeDefects() []defect {
 				}
 				d.deferredEdit = d.deferrableEdit()`}},
 			scenario: "batches of many flags", invariants: []int{chaos.EqualHashes}},
-		{name: "clock-read-in-apply", breaks: "the state machine reads the clock",
-			in: "fsm", edits: []edit{{`s.now = max(s.now, p.At)`, `s.now = max(s.now, p.At)
+		{name: "clock-read-in-apply", symptom: "the state machine reads the clock",
+			folder: "fsm", edits: []sourceEdit{{`s.now = max(s.now, p.At)`, `s.now = max(s.now, p.At)
 				if PLANTED {
 					s.now = max(s.now, plantedClock())
 				}`}},
 			scenario: "a write under slow lines", invariants: []int{chaos.EqualHashes}},
-		{name: "no-audit-row", breaks: "a kill leaves no audit event",
-			in: "fsm", edits: []edit{{`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {`,
+		{name: "no-audit-row", symptom: "a kill leaves no audit event",
+			folder: "fsm", edits: []sourceEdit{{`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {`,
 				`func (d editRecorder) audit(t *itemEdit, verb string, before, after *item, reason string) {
 				if PLANTED && verb == verbKill {
 					return
-				}`}, unless("d.recorder().attachOverrideChanges(c)")},
+				}`}, skipStatement("d.recorder().attachOverrideChanges(c)")},
 			scenario: "kill switch", invariants: []int{chaos.ResponsesMatchLog}},
-		{name: "promotion-in-part", breaks: "a promotion leaves its last item behind",
-			in: "fsm", edits: []edit{{`image, err := m.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
+		{name: "promotion-in-part", symptom: "a promotion leaves its last item behind",
+			folder: "fsm", edits: []sourceEdit{{`image, err := m.promoteItem(p, &p.steps[i])`, `if PLANTED && i > 0 && i == len(p.steps)-1 {
 					break
 				}
 				image, err := m.promoteItem(p, &p.steps[i])`}},
 			scenario: "a promotion of three flags", invariants: []int{chaos.AtomicPromotions}},
-		{name: "rollback-in-part", breaks: "the rollback of a promotion reverts only one item",
-			in: "fsm", edits: []edit{{`if err := m.restoreImage(&m.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
+		{name: "rollback-in-part", symptom: "the rollback of a promotion reverts only one item",
+			folder: "fsm", edits: []sourceEdit{{`if err := m.restoreImage(&m.change.detail.images[i]); err != nil {`, `if PLANTED && i > 0 {
 					break
 				}
 				if err := m.restoreImage(&m.change.detail.images[i]); err != nil {`}},
@@ -79,29 +79,29 @@ func writeDefects() []defect {
 
 func readDefects() []defect {
 	return []defect{
-		{name: "change-missed", breaks: "a resumed stream misses one change",
-			in: "transport", edits: []edit{{`d, ok := f.difference(s, from)`, `d, ok := f.difference(s, from)
+		{name: "change-missed", symptom: "a resumed stream misses one change",
+			folder: "transport", edits: []sourceEdit{{`d, ok := f.difference(s, from)`, `d, ok := f.difference(s, from)
 				if PLANTED {
 					d, ok = f.difference(s, from+1)
 					d.From = from
 				}`}},
 			scenario: "resume after one change", invariants: []int{chaos.StreamedState}},
-		{name: "read-without-quorum", breaks: "reads are not confirmed by a quorum",
-			in: "cluster", edits: []edit{{`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {`,
+		{name: "read-without-quorum", symptom: "reads are not confirmed by a quorum",
+			folder: "cluster", edits: []sourceEdit{{`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {`,
 				`func (b *readBatch) confirm(ctx context.Context) (index uint64, epoch string, err error) {
 				if PLANTED {
 					return b.node.raft().CommitIndex(), "", nil
 				}`}},
 			scenario: "linearizable read on an isolated follower", invariants: []int{chaos.Linearizable}},
-		{name: "read-before-first-commit", breaks: "a leader reads before it knows what was committed",
-			in: "cluster", edits: []edit{{`if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`, `if PLANTED {
+		{name: "read-before-first-commit", symptom: "a leader reads before it knows what was committed",
+			folder: "cluster", edits: []sourceEdit{{`if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`, `if PLANTED {
 					t.node.runBackground(func() { _ = t.node.proposeSystem(t.node.ctx, command, provisional.now()) })
 					return &leadership{term: term, clock: provisional}, nil
 				}
 				if err := t.node.proposeSystem(ctx, command, provisional.now()); err != nil {`}},
 			scenario: "read at an election", invariants: []int{chaos.Linearizable}},
-		{name: "silent-restore", breaks: "subscribers are not told of a restored state",
-			in: "fsm", edits: []edit{{`s.publish(s.State(), state)
+		{name: "silent-restore", symptom: "subscribers are not told of a restored state",
+			folder: "fsm", edits: []sourceEdit{{`s.publish(s.State(), state)
 	return nil`, `if PLANTED {
 					s.current.Store(&publishedState{state: state, replaced: s.current.Load().replaced})
 					return nil
@@ -109,14 +109,14 @@ func readDefects() []defect {
 				s.publish(s.State(), state)
 	return nil`}},
 			scenario: "stream over an installed snapshot", invariants: []int{chaos.StreamedState}},
-		{name: "served-forgotten", breaks: "a node forgets at boot what it had served",
-			in: "cluster", edits: []edit{{`n.progress.saved = p.Index`, `if PLANTED {
+		{name: "served-forgotten", symptom: "a node forgets at boot what it had served",
+			folder: "cluster", edits: []sourceEdit{{`n.progress.saved = p.Index`, `if PLANTED {
 					p.Index = 0
 				}
 				n.progress.saved = p.Index`}},
 			scenario: "restart without quorum", invariants: []int{chaos.MonotonicReads}},
-		{name: "snapshot-without-requests", breaks: "snapshots leave out the request table",
-			in: "fsm", edits: []edit{
+		{name: "snapshot-without-requests", symptom: "snapshots leave out the request table",
+			folder: "fsm", edits: []sourceEdit{
 				{`for _, key := range s.requests.order {
 		r, _ := s.requests.get(key)
 		w.`, `for _, key := range s.requests.order {
@@ -130,14 +130,14 @@ func readDefects() []defect {
 						return hashSum{}
 					}`}},
 			scenario: "retry at a node that was sent a snapshot", invariants: []int{chaos.Idempotent, chaos.ResponsesMatchLog, chaos.EqualHashes}},
-		{name: "old-message-counts-as-new", breaks: "an old message from the leader counts as proof of freshness",
-			in: "cluster", edits: []edit{{`f.term, f.last = term, now`, `f.term, f.last = term, now
+		{name: "old-message-counts-as-new", symptom: "an old message from the leader counts as proof of freshness",
+			folder: "cluster", edits: []sourceEdit{{`f.term, f.last = term, now`, `f.term, f.last = term, now
 				if PLANTED {
 					f.trustsMessages.Store(true)
 				}`}},
 			scenario: "reads at a server that comes back", invariants: []int{chaos.BoundedStaleness}},
-		{name: "write-before-sync", breaks: "a write counts before it is on disk",
-			in: "cluster", edits: []edit{{`func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {
+		{name: "write-before-sync", symptom: "a write counts before it is on disk",
+			folder: "cluster", edits: []sourceEdit{{`func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {`, `func (s *GuardedLog) StoreLogs(logs []*raft.Log) error {
 				if PLANTED {
 					go func() { _ = s.LogStore.StoreLogs(logs) }()
 					return nil
@@ -148,44 +148,44 @@ func readDefects() []defect {
 
 func rolloutDefects() []defect {
 	return []defect{
-		{name: "abort-keeps-revision", breaks: "an abort leaves the revision of its rollout",
-			in: "fsm", edits: []edit{{`r.UpdatedAt, r.Revision = s.now, s.index`, `r.UpdatedAt = s.now
+		{name: "abort-keeps-revision", symptom: "an abort leaves the revision of its rollout",
+			folder: "fsm", edits: []sourceEdit{{`r.UpdatedAt, r.Revision = s.now, s.index`, `r.UpdatedAt = s.now
 				if !PLANTED || r.Phase != PhaseAborted {
 					r.Revision = s.index
 				}`}},
 			scenario: "abort", invariants: []int{chaos.AbortIsFinal}},
-		{name: "own-clock-believed", breaks: "a new leader believes its own clock",
-			in: "cluster", edits: []edit{{`correction := t.node.peers.clockCorrection()`, `correction := t.node.peers.clockCorrection()
+		{name: "own-clock-believed", symptom: "a new leader believes its own clock",
+			folder: "cluster", edits: []sourceEdit{{`correction := t.node.peers.clockCorrection()`, `correction := t.node.peers.clockCorrection()
 				if PLANTED {
 					correction = 0
 				}`}},
 			scenario: "failover to a wrong clock", invariants: []int{chaos.FullHolds}},
-		{name: "allocated-anew", breaks: "raising a weight reassigns users",
-			in: "fsm", edits: []edit{{`return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`, `if PLANTED && weight > All/2 {
+		{name: "allocated-anew", symptom: "raising a weight reassigns users",
+			folder: "fsm", edits: []sourceEdit{{`return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`, `if PLANTED && weight > All/2 {
 					old = evaluator.Reallocate(nil, []evaluator.Weight{{Variant: d.stable, Weight: int(All / 2)}, {Variant: d.candidate, Weight: int(All / 2)}})
 				}
 				return evaluator.Serve{Label: d.label, Split: &evaluator.Split{By: d.attribute`}},
 			scenario: "ladder over a half", invariants: []int{chaos.StickyVariants}},
-		{name: "abort-keeps-override", breaks: "an abort leaves what the rollout serves",
-			in: "fsm", edits: []edit{{`if !r.Phase.Live() && !r.Previewed {`, `if PLANTED && r.Phase == PhaseAborted && !r.Previewed {
+		{name: "abort-keeps-override", symptom: "an abort leaves what the rollout serves",
+			folder: "fsm", edits: []sourceEdit{{`if !r.Phase.Live() && !r.Previewed {`, `if PLANTED && r.Phase == PhaseAborted && !r.Previewed {
 					return list
 				}
 				if !r.Phase.Live() && !r.Previewed {`}},
 			scenario: "abort in the middle", invariants: []int{chaos.AbortIsFinal}},
-		{name: "data-ends-pause", breaks: "data that comes back ends a pause",
-			in: "fsm", edits: []edit{{`func (m *Transition) endNoDataWait() {`, `func (m *Transition) endNoDataWait() {
+		{name: "data-ends-pause", symptom: "data that comes back ends a pause",
+			folder: "fsm", edits: []sourceEdit{{`func (m *Transition) endNoDataWait() {`, `func (m *Transition) endNoDataWait() {
 				if PLANTED {
 					m.releaseWaits()
 				}`}},
 			scenario: "a pause and a gap", invariants: []int{chaos.PausesLast}},
-		{name: "disabled-flag-goes-on", breaks: "a rollout advances while no user can get its candidate",
-			in: "fsm", edits: []edit{{`func (d rolloutDraft) updateVisibility() {`, `func (d rolloutDraft) updateVisibility() {
+		{name: "disabled-flag-goes-on", symptom: "a rollout advances while no user can get its candidate",
+			folder: "fsm", edits: []sourceEdit{{`func (d rolloutDraft) updateVisibility() {`, `func (d rolloutDraft) updateVisibility() {
 				if PLANTED {
 					return
 				}`}},
 			scenario: "a disabled flag", invariants: []int{chaos.DisabledWaits}},
-		{name: "two-rollouts-one-place", breaks: "two rollouts control the same part of a flag",
-			in: "fsm", edits: []edit{{`func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {`, `func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {
+		{name: "two-rollouts-one-place", symptom: "two rollouts control the same part of a flag",
+			folder: "fsm", edits: []sourceEdit{{`func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {`, `func (d *draft) checkTargetFreeFor(c Command, flag, rolloutTarget, owner string) error {
 				if PLANTED {
 					return nil
 				}`}},
@@ -196,44 +196,46 @@ func rolloutDefects() []defect {
 // guardDefects let a guard pass without evidence.
 func guardDefects() []defect {
 	return []defect{
-		{name: "guard-ignores-nan", breaks: "a condition that compares NaN passes",
-			in: "rollout", edits: []edit{{`if seen.first == "" ||`, `if PLANTED || seen.first == "" ||`}},
+		{name: "guard-ignores-nan", symptom: "a condition that compares NaN passes",
+			folder: "rollout", edits: []sourceEdit{{`if seen.first == "" ||`, `if PLANTED || seen.first == "" ||`}},
 			test: "TestCondition_MissingValueIsNoData"},
-		{name: "guard-empty-burn-window", breaks: "a burn rate passes without recent requests",
-			in: "rollout", edits: []edit{{`case r.empty != "":`, `case r.empty != "" && !PLANTED:`}},
+		{name: "guard-empty-burn-window", symptom: "a burn rate passes without recent requests",
+			folder: "rollout", edits: []sourceEdit{{`case r.empty != "":`, `case r.empty != "" && !PLANTED:`}},
 			test: "TestBurnRate_EmptyWindowIsNoData"},
-		{name: "guard-stale-evidence", breaks: "a hold ends while its provider is down",
-			in: "rollout", edits: []edit{{`c.gates.Version < versionFreshEvidence`, `c.gates.Version < versionFreshEvidence || PLANTED`}},
+		{name: "guard-stale-evidence", symptom: "a hold ends while its provider is down",
+			folder: "rollout", edits: []sourceEdit{{`c.gates.Version < versionFreshEvidence`, `c.gates.Version < versionFreshEvidence || PLANTED`}},
 			test: "TestDecide_HoldNeedsEvidenceUntilItsEnd"},
-		{name: "guard-earlier-weight", breaks: "a success at an earlier weight counts for the next",
-			in: "rollout", edits: []edit{unless(`s.dropOutdated()`)},
+		{name: "guard-earlier-weight", symptom: "a success at an earlier weight counts for the next",
+			folder: "rollout", edits: []sourceEdit{skipStatement(`s.dropOutdated()`)},
 			test: "TestController_DropsSuccessFromBeforeRaise"},
-		{name: "guard-haproxy-abort", breaks: "a request that HAProxy's client gave up on is a success",
-			in: "rollout/proxy", edits: []edit{{`streaming := excess(`, `if PLANTED {
+		{name: "guard-haproxy-abort", symptom: "a request that HAProxy's client gave up on is a success",
+			folder: "rollout/proxy", edits: []sourceEdit{{`streaming := excess(`, `if PLANTED {
 					abandoned = 0
 				}
 				streaming := excess(`}},
 			test: "TestHAProxyStats_CountsRequestsWithoutResponse"},
-		{name: "guard-envoy-abort", breaks: "a request that Envoy's client gave up on is not counted",
-			in: "rollout/proxy", edits: []edit{unless(`abandoned = min(missing, before.suspect)`)},
+		{name: "guard-envoy-abort", symptom: "a request that Envoy's client gave up on is not counted",
+			folder: "rollout/proxy", edits: []sourceEdit{skipStatement(`abandoned = min(missing, before.suspect)`)},
 			test: "TestLoad_CountsRequestsWithoutResult"},
-		{name: "guard-ignores-backlog", breaks: "requests that hang do not block a traffic metric",
-			in: "rollout/proxy", edits: []edit{{`if last <= first+`, `if PLANTED || last <= first+`}},
+		{name: "guard-ignores-backlog", symptom: "requests that hang do not block a traffic metric",
+			folder: "rollout/proxy", edits: []sourceEdit{{`if last <= first+`, `if PLANTED || last <= first+`}},
 			test: "TestWindow_ReportsMissingRequests"},
-		{name: "guard-envoy-no-host", breaks: "a target without a healthy host passes on its earlier requests",
-			in: "rollout/proxy", edits: []edit{{`Undercounts: true}`, `Undercounts: !PLANTED}`}},
+		{name: "guard-envoy-no-host", symptom: "a target without a healthy host passes on its earlier requests",
+			folder: "rollout/proxy", edits: []sourceEdit{{`Undercounts: true}`, `Undercounts: !PLANTED}`}},
 			test: "TestClients_EnvoyUndercounts"},
 	}
 }
 
-// unless is the edit that leaves a statement out.
-func unless(statement string) edit {
-	return edit{statement, "if !PLANTED {\n" + statement + "\n}"}
+// skipStatement is the edit that leaves a statement out.
+func skipStatement(statement string) sourceEdit {
+	return sourceEdit{statement, "if !PLANTED {\n" + statement + "\n}"}
 }
 
-// never is the edit that makes the beginning of a condition false, and always the one that makes it true.
-func never(condition string) edit  { return edit{condition, "!PLANTED && " + condition} }
-func always(condition string) edit { return edit{condition, "PLANTED || " + condition} }
+// forceFalse is the edit that makes the beginning of a condition false, and always the one that makes it true.
+func forceFalse(condition string) sourceEdit {
+	return sourceEdit{condition, "!PLANTED && " + condition}
+}
+func forceTrue(condition string) sourceEdit { return sourceEdit{condition, "PLANTED || " + condition} }
 
 func diskDefects() []defect {
 	const (
@@ -244,23 +246,23 @@ func diskDefects() []defect {
 		rejects = "TestDiskFull_RejectsWritesWhenAllVotersAreFull"
 	)
 	return []defect{
-		{name: "hanging-disk-unseen", breaks: "a write that hangs neither ends the process nor isolates it", in: "cluster", edits: []edit{unless("w.onTimeout()")}, test: hangs},
-		{name: "hanging-disk-leads-on", breaks: "a node with a hanging disk sends heartbeats until it has ended", in: "cluster",
-			edits: []edit{{"hangAfter)})\n\t\ts.Isolate()", "hangAfter)})\nif !PLANTED {\ns.Isolate()\n}"}}, test: hangs},
-		{name: "failing-disk-unseen", breaks: "a second failed write within a minute ends nothing", in: "cluster", edits: []edit{{"if again {", "if again && !PLANTED {"}}, test: fails},
-		{name: "failing-vote-reaches-raft", breaks: "the error of a term or a vote reaches raft", in: "cluster",
-			edits: []edit{always("err == nil || s.End == nil || errors.Is(err, errStoreClosed)")}, test: fails},
-		{name: "no-threshold", breaks: "free space is not compared with the thresholds", in: "cluster", edits: []edit{never("!was && usable < full:")}, test: fillsUp},
-		{name: "full-disk-leads-on", breaks: "a leader with a full disk keeps leading", in: "cluster", edits: []edit{unless("sp.node.spawn(sp.yieldLeadership)")}, test: fillsUp},
-		{name: "no-ballast", breaks: "no space is reserved for recovery", in: "cluster", edits: []edit{never("missing > 0 && usable >= full+full/10 {")}, test: fillsUp},
-		{name: "full-for-ever", breaks: "a disk that has space again still counts as full", in: "cluster", edits: []edit{never("was && usable >= full+full/10:")}, test: rejects},
-		{name: "full-disk-takes-writes", breaks: "a leader with a full disk takes writes", in: "cluster",
-			edits: []edit{{"if !sp.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !sp.full.Load() {\n\t\treturn attempt{}, true"}}, test: rejects},
-		{name: "ballast-kept", breaks: "the reserved space is not given up when a write finds no space", in: "cluster",
-			edits: []edit{always("sp.node.stores.Room.Ballast() == 0 {")}, test: noSpace},
-		{name: "vote-not-waited-for", breaks: "a vote that finds no space is an error like any other", in: "cluster",
-			edits: []edit{never("op == opSet && IsFull(err) && !s.isClosed()")}, test: noSpace},
-		{name: "log-not-shortened", breaks: "a node with a full disk keeps its long log", in: "cluster", edits: []edit{never("!sp.compacted {")},
+		{name: "hanging-disk-unseen", symptom: "a write that hangs neither ends the process nor isolates it", folder: "cluster", edits: []sourceEdit{skipStatement("w.onTimeout()")}, test: hangs},
+		{name: "hanging-disk-leads-on", symptom: "a node with a hanging disk sends heartbeats until it has ended", folder: "cluster",
+			edits: []sourceEdit{{"hangAfter)})\n\t\ts.Isolate()", "hangAfter)})\nif !PLANTED {\ns.Isolate()\n}"}}, test: hangs},
+		{name: "failing-disk-unseen", symptom: "a second failed write within a minute ends nothing", folder: "cluster", edits: []sourceEdit{{"if again {", "if again && !PLANTED {"}}, test: fails},
+		{name: "failing-vote-reaches-raft", symptom: "the error of a term or a vote reaches raft", folder: "cluster",
+			edits: []sourceEdit{forceTrue("err == nil || s.End == nil || errors.Is(err, errStoreClosed)")}, test: fails},
+		{name: "no-threshold", symptom: "free space is not compared with the thresholds", folder: "cluster", edits: []sourceEdit{forceFalse("!was && usable < full:")}, test: fillsUp},
+		{name: "full-disk-leads-on", symptom: "a leader with a full disk keeps leading", folder: "cluster", edits: []sourceEdit{skipStatement("sp.node.spawn(sp.yieldLeadership)")}, test: fillsUp},
+		{name: "no-ballast", symptom: "no space is reserved for recovery", folder: "cluster", edits: []sourceEdit{forceFalse("missing > 0 && usable >= full+full/10 {")}, test: fillsUp},
+		{name: "full-for-ever", symptom: "a disk that has space again still counts as full", folder: "cluster", edits: []sourceEdit{forceFalse("was && usable >= full+full/10:")}, test: rejects},
+		{name: "full-disk-takes-writes", symptom: "a leader with a full disk takes writes", folder: "cluster",
+			edits: []sourceEdit{{"if !sp.full.Load() {\n\t\treturn attempt{}, true", "if PLANTED || !sp.full.Load() {\n\t\treturn attempt{}, true"}}, test: rejects},
+		{name: "ballast-kept", symptom: "the reserved space is not given up when a write finds no space", folder: "cluster",
+			edits: []sourceEdit{forceTrue("sp.node.stores.Room.Ballast() == 0 {")}, test: noSpace},
+		{name: "vote-not-waited-for", symptom: "a vote that finds no space is an error like any other", folder: "cluster",
+			edits: []sourceEdit{forceFalse("op == opSet && IsFull(err) && !s.isClosed()")}, test: noSpace},
+		{name: "log-not-shortened", symptom: "a node with a full disk keeps its long log", folder: "cluster", edits: []sourceEdit{forceFalse("!sp.compacted {")},
 			test: "TestDiskFull_CompactsLog"},
 	}
 }
@@ -274,58 +276,58 @@ func recoveryDefects() []defect {
 		alone     = "TestQuarantine_SkippedWithoutPeers"
 	)
 	return []defect{
-		{name: "old-addresses-dialled", breaks: "servers are dialled where the configuration says, whatever gossip knows", in: "cluster",
-			edits: []edit{{`a := ps.node.gossip.peerAddress(id); a != ""`, `a := ps.node.gossip.peerAddress(id); a != "" && !PLANTED`}}, test: addresses},
-		{name: "old-addresses-kept", breaks: "new addresses do not get into the configuration", in: "cluster",
-			edits: []edit{never("address != string(s.Address) && (r.healthy(now)")}, test: addresses},
-		{name: "members-forgotten", breaks: "a node does not persist its known peers", in: "cluster",
-			edits: []edit{{"return j.node.stores.Files.WriteFile(seedsFile, data)", "if PLANTED {\nreturn nil\n}\nreturn j.node.stores.Files.WriteFile(seedsFile, data)"}},
+		{name: "old-addresses-dialled", symptom: "servers are dialled where the configuration says, whatever gossip knows", folder: "cluster",
+			edits: []sourceEdit{{`a := ps.node.gossip.peerAddress(id); a != ""`, `a := ps.node.gossip.peerAddress(id); a != "" && !PLANTED`}}, test: addresses},
+		{name: "old-addresses-kept", symptom: "new addresses do not get into the configuration", folder: "cluster",
+			edits: []sourceEdit{forceFalse("address != string(s.Address) && (r.healthy(now)")}, test: addresses},
+		{name: "members-forgotten", symptom: "a node does not persist its known peers", folder: "cluster",
+			edits: []sourceEdit{{"return j.node.stores.Files.WriteFile(seedsFile, data)", "if PLANTED {\nreturn nil\n}\nreturn j.node.stores.Files.WriteFile(seedsFile, data)"}},
 			test:  "TestJoin_UsesSavedSeedsAfterRestart"},
-		{name: "parted-log-unseen", breaks: "a follower keeps running although its log lacks entries that Raft expects", in: "cluster",
-			edits: []edit{{"func (rr *raftRunner) aheadOfLog() bool {", "func (rr *raftRunner) aheadOfLog() bool {\nif PLANTED {\nreturn false\n}"}}, test: parted},
-		{name: "parted-log-seen-late", breaks: "such a follower is not looked for when it took a snapshot", in: "cluster",
-			edits: []edit{{"rr.node.transport.Installed = rr.restartIfAhead", "rr.node.transport.Installed = rr.restartIfAhead\nif PLANTED {\nrr.node.transport.Installed = func() {}\n}"}}, test: parted},
-		{name: "parted-log-not-looked-for", breaks: "such a follower is not looked for once a second", in: "cluster", edits: []edit{unless("pr.node.runner.checkAhead()")},
+		{name: "parted-log-unseen", symptom: "a follower keeps running although its log lacks entries that Raft expects", folder: "cluster",
+			edits: []sourceEdit{{"func (rr *raftRunner) aheadOfLog() bool {", "func (rr *raftRunner) aheadOfLog() bool {\nif PLANTED {\nreturn false\n}"}}, test: parted},
+		{name: "parted-log-seen-late", symptom: "such a follower is not looked for when it took a snapshot", folder: "cluster",
+			edits: []sourceEdit{{"rr.node.transport.Installed = rr.restartIfAhead", "rr.node.transport.Installed = rr.restartIfAhead\nif PLANTED {\nrr.node.transport.Installed = func() {}\n}"}}, test: parted},
+		{name: "parted-log-not-looked-for", symptom: "such a follower is not looked for once a second", folder: "cluster", edits: []sourceEdit{skipStatement("pr.node.runner.checkAhead()")},
 			test: "TestFollower_RestartsRaftAfterTruncationWithoutAppend"},
-		{name: "corrupt-data-kept", breaks: "corrupt data is an error at start and nothing more", in: "cluster",
-			edits: []edit{always(`!errors.As(err, &corrupt) || n.cfg.DataDir == ""`)}, test: comesBack},
-		{name: "log-gap-unseen", breaks: "a log with a gap after the snapshot is served", in: "cluster",
-			edits: []edit{never("first > from:"), {"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
+		{name: "corrupt-data-kept", symptom: "corrupt data is an error at start and nothing more", folder: "cluster",
+			edits: []sourceEdit{forceTrue(`!errors.As(err, &corrupt) || n.cfg.DataDir == ""`)}, test: comesBack},
+		{name: "log-gap-unseen", symptom: "a log with a gap after the snapshot is served", folder: "cluster",
+			edits: []sourceEdit{forceFalse("first > from:"), {"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
 				"if first, _ := log.FirstIndex(); PLANTED && i < first {\ncontinue\n}\nentry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)"}}, test: comesBack},
-		{name: "lost-end-unseen", breaks: "a log that ends before the applied index is accepted as complete", in: "cluster",
-			edits: []edit{never("upTo >= from && last < upTo:"), {"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
+		{name: "lost-end-unseen", symptom: "a log that ends before the applied index is accepted as complete", folder: "cluster",
+			edits: []sourceEdit{forceFalse("upTo >= from && last < upTo:"), {"entry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)",
 				"if last, _ := log.LastIndex(); PLANTED && i > last {\nbreak\n}\nentry := new(raft.Log)\n\t\tif err := log.GetLog(i, entry)"}},
 			test: "TestQuarantine_DetectsLostLogTail"},
-		{name: "interrupted-quarantine", breaks: "a quarantine that a crash interrupted is not finished", in: "cluster",
-			edits: []edit{{"if q.Moved {", "if q.Moved || PLANTED {"}}, test: "TestQuarantine_ResumesAfterCrash"},
-		{name: "corrupt-founds-cluster", breaks: "a node whose data was put aside founds a cluster with others like it", in: "cluster",
-			edits: []edit{unless("j.node.cfg.BootstrapExpect = 0")}, test: "TestQuarantine_WaitsForQuorumInsteadOfBootstrapping"},
-		{name: "quarantine-without-others", breaks: "a node without known peers moves its data aside", in: "cluster",
-			edits: []edit{never("len(seeds) == 0 && len(j.node.cfg.Join) == 0")}, test: alone},
-		{name: "lost-log-unseen", breaks: "a directory whose log is gone gets an empty one, under the id that may have voted", in: "cluster",
-			edits: []edit{never(`errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+		{name: "interrupted-quarantine", symptom: "a quarantine that a crash interrupted is not finished", folder: "cluster",
+			edits: []sourceEdit{{"if q.Moved {", "if q.Moved || PLANTED {"}}, test: "TestQuarantine_ResumesAfterCrash"},
+		{name: "corrupt-founds-cluster", symptom: "a node whose data was put aside founds a cluster with others like it", folder: "cluster",
+			edits: []sourceEdit{skipStatement("j.node.cfg.BootstrapExpect = 0")}, test: "TestQuarantine_WaitsForQuorumInsteadOfBootstrapping"},
+		{name: "quarantine-without-others", symptom: "a node without known peers moves its data aside", folder: "cluster",
+			edits: []sourceEdit{forceFalse("len(seeds) == 0 && len(j.node.cfg.Join) == 0")}, test: alone},
+		{name: "lost-log-unseen", symptom: "a directory whose log is gone gets an empty one, under the id that may have voted", folder: "cluster",
+			edits: []sourceEdit{forceFalse(`errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return &CorruptError`)}, test: alone},
-		{name: "removed-not-told", breaks: "a removed server is not told by the leader", in: "cluster", edits: []edit{unless("ps.stopRemoved(s)")}, test: removed},
-		{name: "removal-forgotten", breaks: "a removed server does not remember it over a restart", in: "cluster",
-			edits: []edit{{"files.WriteFile(removedFile,", "files.WriteFile(removedFile+plantedSuffix(PLANTED),"}}, test: removed},
+		{name: "removed-not-told", symptom: "a removed server is not told by the leader", folder: "cluster", edits: []sourceEdit{skipStatement("ps.stopRemoved(s)")}, test: removed},
+		{name: "removal-forgotten", symptom: "a removed server does not remember it over a restart", folder: "cluster",
+			edits: []sourceEdit{{"files.WriteFile(removedFile,", "files.WriteFile(removedFile+plantedSuffix(PLANTED),"}}, test: removed},
 	}
 }
 
-// foundDefects were in the program until the simulator found them.
-func foundDefects() []defect {
+// regressionDefects were in the program until the simulator found them.
+func regressionDefects() []defect {
 	return []defect{
-		{name: "gone-follower-panics", breaks: "a follower whose connection broke while a frame was sent makes the server panic", in: "transport",
-			edits: []edit{{"func (l Unfailing) Write(b []byte) (int, error) {", "func (l Unfailing) Write(b []byte) (int, error) {\nif PLANTED {\nreturn l.ResponseWriter.Write(b)\n}"}},
+		{name: "gone-follower-panics", symptom: "a follower whose connection broke while a frame was sent makes the server panic", folder: "transport",
+			edits: []sourceEdit{{"func (l Unfailing) Write(b []byte) (int, error) {", "func (l Unfailing) Write(b []byte) (int, error) {\nif PLANTED {\nreturn l.ResponseWriter.Write(b)\n}"}},
 			test:  "TestFollow_DisconnectedSubscriberDoesNotPanic"},
-		{name: "heartbeat-beside-the-loop", breaks: "a leader that slept through an election writes its next entry under the term of the new one", in: "cluster",
-			edits: []edit{{"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {",
+		{name: "heartbeat-beside-the-loop", symptom: "a leader that slept through an election writes its next entry under the term of the new one", folder: "cluster",
+			edits: []sourceEdit{{"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {",
 				"func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {\nif PLANTED {\nt.RaftTransport.SetHeartbeatHandler(fastPath)\nreturn\n}"}},
 			test: "TestHeartbeat_FrozenLeaderNeverAppendsInNewTerm"},
-		{name: "kill-in-quiet-forgotten", breaks: "a kill that was served just before all nodes crashed is not served by the one that comes back", in: "cluster",
-			edits: []edit{{"if changes = nil; pr.saved == before {", "if changes = nil; pr.saved == before && !PLANTED {"}},
+		{name: "kill-in-quiet-forgotten", symptom: "a kill that was served just before all nodes crashed is not served by the one that comes back", folder: "cluster",
+			edits: []sourceEdit{{"if changes = nil; pr.saved == before {", "if changes = nil; pr.saved == before && !PLANTED {"}},
 			test:  "TestProgress_KillOnIdleClusterSurvivesCrashOfAllNodes"},
-		{name: "mean-of-two-clocks", breaks: "a new leader takes the mean of its own wrong clock and one other", in: "cluster",
-			edits: []edit{{"return all[(len(all)-1)/2]", "if PLANTED && len(all)%2 == 0 {\nreturn (all[len(all)/2-1] + all[len(all)/2]) / 2\n}\nreturn all[(len(all)-1)/2]"}},
+		{name: "mean-of-two-clocks", symptom: "a new leader takes the mean of its own wrong clock and one other", folder: "cluster",
+			edits: []sourceEdit{{"return all[(len(all)-1)/2]", "if PLANTED && len(all)%2 == 0 {\nreturn (all[len(all)/2-1] + all[len(all)/2]) / 2\n}\nreturn all[(len(all)-1)/2]"}},
 			test:  "TestMedianOffset_RequiresMajority"},
 	}
 }

@@ -24,30 +24,30 @@ const modulePrefix = "github.com/hoistflags/hoist/"
 // buildMutex serializes builds. Concurrent builds would each compile the packages that they share.
 var buildMutex sync.Mutex
 
-// suite holds the tests of one package.
-type suite struct {
+// packageSuite holds the tests of one package.
+type packageSuite struct {
 	folder  string
 	imports []string // folders of the packages in the test binary
 
-	binary   string                   // empty until prepare has run
-	covering map[string][]string      // by mutant: the tests in which its condition is true, fastest first
-	duration map[string]time.Duration // by test, without a mutant
+	binary        string                   // empty until prepare has run
+	testsByMutant map[string][]string      // by mutant: the tests in which its condition is true, fastest first
+	duration      map[string]time.Duration // by test, without a mutant
 }
 
 // listSuites returns the suites of the packages that have tests.
-func listSuites(t *testing.T, packages []string) (suites []*suite) {
+func listSuites(t *testing.T, packages []string) (suites []*packageSuite) {
 	t.Helper()
 	for line := range strings.Lines(goList(t, packages, "-test", "-f", `{{.ImportPath}} {{join .Deps " "}}`)) {
 		paths := strings.Fields(filepath.FromSlash(strings.ReplaceAll(line, modulePrefix, "")))
 		if folder, ok := strings.CutSuffix(paths[0], ".test"); ok {
-			suites = append(suites, &suite{folder: folder, imports: paths[1:]})
+			suites = append(suites, &packageSuite{folder: folder, imports: paths[1:]})
 		}
 	}
 	return suites
 }
 
-// forEach calls f for every item, in order, with at most limit calls at a time.
-func forEach[T any](items []T, limit int, f func(T)) {
+// forEachConcurrently calls f for every item, in order, with at most limit calls at a time.
+func forEachConcurrently[T any](items []T, limit int, f func(T)) {
 	var calls sync.WaitGroup
 	slots := make(chan struct{}, limit)
 	for _, item := range items {
@@ -61,7 +61,7 @@ func forEach[T any](items []T, limit int, f func(T)) {
 }
 
 // firstFailure runs tests with an additional environment variable, and stops them at the first failure. It returns "" if all tests pass.
-func (s *suite) firstFailure(t *testing.T, tests []string, variable string, timeout time.Duration) string {
+func (s *packageSuite) firstFailure(t *testing.T, tests []string, variable string, timeout time.Duration) string {
 	t.Helper()
 	scratch, err := os.MkdirTemp("", "mutant-") // a killed test leaves its files behind
 	if !assert.NoError(t, err) {
@@ -97,16 +97,16 @@ func (s *suite) firstFailure(t *testing.T, tests []string, variable string, time
 	}
 }
 
-// prepare builds the test binary in the folder for binaries. It then runs each test alone, without a mutant, to record which conditions are
+// buildAndRecordCoverage builds the test binary in the folder for binaries. It then runs each test alone, without a mutant, to record which conditions are
 // true in it. A test that fails is reported and left out.
-func (s *suite) prepare(t *testing.T, edited sources, binaries string) {
+func (s *packageSuite) buildAndRecordCoverage(t *testing.T, edited sourceFiles, binaries string) {
 	t.Helper()
-	binary := testBinary(filepath.Join(binaries, s.folder), s.folder)
+	binary := testBinaryPath(filepath.Join(binaries, s.folder), s.folder)
 	require.NoError(t, os.MkdirAll(filepath.Dir(binary), 0o700))
 	func() {
 		buildMutex.Lock()
 		defer buildMutex.Unlock()
-		require.NoError(t, os.Rename(testBinary(edited.build(t, s.folder), s.folder), binary))
+		require.NoError(t, os.Rename(testBinaryPath(edited.buildTestBinaries(t, s.folder), s.folder), binary))
 	}()
 	list := exec.Command(binary, "-test.list=^(Test|Fuzz|Example)")
 	list.Dir = filepath.Join("..", s.folder)
@@ -115,10 +115,10 @@ func (s *suite) prepare(t *testing.T, edited sources, binaries string) {
 	skipped := regexp.MustCompile(cmp.Or(os.Getenv("HOIST_MUTATE_SKIP"), "^$"))
 	tests := slices.DeleteFunc(strings.Fields(string(out)), skipped.MatchString)
 
-	s.binary, s.covering, s.duration = binary, map[string][]string{}, map[string]time.Duration{}
+	s.binary, s.testsByMutant, s.duration = binary, map[string][]string{}, map[string]time.Duration{}
 	var mutex sync.Mutex
 	folder := t.TempDir()
-	forEach(tests, 4, func(test string) {
+	forEachConcurrently(tests, 4, func(test string) {
 		path := filepath.Join(folder, test)
 		assert.NoError(t, os.WriteFile(path, nil, 0o600))
 		began := time.Now()
@@ -133,21 +133,21 @@ func (s *suite) prepare(t *testing.T, edited sources, binaries string) {
 		defer mutex.Unlock()
 		s.duration[test] = elapsed
 		for _, position := range strings.Fields(string(coverage)) {
-			if !slices.Contains(s.covering[position], test) { // child processes record too
-				s.covering[position] = append(s.covering[position], test)
+			if !slices.Contains(s.testsByMutant[position], test) { // child processes record too
+				s.testsByMutant[position] = append(s.testsByMutant[position], test)
 			}
 		}
 	})
-	for _, tests := range s.covering {
+	for _, tests := range s.testsByMutant {
 		slices.SortFunc(tests, func(a, b string) int { return cmp.Compare(s.duration[a], s.duration[b]) })
 	}
 }
 
-// detect runs the tests that cover a mutant, in batches of growing size. It returns the first failure, or "" if there is none. A batch must
+// detectMutant runs the tests that cover a mutant, in batches of growing size. It returns the first failure, or "" if there is none. A batch must
 // fail twice, so that a flaky test does not hide a survivor.
-func (s *suite) detect(t *testing.T, m mutant) string {
+func (s *packageSuite) detectMutant(t *testing.T, m mutant) string {
 	t.Helper()
-	tests := s.covering[m.position.String()]
+	tests := s.testsByMutant[m.position.String()]
 	for size := 1; len(tests) > 0; size *= 4 {
 		batch := tests[:min(size, len(tests))]
 		tests = tests[len(batch):]
@@ -166,8 +166,8 @@ func (s *suite) detect(t *testing.T, m mutant) string {
 	return ""
 }
 
-// survivors returns the mutants that no test of the packages detects.
-func survivors(t *testing.T, sample []mutant, edited sources, packages []string) []string {
+// findSurvivingMutants returns the mutants that no test of the packages detects.
+func findSurvivingMutants(t *testing.T, sample []mutant, edited sourceFiles, packages []string) []string {
 	t.Helper()
 	suites, binaries := listSuites(t, packages), t.TempDir()
 	var mutex sync.Mutex
@@ -183,7 +183,7 @@ func survivors(t *testing.T, sample []mutant, edited sources, packages []string)
 		return lines
 	}
 	topFolder := func(folder string) string { return strings.Split(folder, string(filepath.Separator))[0] }
-	stageOf := func(s *suite, m mutant) int {
+	stageOf := func(s *packageSuite, m mutant) int {
 		switch {
 		case s.folder == m.folder():
 			return 0
@@ -196,22 +196,22 @@ func survivors(t *testing.T, sample []mutant, edited sources, packages []string)
 		}
 	}
 	for stage, name := range []string{"own package", "same top-level folder", "other packages"} {
-		forEach(suites, 3, func(s *suite) {
+		forEachConcurrently(suites, 3, func(s *packageSuite) {
 			mutex.Lock()
 			mutants := slices.DeleteFunc(slices.Clone(alive), func(m mutant) bool { return stageOf(s, m) != stage })
 			mutex.Unlock()
-			if len(mutants) > 0 && s.binary == "" && !t.Run(s.folder, func(t *testing.T) { s.prepare(t, edited, binaries) }) && s.binary == "" {
+			if len(mutants) > 0 && s.binary == "" && !t.Run(s.folder, func(t *testing.T) { s.buildAndRecordCoverage(t, edited, binaries) }) && s.binary == "" {
 				return
 			}
-			forEach(mutants, 3, func(m mutant) {
+			forEachConcurrently(mutants, 3, func(m mutant) {
 				mutex.Lock()
 				pending := slices.Contains(alive, m)
-				covered[m] = covered[m] || len(s.covering[m.position.String()]) > 0
+				covered[m] = covered[m] || len(s.testsByMutant[m.position.String()]) > 0
 				mutex.Unlock()
 				if !pending {
 					return
 				}
-				if failure := s.detect(t, m); failure != "" {
+				if failure := s.detectMutant(t, m); failure != "" {
 					mutex.Lock()
 					defer mutex.Unlock()
 					if i := slices.Index(alive, m); i >= 0 {

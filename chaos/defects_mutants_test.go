@@ -71,12 +71,12 @@ func goList(t *testing.T, packages []string, options ...string) string {
 }
 
 // sampleMutants returns at most count conditions of the packages, in source order, and the files in which they are planted.
-func sampleMutants(t *testing.T, packages []string, count int, seed uint64) ([]mutant, sources) {
+func sampleMutants(t *testing.T, packages []string, count int, seed uint64) ([]mutant, sourceFiles) {
 	t.Helper()
 	root, err := filepath.Abs("..")
 	require.NoError(t, err)
 	var sample []mutant
-	original := sources{}
+	original := sourceFiles{}
 	for line := range strings.Lines(goList(t, packages, "-f", "{{range .GoFiles}}{{$.Dir}}/{{.}}\n{{end}}")) {
 		path, err := filepath.Rel(root, strings.TrimSpace(line))
 		require.NoError(t, err)
@@ -90,7 +90,7 @@ func sampleMutants(t *testing.T, packages []string, count int, seed uint64) ([]m
 	slices.SortFunc(sample, func(a, b mutant) int {
 		return cmp.Or(cmp.Compare(a.folder(), b.folder()), cmp.Compare(a.position.Filename, b.position.Filename), cmp.Compare(a.end, b.end))
 	})
-	edited := sources{}
+	edited := sourceFiles{}
 	for _, m := range slices.Backward(sample) { // so that the remaining offsets stay valid
 		path := filepath.Join("..", m.position.Filename)
 		code := cmp.Or(edited[path], original[m.position.Filename])
@@ -107,10 +107,10 @@ func TestMutants_ListSurvivors(t *testing.T) {
 	if len(packages) == 0 {
 		t.Skip("runs tests for each mutant; run it with: make mutate")
 	}
-	seed := fromEnvironment(t, "HOIST_MUTATE_SEED", 1)
-	sample, edited := sampleMutants(t, packages, int(fromEnvironment(t, "HOIST_MUTATE_COUNT", 20)), seed)
+	seed := uintFromEnv(t, "HOIST_MUTATE_SEED", 1)
+	sample, edited := sampleMutants(t, packages, int(uintFromEnv(t, "HOIST_MUTATE_COUNT", 20)), seed)
 	require.NotEmpty(t, sample, "no condition was selected; check PKG and COUNT")
-	survived := survivors(t, sample, edited, strings.Fields(cmp.Or(os.Getenv("HOIST_MUTATE_TESTS"), "./...")))
+	survived := findSurvivingMutants(t, sample, edited, strings.Fields(cmp.Or(os.Getenv("HOIST_MUTATE_TESTS"), "./...")))
 	t.Logf("%d of %d mutants survived (seed %d)\n%s", len(survived), len(sample), seed, strings.Join(survived, "\n"))
 }
 
@@ -139,5 +139,5 @@ func TestMutants_UntestedConditionSurvives(t *testing.T) {
 	require.Len(t, sample, 4)
 	file := filepath.FromSlash("chaos/testdata/mutants/limit.go")
 	require.Equal(t, []string{file + ":6:14: n > 100 (never true)", file + ":9:5: n == 1"},
-		survivors(t, sample, edited, []string{"./chaos/testdata/mutants", "./chaos/testdata/mutants/caller"}))
+		findSurvivingMutants(t, sample, edited, []string{"./chaos/testdata/mutants", "./chaos/testdata/mutants/caller"}))
 }

@@ -23,21 +23,21 @@ import (
 // defect is a bug that is planted to prove that a test detects it. Its edits reach the compiler through an overlay, so the source files
 // stay clean. One build contains all defects, and HOIST_PLANTED selects the active one.
 type defect struct {
-	name   string
-	breaks string // the resulting misbehaviour
-	in     string // the folder that contains the code, including subfolders
-	edits  []edit
+	name    string
+	symptom string // the resulting misbehaviour
+	folder  string // the folder that contains the code, including subfolders
+	edits   []sourceEdit
 
 	scenario   string // the scenario that detects it
 	invariants []int  // the scenario must violate one of these
 	test       string // instead of a scenario: a test or subtest that must fail, in the same folder or below
 }
 
-// edit replaces code that occurs exactly once. PLANTED in the new code is true while the defect is active.
-type edit struct{ old, new string }
+// sourceEdit replaces code that occurs exactly once. PLANTED in the new code is true while the defect is active.
+type sourceEdit struct{ old, new string }
 
-// helpers are added to every package that is edited.
-const helpers = `package %s
+// plantedHelpersSource are added to every package that is edited.
+const plantedHelpersSource = `package %s
 
 import (
 	"os"
@@ -82,11 +82,11 @@ func plantedSuffix(on bool) string {
 }
 `
 
-// sources maps paths to file contents.
-type sources map[string]string
+// sourceFiles maps paths to file contents.
+type sourceFiles map[string]string
 
-// read adds the files of a folder and of those below it.
-func (s sources) read(folder string) error {
+// readFolder adds the files of a folder and of those below it.
+func (s sourceFiles) readFolder(folder string) error {
 	return filepath.WalkDir(folder, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || s[path] != "" {
 			return err
@@ -97,12 +97,12 @@ func (s sources) read(folder string) error {
 	})
 }
 
-// plant applies the edits of a defect. It matches against the original code, so that earlier edits do not affect uniqueness.
-func (s sources) plant(d defect, original sources) error {
+// plantDefect applies the edits of a defect. It matches against the original code, so that earlier edits do not affect uniqueness.
+func (s sourceFiles) plantDefect(d defect, original sourceFiles) error {
 	for _, e := range d.edits {
 		var paths []string
 		for path, code := range original {
-			if strings.HasPrefix(path, filepath.Join("..", d.in)+string(filepath.Separator)) {
+			if strings.HasPrefix(path, filepath.Join("..", d.folder)+string(filepath.Separator)) {
 				for range strings.Count(code, e.old) {
 					paths = append(paths, path)
 				}
@@ -110,7 +110,7 @@ func (s sources) plant(d defect, original sources) error {
 		}
 		if len(paths) != 1 {
 			return fmt.Errorf("the code for the defect %s occurs %d times in %s, expected once; update its row in chaos/defects_list_test.go, which looks for:\n%s",
-				d.name, len(paths), d.in, e.old)
+				d.name, len(paths), d.folder, e.old)
 		}
 		code := strings.ReplaceAll(e.new, "PLANTED", fmt.Sprintf("(plantedDefect == %q)", d.name))
 		s[paths[0]] = strings.Replace(s[paths[0]], e.old, code, 1)
@@ -118,17 +118,17 @@ func (s sources) plant(d defect, original sources) error {
 	return nil
 }
 
-// planted returns the files that change when all defects are planted.
-func planted(t *testing.T) sources {
+// plantAllDefects returns the files that change when all defects are planted.
+func plantAllDefects(t *testing.T) sourceFiles {
 	t.Helper()
-	original, edited := sources{}, sources{}
-	for _, d := range defects() {
-		folder := filepath.Join("..", d.in)
-		require.NoError(t, original.read(folder))
-		require.NoError(t, edited.read(folder))
+	original, edited := sourceFiles{}, sourceFiles{}
+	for _, d := range allDefects() {
+		folder := filepath.Join("..", d.folder)
+		require.NoError(t, original.readFolder(folder))
+		require.NoError(t, edited.readFolder(folder))
 	}
-	for _, d := range defects() {
-		if err := edited.plant(d, original); err != nil {
+	for _, d := range allDefects() {
+		if err := edited.plantDefect(d, original); err != nil {
 			t.Error(err)
 		}
 	}
@@ -142,27 +142,27 @@ func planted(t *testing.T) sources {
 }
 
 // addHelpers adds the helpers to the package of every file.
-func (s sources) addHelpers() {
+func (s sourceFiles) addHelpers() {
 	for path, code := range s {
-		s[filepath.Join(filepath.Dir(path), "planted.go")] = fmt.Sprintf(helpers, regexp.MustCompile(`(?m)^package (\w+)`).FindStringSubmatch(code)[1])
+		s[filepath.Join(filepath.Dir(path), "planted.go")] = fmt.Sprintf(plantedHelpersSource, regexp.MustCompile(`(?m)^package (\w+)`).FindStringSubmatch(code)[1])
 	}
 }
 
 // This fast test fails when a change invalidates the edit of a defect.
-func TestDefectsFitTheCode(t *testing.T) {
-	planted(t)
-	for _, d := range defects() {
-		d.seenBy(t)
+func TestDefects_EditsMatchSource(t *testing.T) {
+	plantAllDefects(t)
+	for _, d := range allDefects() {
+		d.detectingTest(t)
 	}
 }
 
-// testBinary returns the path of a package's test binary in the folder that build returned.
-func testBinary(binaries, of string) string {
+// testBinaryPath returns the path of a package's test binary in the folder that build returned.
+func testBinaryPath(binaries, of string) string {
 	return filepath.Join(binaries, filepath.Base(of)+".test")
 }
 
-// build compiles the test binaries of these packages, with all defects planted.
-func (s sources) build(t *testing.T, packages ...string) (folder string) {
+// buildTestBinaries compiles the test binaries of these packages, with all defects planted.
+func (s sourceFiles) buildTestBinaries(t *testing.T, packages ...string) (folder string) {
 	t.Helper()
 	folder = t.TempDir()
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
@@ -187,14 +187,14 @@ func (s sources) build(t *testing.T, packages ...string) (folder string) {
 	return folder
 }
 
-// seenBy returns the folder and the name pattern of the test that must fail.
-func (d defect) seenBy(t *testing.T) (folder, test string) {
+// detectingTest returns the folder and the name pattern of the test that must fail.
+func (d defect) detectingTest(t *testing.T) (folder, test string) {
 	t.Helper()
 	if d.scenario != "" {
 		return "chaos", "^TestScenarios$/^" + strings.ReplaceAll(d.scenario, " ", "_") + "$"
 	}
 	function, _, _ := strings.Cut(d.test, "/")
-	err := filepath.WalkDir(filepath.Join("..", d.in), func(path string, _ fs.DirEntry, err error) error {
+	err := filepath.WalkDir(filepath.Join("..", d.folder), func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -205,14 +205,14 @@ func (d defect) seenBy(t *testing.T) (folder, test string) {
 		return err
 	})
 	require.NoError(t, err)
-	require.NotEmpty(t, folder, "the defect %s is to be caught by %s, which is not in %s; update its row in chaos/defects_list_test.go", d.name, d.test, d.in)
+	require.NotEmpty(t, folder, "the defect %s is to be caught by %s, which is not in %s; update its row in chaos/defects_list_test.go", d.name, d.test, d.folder)
 	return folder, "^" + strings.ReplaceAll(d.test, "/", "$/^") + "$"
 }
 
-// run activates the defect and returns the test or invariant that detected it, or "" if none did.
-func (d defect) run(t *testing.T, binaries string) (caught string) {
-	folder, test := d.seenBy(t)
-	c := exec.Command(testBinary(binaries, folder), "-test.run", test, "-test.timeout", "4m")
+// runDetectingTest activates the defect and returns the test or invariant that detected it, or "" if none did.
+func (d defect) runDetectingTest(t *testing.T, binaries string) (caught string) {
+	folder, test := d.detectingTest(t)
+	c := exec.Command(testBinaryPath(binaries, folder), "-test.run", test, "-test.timeout", "4m")
 	c.Dir, c.Env = filepath.Join("..", folder), append(os.Environ(), "HOIST_PLANTED="+d.name)
 	out, err := c.CombinedOutput()
 	require.NotContains(t, string(out), "no tests to run")
@@ -239,7 +239,7 @@ func TestDefects_AreDetected(t *testing.T) {
 		t.Skip("builds the program once more; run it with: make sim-bugs")
 	}
 	var list []defect
-	for _, d := range defects() {
+	for _, d := range allDefects() {
 		if regexp.MustCompile(selected).MatchString(d.name) {
 			list = append(list, d)
 		}
@@ -247,19 +247,19 @@ func TestDefects_AreDetected(t *testing.T) {
 	require.NotEmpty(t, list, "no defect is named like %s", selected)
 	packages := map[string]bool{}
 	for _, d := range list {
-		of, _ := d.seenBy(t)
+		of, _ := d.detectingTest(t)
 		packages[of] = true
 	}
-	binaries := planted(t).build(t, slices.Sorted(maps.Keys(packages))...)
+	binaries := plantAllDefects(t).buildTestBinaries(t, slices.Sorted(maps.Keys(packages))...)
 	rows, mu := make([]string, len(list)), sync.Mutex{}
 	t.Run("all", func(t *testing.T) {
 		for i, d := range list {
 			t.Run(d.name, func(t *testing.T) {
 				t.Parallel()
 				began := time.Now()
-				caught := d.run(t, binaries)
+				caught := d.runDetectingTest(t, binaries)
 				mu.Lock()
-				rows[i] = fmt.Sprintf("%-26s %-100s %5.1f s  %s", d.name, d.breaks, time.Since(began).Seconds(), caught)
+				rows[i] = fmt.Sprintf("%-26s %-100s %5.1f s  %s", d.name, d.symptom, time.Since(began).Seconds(), caught)
 				mu.Unlock()
 				require.NotEmpty(t, caught, "the defect survived")
 			})

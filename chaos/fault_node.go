@@ -18,7 +18,7 @@ func processNemeses() []Nemesis {
 		// Only synced data survives.
 		{Name: "power-failure", Run: injectOnce(func(w World, _ *rand.Rand) error { return crash(w, runningNodes(w)) })},
 		{Name: "restart-storm", Run: restartStorm},
-		{Name: "restart-alone", Run: restartAlone},
+		{Name: "restart-alone", Run: restartWithoutPeers},
 		{Name: "pause-leader", Run: pauseRepeatedly(func(w World, rng *rand.Rand) []string { return []string{leaderOrRandom(w, rng)} })},
 		{Name: "pause-follower", Run: pauseRepeatedly(func(w World, rng *rand.Rand) []string { return []string{randomFollower(w, rng)} })},
 		{Name: "pause-majority", Run: pauseRepeatedly(func(w World, rng *rand.Rand) []string {
@@ -63,8 +63,8 @@ func restartStorm(ctx context.Context, w World, rng *rand.Rand) error {
 	return nil
 }
 
-// restartAlone crashes all nodes and restarts one, which must serve its stored state without a quorum.
-func restartAlone(ctx context.Context, w World, rng *rand.Rand) error {
+// restartWithoutPeers crashes all nodes and restarts one, which must serve its stored state without a quorum.
+func restartWithoutPeers(ctx context.Context, w World, rng *rand.Rand) error {
 	nodes := runningNodes(w)
 	if err := crash(w, nodes); err != nil {
 		return err

@@ -18,8 +18,8 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-// do performs one operation on one node, with a deadline.
-func do(t *testing.T, w *chaos.Processes, node string, in chaos.Input, request string) chaos.Op {
+// performOp performs one operation on one node, with a deadline.
+func performOp(t *testing.T, w *chaos.Processes, node string, in chaos.Input, request string) chaos.Op {
 	t.Helper()
 	in.Environment = chaos.Registers
 	op := chaos.Op{Input: in, Request: request}
@@ -29,12 +29,12 @@ func do(t *testing.T, w *chaos.Processes, node string, in chaos.Input, request s
 	return op
 }
 
-// writeUntil retries a write under one request ID until it succeeds, and returns the elapsed time.
-func writeUntil(t *testing.T, w *chaos.Processes, node, request string, limit time.Duration) time.Duration {
+// writeUntilSuccess retries a write under one request ID until it succeeds, and returns the elapsed time.
+func writeUntilSuccess(t *testing.T, w *chaos.Processes, node, request string, limit time.Duration) time.Duration {
 	t.Helper()
 	began := time.Now()
 	for {
-		op := do(t, w, node, chaos.Input{Kind: chaos.Put, Key: "w", Value: request}, request)
+		op := performOp(t, w, node, chaos.Input{Kind: chaos.Put, Key: "w", Value: request}, request)
 		if op.Outcome == chaos.OK {
 			return time.Since(began)
 		}
@@ -43,7 +43,7 @@ func writeUntil(t *testing.T, w *chaos.Processes, node, request string, limit ti
 	}
 }
 
-func awaitLeader(t *testing.T, w *chaos.Processes) string {
+func waitForLeader(t *testing.T, w *chaos.Processes) string {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		if l := w.Leader(); l != "" {
@@ -53,7 +53,7 @@ func awaitLeader(t *testing.T, w *chaos.Processes) string {
 	}
 }
 
-func other(w *chaos.Processes, node string) string {
+func anotherNode(w *chaos.Processes, node string) string {
 	for _, n := range w.Nodes() {
 		if n != node {
 			return n
@@ -62,8 +62,8 @@ func other(w *chaos.Processes, node string) string {
 	return ""
 }
 
-// lead makes a node the leader.
-func lead(t *testing.T, w *chaos.Processes, node string) {
+// transferLeadershipTo makes a node the leader.
+func transferLeadershipTo(t *testing.T, w *chaos.Processes, node string) {
 	t.Helper()
 	for began := time.Now(); w.Leader() != node; time.Sleep(100 * time.Millisecond) {
 		require.Less(t, time.Since(began), 30*time.Second, "%s does not lead", node)
@@ -73,8 +73,8 @@ func lead(t *testing.T, w *chaos.Processes, node string) {
 	}
 }
 
-// exits counts how often a node's process exited with the given code.
-func exits(h *chaos.History, node string, code int) (count int) {
+// countExits counts how often a node's process exited with the given code.
+func countExits(h *chaos.History, node string, code int) (count int) {
 	for _, m := range h.Marks() {
 		if m.What == chaos.MarkExit && m.Node == node && m.Text == fmt.Sprint("exit status ", code) {
 			count++
@@ -83,8 +83,8 @@ func exits(h *chaos.History, node string, code int) (count int) {
 	return count
 }
 
-// strace makes the syncs of a running process fail or hang, until the returned function is called.
-func strace(t *testing.T, pid int, inject string) (stop func()) {
+// injectSyncFault makes the syncs of a running process fail or hang, until the returned function is called.
+func injectSyncFault(t *testing.T, pid int, inject string) (stop func()) {
 	t.Helper()
 	path, err := exec.LookPath("strace")
 	if err != nil {
@@ -93,7 +93,7 @@ func strace(t *testing.T, pid int, inject string) (stop func()) {
 	c := exec.Command(path, "-f", "-qq", "-o", "/dev/null", "-p", fmt.Sprint(pid), "-e", "trace=fsync,fdatasync", "-e", "inject=fsync,fdatasync:"+inject)
 	require.NoError(t, c.Start())
 	for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
-		if traced(t, pid) {
+		if allThreadsTraced(t, pid) {
 			break
 		}
 		require.Less(t, time.Since(began), 10*time.Second, "strace did not attach")
@@ -104,8 +104,8 @@ func strace(t *testing.T, pid int, inject string) (stop func()) {
 	}
 }
 
-// traced reports whether the tracer has attached to every thread of a process.
-func traced(t *testing.T, pid int) bool {
+// allThreadsTraced reports whether the tracer has attached to every thread of a process.
+func allThreadsTraced(t *testing.T, pid int) bool {
 	tasks, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
 	require.NoError(t, err)
 	for _, task := range tasks {
@@ -118,43 +118,43 @@ func traced(t *testing.T, pid int) bool {
 }
 
 func TestDiskFailure_ReplacesLeaderWithinThreeSeconds_Long(t *testing.T) {
-	path := binary(t)
+	path := hoistBinary(t)
 	for name, inject := range map[string]string{"it hangs": "delay_enter=8000000", "it fails": "error=EIO"} {
 		t.Run(name, func(t *testing.T) {
 			h := chaos.NewHistory(time.Now())
-			w := processes(t, h, chaos.ProcessConfig{Binary: path})
-			leader := awaitLeader(t, w)
-			stop := strace(t, w.Pid(leader), inject)
+			w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: path})
+			leader := waitForLeader(t, w)
+			stop := injectSyncFault(t, w.Pid(leader), inject)
 			defer stop()
-			took := writeUntil(t, w, other(w, leader), "through-another", 15*time.Second)
+			took := writeUntilSuccess(t, w, anotherNode(w, leader), "through-another", 15*time.Second)
 			t.Logf("the next write was acknowledged after %v", took)
 			require.Less(t, took, 5*time.Second, "three, and two for a busy machine")
-			require.NotEqual(t, leader, awaitLeader(t, w))
-			for began := time.Now(); exits(h, leader, 70) == 0; time.Sleep(50 * time.Millisecond) {
+			require.NotEqual(t, leader, waitForLeader(t, w))
+			for began := time.Now(); countExits(h, leader, 70) == 0; time.Sleep(50 * time.Millisecond) {
 				require.Less(t, time.Since(began), 30*time.Second, "the process with the broken disk must end with 70")
-				writeUntil(t, w, other(w, leader), fmt.Sprint("more-", began.UnixNano()), 10*time.Second)
+				writeUntilSuccess(t, w, anotherNode(w, leader), fmt.Sprint("more-", began.UnixNano()), 10*time.Second)
 			}
 			stop()
-			writeUntil(t, w, leader, "through-the-victim", 30*time.Second)
+			writeUntilSuccess(t, w, leader, "through-the-victim", 30*time.Second)
 		})
 	}
 }
 
 func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
-	path := binary(t)
+	path := hoistBinary(t)
 	disk := t.TempDir()
 	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=96m"); err != nil {
 		t.Skipf("a small file system cannot be mounted here: %v", err)
 	}
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(disk, syscall.MNT_DETACH)) })
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: path, Data: func(node string) string {
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: path, Data: func(node string) string {
 		if node == "n1" {
 			return filepath.Join(disk, "data")
 		}
 		return ""
 	}})
-	lead(t, w, "n1")
+	transferLeadershipTo(t, w, "n1")
 	fill := func(leave uint64) {
 		var s syscall.Statfs_t
 		require.NoError(t, syscall.Statfs(disk, &s))
@@ -169,7 +169,7 @@ func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
 	for began := time.Now(); w.Leader() == "n1" || w.Leader() == ""; time.Sleep(50 * time.Millisecond) {
 		require.Less(t, time.Since(began), 10*time.Second, "a node with a full disk must hand leadership on")
 	}
-	writeUntil(t, w, "n2", "while-n1-is-almost-full", 10*time.Second)
+	writeUntilSuccess(t, w, "n2", "while-n1-is-almost-full", 10*time.Second)
 	s, err := hoistv1connect.NewClusterServiceClient(w.HTTP(0), w.Address("n1")).Status(t.Context(), &hoistv1.ClusterStatusRequest{})
 	require.NoError(t, err)
 	full := map[string]bool{}
@@ -179,12 +179,12 @@ func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
 	require.True(t, full["n1"], "and say so")
 	fill(0)
 	for i := range 20 {
-		writeUntil(t, w, "n2", fmt.Sprint("while-n1-is-full-", i), 10*time.Second)
+		writeUntilSuccess(t, w, "n2", fmt.Sprint("while-n1-is-full-", i), 10*time.Second)
 	}
-	require.Equal(t, chaos.OK, do(t, w, "n1", chaos.Input{Kind: chaos.Stale, Key: "w"}, "").Outcome, "evaluations continue")
+	require.Equal(t, chaos.OK, performOp(t, w, "n1", chaos.Input{Kind: chaos.Stale, Key: "w"}, "").Outcome, "evaluations continue")
 	require.NoError(t, os.Remove(filepath.Join(disk, "filler")))
-	lead(t, w, "n1")
-	writeUntil(t, w, "n1", "after", 20*time.Second)
+	transferLeadershipTo(t, w, "n1")
+	writeUntilSuccess(t, w, "n1", "after", 20*time.Second)
 	for _, m := range h.Marks() {
 		require.NotEqual(t, chaos.MarkExit, m.What, "no process may end for want of space: %s", m.Text)
 	}
@@ -193,17 +193,17 @@ func TestFullDisk_LeaderStepsDownAndRecovers_Long(t *testing.T) {
 func TestRestart_AllAddressesChange_Long(t *testing.T) {
 	t.Parallel()
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: binary(t)})
-	writeUntil(t, w, "n1", "before", 10*time.Second)
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t)})
+	writeUntilSuccess(t, w, "n1", "before", 10*time.Second)
 	for _, n := range w.Nodes() {
 		require.NoError(t, w.Crash(n))
 	}
 	require.NoError(t, w.MoveAll())
 	w.Heal()
-	took := writeUntil(t, w, "n2", "after", 30*time.Second)
+	took := writeUntilSuccess(t, w, "n2", "after", 30*time.Second)
 	t.Logf("the next write was acknowledged after %v", took)
 	require.Eventually(t, func() bool {
-		return do(t, w, "n3", chaos.Input{Kind: chaos.Read, Key: "w"}, "").Result.Value == "after"
+		return performOp(t, w, "n3", chaos.Input{Kind: chaos.Read, Key: "w"}, "").Result.Value == "after"
 	}, time.Minute, 50*time.Millisecond)
 }
 
@@ -211,14 +211,14 @@ func TestRestart_AllAddressesChange_Long(t *testing.T) {
 func TestRestart_KeepsKillWithoutQuorum_Long(t *testing.T) {
 	t.Parallel()
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: binary(t)})
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t)})
 	for round, survivor := range w.Nodes() {
-		awaitLeader(t, w)
-		writeUntil(t, w, survivor, fmt.Sprint("on-", round), 10*time.Second)
+		waitForLeader(t, w)
+		writeUntilSuccess(t, w, survivor, fmt.Sprint("on-", round), 10*time.Second)
 		require.Eventually(t, func() bool {
-			return do(t, w, survivor, chaos.Input{Kind: chaos.Kill, Key: "w"}, fmt.Sprint("kill-", round)).Outcome == chaos.OK
+			return performOp(t, w, survivor, chaos.Input{Kind: chaos.Kill, Key: "w"}, fmt.Sprint("kill-", round)).Outcome == chaos.OK
 		}, time.Minute, 10*time.Millisecond)
-		seen := do(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
+		seen := performOp(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
 		require.True(t, seen.Result.Killed)
 		for _, n := range w.Nodes() {
 			require.NoError(t, w.Crash(n))
@@ -226,14 +226,14 @@ func TestRestart_KeepsKillWithoutQuorum_Long(t *testing.T) {
 		require.NoError(t, w.Restart(survivor))
 		var again chaos.Op
 		require.Eventually(t, func() bool {
-			again = do(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
+			again = performOp(t, w, survivor, chaos.Input{Kind: chaos.Stale, Key: "w"}, "")
 			return again.Outcome == chaos.OK
 		}, time.Minute, 10*time.Millisecond)
 		require.True(t, again.Result.Killed, "round %d: the kill at revision %d is undone at revision %d", round, seen.Revision, again.Revision)
 		require.GreaterOrEqual(t, again.Revision, seen.Revision)
 		w.Heal()
 		require.Eventually(t, func() bool {
-			return do(t, w, survivor, chaos.Input{Kind: chaos.Unkill, Key: "w"}, fmt.Sprint("unkill-", round)).Outcome == chaos.OK
+			return performOp(t, w, survivor, chaos.Input{Kind: chaos.Unkill, Key: "w"}, fmt.Sprint("unkill-", round)).Outcome == chaos.OK
 		}, time.Minute, 50*time.Millisecond)
 	}
 }
@@ -243,18 +243,18 @@ func TestRestart_KeepsKillWithoutQuorum_Long(t *testing.T) {
 func TestResumedLeader_LosesNoWrite_Long(t *testing.T) {
 	t.Parallel()
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: binary(t)})
-	leader := awaitLeader(t, w)
-	writeUntil(t, w, leader, "before", 10*time.Second)
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t)})
+	leader := waitForLeader(t, w)
+	writeUntilSuccess(t, w, leader, "before", 10*time.Second)
 	require.NoError(t, w.Pause(leader))
-	took := writeUntil(t, w, other(w, leader), "meanwhile", 15*time.Second)
+	took := writeUntilSuccess(t, w, anotherNode(w, leader), "meanwhile", 15*time.Second)
 	t.Logf("the next write was acknowledged after %v", took)
 
 	responses := make(chan chaos.Op, 20)
 	for i := range 10 { // queued at its API when it resumes
 		go func() {
-			responses <- do(t, w, leader, chaos.Input{Kind: chaos.Read, Key: "w"}, "")
-			responses <- do(t, w, leader, chaos.Input{Kind: chaos.Put, Key: "p", Value: fmt.Sprint(i)}, fmt.Sprint("stale-", i))
+			responses <- performOp(t, w, leader, chaos.Input{Kind: chaos.Read, Key: "w"}, "")
+			responses <- performOp(t, w, leader, chaos.Input{Kind: chaos.Put, Key: "p", Value: fmt.Sprint(i)}, fmt.Sprint("stale-", i))
 		}()
 	}
 	time.Sleep(300 * time.Millisecond)

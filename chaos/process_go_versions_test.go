@@ -40,7 +40,7 @@ func goBuilds(t *testing.T) (oldest, newest string) {
 
 func TestGoVersions_RollingUpgradeLosesNoWrite(t *testing.T) {
 	oldest, newest := goBuilds(t)
-	upgrade(t, oldest, newest)
+	runRollingUpgrade(t, oldest, newest)
 }
 
 // encodingCase is a flag whose bytes or validity could depend on the JSON library, the Unicode tables or the regexp parser of a Go release.
@@ -96,11 +96,11 @@ func TestGoVersions_MixedClusterHashesSameBytes(t *testing.T) {
 	runs := map[string]string{"n1": oldest, "n2": newest, "n3": newest}
 	h := chaos.NewHistory(time.Now())
 	data := t.TempDir()
-	w := processes(t, h, chaos.ProcessConfig{Args: []string{"--profile", "wan"}, Binaries: func(node string) string { return runs[node] },
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Args: []string{"--profile", "wan"}, Binaries: func(node string) string { return runs[node] },
 		Data: func(node string) string { return filepath.Join(data, node) }})
 	for _, leader := range []string{"n1", "n2"} {
-		lead(t, w, leader)
-		writeUntil(t, w, leader, "led-by-"+leader, time.Minute)
+		transferLeadershipTo(t, w, leader)
+		writeUntilSuccess(t, w, leader, "led-by-"+leader, time.Minute)
 		for i, c := range encodingCases() {
 			status, body := c.put(t, w, leader, fmt.Sprint(leader, "-", i))
 			want := http.StatusOK

@@ -23,8 +23,8 @@ import (
 // firstRelease is the oldest release that works with this one.
 const firstRelease = "17a7bf1"
 
-// released returns the binary of a release, which is built once from the history of this clone.
-func released(t *testing.T, commit string) string {
+// releasedBinary returns the binary of a release, which is built once from the history of this clone.
+func releasedBinary(t *testing.T, commit string) string {
 	t.Helper()
 	if os.Getenv("HOIST_RELEASES") == "" {
 		t.Skip("builds earlier releases; run it with: make compat")
@@ -39,8 +39,8 @@ func released(t *testing.T, commit string) string {
 	return strings.TrimSpace(string(path))
 }
 
-// edgeAt runs an edge until the test ends, and returns its address.
-func edgeAt(t *testing.T, binary, upstream string) string {
+// startEdge runs an edge until the test ends, and returns its address.
+func startEdge(t *testing.T, binary, upstream string) string {
 	t.Helper()
 	c := exec.Command(binary, "edge", "--upstream", upstream, "--env", chaos.Registers, "--http", "127.0.0.1:0", "--data-dir", t.TempDir(),
 		"--insecure-no-auth", "--stop-with-stdin")
@@ -92,9 +92,9 @@ func servedValues(t *testing.T, edge string, keys ...string) string {
 // Edges of the first, the current and the next release subscribe to one server while it is upgraded from the first release to the next. No
 // edge stops at a flag that it cannot read, and each receives every kill.
 func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
-	first, this, next := released(t, firstRelease), binary(t), binary(t, "nextversion")
+	first, this, next := releasedBinary(t, firstRelease), hoistBinary(t), hoistBinary(t, "nextversion")
 	runs := first
-	w := processes(t, chaos.NewHistory(time.Now()), chaos.ProcessConfig{Nodes: 1, Binaries: func(string) string { return runs }})
+	w := startProcessCluster(t, chaos.NewHistory(time.Now()), chaos.ProcessConfig{Nodes: 1, Binaries: func(string) string { return runs }})
 	write := func(procedure, body string) {
 		t.Helper()
 		r, err := http.Post(w.Address("n1")+"/hoist.v1.FlagService/"+procedure, "application/json", strings.NewReader(`{"environment":"`+chaos.Registers+`",`+body+`}`))
@@ -108,7 +108,7 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 		write("Put", `"flag":{"key":"`+key+`","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}`+more+`}`)
 	}
 	releases := []string{"first", "this", "next"}
-	edges := []string{edgeAt(t, first, w.Address("n1")), edgeAt(t, this, w.Address("n1")), edgeAt(t, next, w.Address("n1"))}
+	edges := []string{startEdge(t, first, w.Address("n1")), startEdge(t, this, w.Address("n1")), startEdge(t, next, w.Address("n1"))}
 	serve := func(why string, want ...string) {
 		t.Helper()
 		for i, edge := range edges {
@@ -125,18 +125,18 @@ func TestReleases_EdgesFollowUpgradedServer(t *testing.T) {
 	runs = next
 	require.NoError(t, w.Restart("n1"))
 	require.Eventually(t, func() bool { return w.Leader() != "" }, time.Minute, 100*time.Millisecond)
-	finalize(t, w, "n1")
-	require.Eventually(t, func() bool { return w.Leader() != "" && clusterVersion(t, w, "n1") == fsm.StateVersion+1 }, time.Minute, 100*time.Millisecond)
+	finalizeUpgrade(t, w, "n1")
+	require.Eventually(t, func() bool { return w.Leader() != "" && stateVersionOf(t, w, "n1") == fsm.StateVersion+1 }, time.Minute, 100*time.Millisecond)
 	put("newer", `,"rules":[{"id":"a","if":[{"attribute":"plan","operator":"present"}],"then":{"variant":"off"}}]`)
 	write("Kill", `"key":"other"`)
 	serve("a flag that only the next release can read", "FLAG_NOT_FOUND false", "true false", "false false")
-	require.Contains(t, readyz(t, edges[1]), "needs a newer release of this edge to read newer")
+	require.Contains(t, getReadyz(t, edges[1]), "needs a newer release of this edge to read newer")
 	write("Unkill", `"key":"other"`)
 	write("Kill", `"key":"newer"`)
 	serve("its kill", "false true", "false true", "false true")
 }
 
-func readyz(t *testing.T, edge string) string {
+func getReadyz(t *testing.T, edge string) string {
 	r, err := http.Get(edge + "/readyz?verbose")
 	require.NoError(t, err)
 	defer func() { _ = r.Body.Close() }()
@@ -153,21 +153,21 @@ func TestReleases_RollingUpgradeLosesNoWrite(t *testing.T) {
 	require.NotEmpty(t, releases)
 	for _, release := range releases {
 		commit := filepath.Base(filepath.Dir(release))
-		t.Run(commit, func(t *testing.T) { upgrade(t, released(t, commit), binary(t)) })
+		t.Run(commit, func(t *testing.T) { runRollingUpgrade(t, releasedBinary(t, commit), hoistBinary(t)) })
 	}
 }
 
-func upgrade(t *testing.T, older, this string) {
+func runRollingUpgrade(t *testing.T, older, this string) {
 	var mu sync.Mutex
 	runs := map[string]string{}
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: older, Binaries: func(node string) string {
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: older, Binaries: func(node string) string {
 		mu.Lock()
 		defer mu.Unlock()
 		return runs[node]
 	}})
-	writeUntil(t, w, "n1", "before", 20*time.Second)
-	known := clusterVersion(t, w, "n1")
+	writeUntilSuccess(t, w, "n1", "before", 20*time.Second)
+	known := stateVersionOf(t, w, "n1")
 	began := time.Now()
 	stop := chaos.Load{World: w, History: h, Seed: 1, Pause: 50 * time.Millisecond, Follow: 1}.Start(t.Context())
 	for i, step := range []struct{ node, binary string }{{"n1", this}, {"n2", this}, {"n1", older}, {"n1", this}, {"n3", this}, {"n2", older}, {"n2", this}} {
@@ -176,11 +176,11 @@ func upgrade(t *testing.T, older, this string) {
 		runs[step.node] = step.binary
 		mu.Unlock()
 		require.NoError(t, w.Restart(step.node))
-		writeUntil(t, w, step.node, fmt.Sprint("step-", i), 20*time.Second)
-		require.Equal(t, known, clusterVersion(t, w, step.node), "the upgrade was not finalized")
+		writeUntilSuccess(t, w, step.node, fmt.Sprint("step-", i), 20*time.Second)
+		require.Equal(t, known, stateVersionOf(t, w, step.node), "the upgrade was not finalized")
 	}
-	finalize(t, w, "n1")
-	require.Eventually(t, func() bool { return clusterVersion(t, w, "n1") == fsm.StateVersion }, time.Minute, 100*time.Millisecond)
+	finalizeUpgrade(t, w, "n1")
+	require.Eventually(t, func() bool { return stateVersionOf(t, w, "n1") == fsm.StateVersion }, time.Minute, 100*time.Millisecond)
 	stop()
 	require.Empty(t, chaos.Settle(w, h))
 	for _, m := range h.Marks() {

@@ -18,14 +18,14 @@ import (
 func TestResumedLeader_DoesNotAdvanceRollout_Long(t *testing.T) {
 	t.Parallel()
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: binary(t)})
-	leader := awaitLeader(t, w)
-	writeUntil(t, w, leader, "before", 10*time.Second)
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t)})
+	leader := waitForLeader(t, w)
+	writeUntilSuccess(t, w, leader, "before", 10*time.Second)
 	_, err := hoistv1connect.NewFlagServiceClient(w.HTTP(0), w.Address(leader)).Put(t.Context(),
 		&hoistv1.PutFlagRequest{Environment: chaos.Rollouts, Flag: messages.EncodeFlag(chaos.Target("r"))})
 	require.NoError(t, err)
 	started, err := hoistv1connect.NewRolloutServiceClient(w.HTTP(0), w.Address(leader)).Start(t.Context(),
-		&hoistv1.StartRolloutRequest{Environment: chaos.Rollouts, Plan: fmt.Sprintf(ladder, "2s", "2s", "2s")})
+		&hoistv1.StartRolloutRequest{Environment: chaos.Rollouts, Plan: fmt.Sprintf(timedPlanTemplate, "2s", "2s", "2s")})
 	require.NoError(t, err)
 	events := func(node string) (kinds []string) {
 		got, err := hoistv1connect.NewRolloutServiceClient(w.HTTP(0), w.Address(node)).Get(t.Context(),
@@ -38,7 +38,7 @@ func TestResumedLeader_DoesNotAdvanceRollout_Long(t *testing.T) {
 		}
 		return kinds
 	}
-	next := other(w, leader)
+	next := anotherNode(w, leader)
 	require.Eventually(t, func() bool { return len(events(next)) >= 2 }, time.Minute, 20*time.Millisecond, "the first hold")
 	require.NoError(t, w.Pause(leader))
 	seen := len(events(next))

@@ -18,8 +18,8 @@ import (
 	"github.com/hoistflags/hoist/chaos"
 )
 
-// binary is the program under test: HOIST_BINARY, or one built for these tests.
-func binary(t *testing.T, tags ...string) string {
+// hoistBinary is the program under test: HOIST_BINARY, or one built for these tests.
+func hoistBinary(t *testing.T, tags ...string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts processes")
@@ -32,22 +32,22 @@ func binary(t *testing.T, tags ...string) string {
 		return path
 	}
 	tag := strings.Join(tags, ",")
-	builds.Lock()
-	defer builds.Unlock()
-	path := builds.made[tag]
+	builtBinaries.Lock()
+	defer builtBinaries.Unlock()
+	path := builtBinaries.made[tag]
 	if path == "" {
-		path = filepath.Join(builds.dir, "hoist-"+tag)
+		path = filepath.Join(builtBinaries.dir, "hoist-"+tag)
 		build := exec.Command("go", "build", "-ldflags=-s -w", "-tags", tag, "-o", path, "../cmd/hoist")
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")
 		out, err := build.CombinedOutput()
 		require.NoError(t, err, "%s", out)
-		builds.made[tag] = path
+		builtBinaries.made[tag] = path
 	}
 	return path
 }
 
-// builds caches the binaries that tests have built.
-var builds = struct {
+// builtBinaries caches the binaries that tests have built.
+var builtBinaries = struct {
 	sync.Mutex
 	dir  string
 	made map[string]string
@@ -58,7 +58,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		panic(err)
 	}
-	builds.dir = dir
+	builtBinaries.dir = dir
 	code := m.Run()
 	if err := os.RemoveAll(dir); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -66,8 +66,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// processes starts a cluster of real processes that ends with the test.
-func processes(t *testing.T, h *chaos.History, c chaos.ProcessConfig) *chaos.Processes {
+// startProcessCluster starts a cluster of real processes that ends with the test.
+func startProcessCluster(t *testing.T, h *chaos.History, c chaos.ProcessConfig) *chaos.Processes {
 	t.Helper()
 	c.Dir = cmp.Or(c.Dir, t.TempDir())
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -83,8 +83,8 @@ func processes(t *testing.T, h *chaos.History, c chaos.ProcessConfig) *chaos.Pro
 	return w
 }
 
-// mix lists the faults that CI injects, in order.
-func mix() []string {
+// ciFaultNames lists the faults that CI injects, in order.
+func ciFaultNames() []string {
 	return []string{"kill-leader", "pause-leader", "halves", "one-way-out", "one-way-in", "bridge", "flapping", "slow-link", "isolate-leader", "kill-majority", "restart-storm", "power-failure", "rolling-restart"}
 }
 
@@ -93,15 +93,15 @@ func TestProcesses_RandomFaults(t *testing.T) {
 	t.Parallel()
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("HOIST_CHAOS_DURATION"), "15s"))
 	require.NoError(t, err)
-	seed := fromEnvironment(t, "HOIST_CHAOS_SEED", 1)
-	names := mix()
+	seed := uintFromEnv(t, "HOIST_CHAOS_SEED", 1)
+	names := ciFaultNames()
 	if list := os.Getenv("HOIST_CHAOS_NEMESIS"); list != "" {
 		names = strings.Split(list, "+")
 	}
 	found, err := chaos.FindIn(append(chaos.Nemeses(), chaos.Rolling()), names)
 	require.NoError(t, err)
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: binary(t), Args: []string{"--profile", "wan"}})
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: hoistBinary(t), Args: []string{"--profile", "wan"}})
 	rng := rand.New(rand.NewPCG(seed, 7))
 	stop := chaos.Load{World: w, History: h, Seed: seed, Pause: 100 * time.Millisecond, Follow: 1}.Start(context.Background())
 	began := time.Now()
@@ -116,7 +116,7 @@ func TestProcesses_RandomFaults(t *testing.T) {
 	report.Check()
 	t.Log(report)
 	if len(report.Violations) > 0 {
-		dir := filepath.Join(artefacts(), "processes")
+		dir := filepath.Join(artifactsDir(), "processes")
 		require.NoError(t, report.Store(dir))
 		for _, v := range report.Violations {
 			t.Error(v)

@@ -18,8 +18,8 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-// clusterVersion reads a node's state version from its backup.
-func clusterVersion(t *testing.T, w *chaos.Processes, node string) int {
+// stateVersionOf reads a node's state version from its backup.
+func stateVersionOf(t *testing.T, w *chaos.Processes, node string) int {
 	t.Helper()
 	stream, err := hoistv1connect.NewBackupServiceClient(w.HTTP(0), w.Address(node)).Backup(t.Context(), &hoistv1.BackupRequest{})
 	require.NoError(t, err)
@@ -34,8 +34,8 @@ func clusterVersion(t *testing.T, w *chaos.Processes, node string) int {
 	return m.ClusterVersion
 }
 
-// finalize completes an upgrade once the leader knows that all servers support the new version.
-func finalize(t *testing.T, w *chaos.Processes, node string) {
+// finalizeUpgrade completes an upgrade once the leader knows that all servers support the new version.
+func finalizeUpgrade(t *testing.T, w *chaos.Processes, node string) {
 	t.Helper()
 	var err error
 	require.Eventually(t, func() bool {
@@ -48,11 +48,11 @@ func finalize(t *testing.T, w *chaos.Processes, node string) {
 // rejected until all servers support them, and a downgrade is impossible afterwards.
 func TestReleases_RollingUpgradeRaisesStateVersion(t *testing.T) {
 	t.Parallel()
-	next, this := binary(t, "nextversion"), binary(t)
+	next, this := hoistBinary(t, "nextversion"), hoistBinary(t)
 	var mu sync.Mutex
 	runs := map[string]string{}
 	h := chaos.NewHistory(time.Now())
-	w := processes(t, h, chaos.ProcessConfig{Binary: this, Binaries: func(node string) string {
+	w := startProcessCluster(t, h, chaos.ProcessConfig{Binary: this, Binaries: func(node string) string {
 		mu.Lock()
 		defer mu.Unlock()
 		return runs[node]
@@ -69,27 +69,27 @@ func TestReleases_RollingUpgradeRaisesStateVersion(t *testing.T) {
 			&hoistv1.SetArchivedRequest{Environment: chaos.Registers, Key: "w", Archived: true})
 		return err
 	}
-	writeUntil(t, w, "n1", "before", 10*time.Second)
+	writeUntilSuccess(t, w, "n1", "before", 10*time.Second)
 	stop := chaos.Load{World: w, History: h, Seed: 1, Pause: 100 * time.Millisecond, Follow: 1}.Start(context.Background())
 	for i, node := range []string{"n1", "n2"} {
 		change(node, next)
-		writeUntil(t, w, node, fmt.Sprint("mixed-", i), 20*time.Second)
+		writeUntilSuccess(t, w, node, fmt.Sprint("mixed-", i), 20*time.Second)
 	}
-	lead(t, w, "n1")
+	transferLeadershipTo(t, w, "n1")
 	time.Sleep(3 * time.Second) // the leader checks the supported versions once a second
-	require.Equal(t, fsm.StateVersion, clusterVersion(t, w, "n1"), "one server does not know the next version")
+	require.Equal(t, fsm.StateVersion, stateVersionOf(t, w, "n1"), "one server does not know the next version")
 	require.ErrorContains(t, archive(), "hoist cluster finalize")
 	_, err := hoistv1connect.NewClusterServiceClient(w.HTTP(0), w.Address("n1")).Finalize(t.Context(), &hoistv1.FinalizeRequest{})
 	require.ErrorContains(t, err, "n3 does not run a release that supports cluster version")
 	change("n3", next)
-	writeUntil(t, w, "n3", "all-know-the-next", 20*time.Second)
+	writeUntilSuccess(t, w, "n3", "all-know-the-next", 20*time.Second)
 	change("n3", this) // a downgrade is possible until the upgrade is finalized
-	writeUntil(t, w, "n3", "back", 20*time.Second)
+	writeUntilSuccess(t, w, "n3", "back", 20*time.Second)
 	change("n3", next)
-	writeUntil(t, w, "n3", "forward", 20*time.Second)
-	finalize(t, w, "n1")
+	writeUntilSuccess(t, w, "n3", "forward", 20*time.Second)
+	finalizeUpgrade(t, w, "n1")
 	require.Eventually(t, func() bool {
-		return clusterVersion(t, w, "n1") == fsm.StateVersion+1 && clusterVersion(t, w, "n3") == fsm.StateVersion+1
+		return stateVersionOf(t, w, "n1") == fsm.StateVersion+1 && stateVersionOf(t, w, "n3") == fsm.StateVersion+1
 	}, time.Minute, 100*time.Millisecond)
 	require.Eventually(t, func() bool { return archive() == nil }, time.Minute, 100*time.Millisecond)
 	stop()
@@ -98,7 +98,7 @@ func TestReleases_RollingUpgradeRaisesStateVersion(t *testing.T) {
 	}
 
 	change("n3", this)
-	require.Eventually(t, func() bool { return exits(h, "n3", 73) > 0 }, time.Minute, 50*time.Millisecond, "a downgrade is rejected")
+	require.Eventually(t, func() bool { return countExits(h, "n3", 73) > 0 }, time.Minute, 50*time.Millisecond, "a downgrade is rejected")
 	require.Regexp(t, "start a (newer )?release", w.Logs())
 	change("n3", next)
 	require.Empty(t, chaos.Settle(w, h))

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/chaos"
 )
 
-// fromEnvironment reads a number that the Makefile passes in.
-func fromEnvironment(t *testing.T, name string, otherwise uint64) uint64 {
+// uintFromEnv reads a number that the Makefile passes in.
+func uintFromEnv(t *testing.T, name string, otherwise uint64) uint64 {
 	text := os.Getenv(name)
 	if text == "" {
 		return otherwise
@@ -26,18 +26,18 @@ func fromEnvironment(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// artefacts is where failed runs are stored.
-func artefacts() string {
+// artifactsDir is where failed runs are stored.
+func artifactsDir() string {
 	return cmp.Or(os.Getenv("HOIST_SIM_ARTEFACTS"), filepath.Join("..", "chaos-artifacts"))
 }
 
 // Under any faults, the history satisfies every invariant and the cluster recovers.
 func TestRandomFaults(t *testing.T) {
-	first, count := uint64(1), fromEnvironment(t, "HOIST_SIM_SEEDS", 2)
-	if seed := fromEnvironment(t, "HOIST_SIM_SEED", 0); seed > 0 {
+	first, count := uint64(1), uintFromEnv(t, "HOIST_SIM_SEEDS", 2)
+	if seed := uintFromEnv(t, "HOIST_SIM_SEED", 0); seed > 0 {
 		first, count = seed, 1
 	}
-	rounds := int(fromEnvironment(t, "HOIST_SIM_ROUNDS", 6))
+	rounds := int(uintFromEnv(t, "HOIST_SIM_ROUNDS", 6))
 	var nemeses []string
 	if names := os.Getenv("HOIST_SIM_NEMESIS"); names != "" {
 		nemeses = strings.Split(names, "+")
@@ -55,7 +55,7 @@ func TestRandomFaults(t *testing.T) {
 			if len(report.Violations) == 0 {
 				return
 			}
-			dir := filepath.Join(artefacts(), strconv.FormatUint(seed, 10))
+			dir := filepath.Join(artifactsDir(), strconv.FormatUint(seed, 10))
 			require.NoError(t, report.Store(dir))
 			for _, v := range report.Violations[:min(10, len(report.Violations))] {
 				t.Error(v)

@@ -20,37 +20,37 @@ import (
 func TestRestore_StartsNewEpochUnderLoad_Long(t *testing.T) {
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			var x *restored
+			var x *restoreEvidence
 			synctest.Test(t, func(t *testing.T) { x = restoreUnderLoad(t, seed+1) })
-			x.check(t)
+			x.requireEpochsSeparate(t)
 		})
 	}
 }
 
-// restored is the evidence of a restore under load.
-type restored struct {
-	h          *chaos.History
-	old, epoch string
-	kept       uint64           // revision of the backup
-	shown      map[shown]string // digests of the states that nodes served
+// restoreEvidence is the evidence of a restore under load.
+type restoreEvidence struct {
+	history            *chaos.History
+	oldEpoch, newEpoch string
+	backupRevision     uint64                    // revision of the backup
+	servedDigests      map[servedPosition]string // digests of the states that nodes served
 }
 
-type shown struct {
+type servedPosition struct {
 	epoch, environment string
 	revision           uint64
 }
 
-func restoreUnderLoad(t *testing.T, seed uint64) *restored {
-	x := &restored{h: chaos.NewHistory(time.Now()), shown: map[shown]string{}}
-	w := chaos.NewVirtual(t, x.h, clustertest.Options{Nodes: 3, Seed: seed})
+func restoreUnderLoad(t *testing.T, seed uint64) *restoreEvidence {
+	x := &restoreEvidence{history: chaos.NewHistory(time.Now()), servedDigests: map[servedPosition]string{}}
+	w := chaos.NewVirtual(t, x.history, clustertest.Options{Nodes: 3, Seed: seed})
 	defer w.Close()
 	w.Cluster().WaitLeader()
-	stop := chaos.Load{World: w, History: x.h, Seed: seed, Pause: 100 * time.Millisecond, Follow: 2}.Start(context.Background())
-	x.watch(w, 5*time.Second)
+	stop := chaos.Load{World: w, History: x.history, Seed: seed, Pause: 100 * time.Millisecond, Follow: 2}.Start(context.Background())
+	x.sampleNodes(w, 5*time.Second)
 	manifest, backup, err := w.Cluster().WaitLeader().Node().Backup()
 	require.NoError(t, err)
-	x.old, x.kept = manifest.Epoch, manifest.Revision
-	x.watch(w, 5*time.Second)
+	x.oldEpoch, x.backupRevision = manifest.Epoch, manifest.Revision
+	x.sampleNodes(w, 5*time.Second)
 
 	down := w.Cluster().Up()[0]
 	if down == w.Cluster().WaitLeader() {
@@ -61,24 +61,24 @@ func restoreUnderLoad(t *testing.T, seed uint64) *restored {
 	defer cancel()
 	r, err := w.Cluster().WaitLeader().Node().Restore(ctx, backup)
 	require.NoError(t, err)
-	x.epoch = r.Epoch
-	x.watch(w, time.Second)
+	x.newEpoch = r.Epoch
+	x.sampleNodes(w, time.Second)
 	require.NoError(t, w.Restart(down.Name))
-	x.watch(w, 10*time.Second)
+	x.sampleNodes(w, 10*time.Second)
 	stop()
-	require.Empty(t, chaos.Settle(w, x.h))
+	require.Empty(t, chaos.Settle(w, x.history))
 	require.Empty(t, w.ExitViolations())
 	full := map[string]bool{}
 	for _, n := range w.Dump().Nodes {
-		require.Equal(t, x.epoch, n.Epoch, n.Node)
+		require.Equal(t, x.newEpoch, n.Epoch, n.Node)
 		full[n.Full] = true
 	}
 	require.Len(t, full, 1, "the nodes differ")
 	return x
 }
 
-// watch samples every node for the given duration.
-func (x *restored) watch(w *chaos.Virtual, d time.Duration) {
+// sampleNodes samples every node for the given duration.
+func (x *restoreEvidence) sampleNodes(w *chaos.Virtual, d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		for _, m := range w.Cluster().Up() {
 			_, store := m.Running()
@@ -88,44 +88,44 @@ func (x *restored) watch(w *chaos.Virtual, d time.Duration) {
 			s := store.State()
 			for _, environment := range []string{chaos.Registers, chaos.Rollouts, chaos.Production} {
 				if env, ok := s.Environment(fsm.DefaultTenant, environment); ok {
-					x.shown[shown{s.Epoch(), environment, s.Index()}] = chaos.Digest(env.Snapshot())
+					x.servedDigests[servedPosition{s.Epoch(), environment, s.Index()}] = chaos.Digest(env.Snapshot())
 				}
 			}
 		}
 	}
 }
 
-func (x *restored) check(t *testing.T) {
+func (x *restoreEvidence) requireEpochsSeparate(t *testing.T) {
 	followers := map[int]string{}
 	compared := 0
-	for _, f := range x.h.Frames() {
-		require.Contains(t, []string{x.old, x.epoch}, f.Epoch)
-		if followers[f.Client] == x.epoch {
-			require.Equal(t, x.epoch, f.Epoch, "follower %d goes back into the old epoch", f.Client)
+	for _, f := range x.history.Frames() {
+		require.Contains(t, []string{x.oldEpoch, x.newEpoch}, f.Epoch)
+		if followers[f.Client] == x.newEpoch {
+			require.Equal(t, x.newEpoch, f.Epoch, "follower %d goes back into the old epoch", f.Client)
 		}
 		followers[f.Client] = f.Epoch
-		if digest, ok := x.shown[shown{f.Epoch, f.Environment, f.Revision}]; ok && f.Epoch == x.epoch {
+		if digest, ok := x.servedDigests[servedPosition{f.Epoch, f.Environment, f.Revision}]; ok && f.Epoch == x.newEpoch {
 			compared++
 			require.Equal(t, digest, f.Digest, "follower %d holds something else at revision %d of the new epoch than the nodes", f.Client, f.Revision)
 		}
 	}
 	require.Len(t, followers, 6)
 	for client, epoch := range followers {
-		require.Equal(t, x.epoch, epoch, "follower %d never came over", client)
+		require.Equal(t, x.newEpoch, epoch, "follower %d never came over", client)
 	}
 	require.Greater(t, compared, 20, "too little was compared")
-	x.checkReads(t)
+	x.requireLostWritesNotRead(t)
 }
 
-// checkReads verifies that writes made after the backup disappear with their epoch, unless they were written again.
-func (x *restored) checkReads(t *testing.T) {
+// requireLostWritesNotRead verifies that writes made after the backup disappear with their epoch, unless they were written again.
+func (x *restoreEvidence) requireLostWritesNotRead(t *testing.T) {
 	lost := map[string]bool{}
 	again := map[string]bool{}
-	for _, op := range x.h.Ops() {
+	for _, op := range x.history.Ops() {
 		if op.Input.Kind != chaos.Put && op.Input.Kind != chaos.CAS {
 			continue
 		}
-		if op.Outcome == chaos.OK && op.Epoch == x.old && op.Revision > x.kept {
+		if op.Outcome == chaos.OK && op.Epoch == x.oldEpoch && op.Revision > x.backupRevision {
 			lost[op.Input.Value] = true
 		} else if op.Outcome != chaos.Fail {
 			again[op.Input.Value] = true
@@ -133,12 +133,12 @@ func (x *restored) checkReads(t *testing.T) {
 	}
 	came := map[string]bool{} // by client and node: the new epoch was observed
 	reads := 0
-	for _, op := range x.h.Ops() {
+	for _, op := range x.history.Ops() {
 		if !op.Input.Kind.Reads() || op.Outcome != chaos.OK {
 			continue
 		}
 		view := strings.Join([]string{op.Node, fmt.Sprint(op.Client)}, "/")
-		if op.Epoch != x.epoch {
+		if op.Epoch != x.newEpoch {
 			require.False(t, came[view] && op.Input.Kind == chaos.Read, "a linearizable read on %s goes back into the old epoch", op.Node)
 			continue
 		}

@@ -17,28 +17,28 @@ import (
 func rollbackScenarios() []scenario {
 	return []scenario{
 		// Before the subscriber reconnects, the kill and other writes reuse the revisions that it has seen.
-		{name: "disks rolled back and overtaken", play: func(s *stage) { rolledBack(s, 3, 10, 5*time.Second) }},
+		{name: "disks rolled back and overtaken", play: func(s *scenarioEnv) { rollBackDisks(s, 3, 10, 5*time.Second) }},
 		// The cluster never reaches the subscriber's revision again.
-		{name: "disks rolled back behind a subscriber", play: func(s *stage) { rolledBack(s, 20, 0, 45*time.Second) }},
+		{name: "disks rolled back behind a subscriber", play: func(s *scenarioEnv) { rollBackDisks(s, 20, 0, 45*time.Second) }},
 	}
 }
 
-// rolledBack loses some writes that a subscriber has seen, then kills a flag and makes other writes while the subscriber cannot connect.
-func rolledBack(s *stage, lost, written int, wait time.Duration) {
-	s.put(s.leader(), "a", "first")
+// rollBackDisks loses some writes that a subscriber has seen, then kills a flag and makes other writes while the subscriber cannot connect.
+func rollBackDisks(s *scenarioEnv, lost, written int, wait time.Duration) {
+	s.putRegister(s.waitForLeader(), "a", "first")
 	time.Sleep(time.Second)
 	rollBack := s.SnapshotDisks()
-	defer s.follow(chaos.Registers, "n3")()
+	defer s.startSubscriber(chaos.Registers, "n3")()
 	for i := range lost {
-		s.put(s.leader(), "b", fmt.Sprint("lost-", i))
+		s.putRegister(s.waitForLeader(), "b", fmt.Sprint("lost-", i))
 	}
 	time.Sleep(3 * time.Second)
 	require.NoError(s, s.Crash("n3"))
 	require.NoError(s, s.Pause("n3")) // holds the subscriber's next request
 	require.NoError(s, rollBack())
-	require.Equal(s, chaos.OK, s.do(s.leader(), chaos.Input{Kind: chaos.Kill, Key: "a"}).Outcome)
+	require.Equal(s, chaos.OK, s.performOp(s.waitForLeader(), chaos.Input{Kind: chaos.Kill, Key: "a"}).Outcome)
 	for i := range written {
-		s.put(s.leader(), "c", fmt.Sprint("kept-", i))
+		s.putRegister(s.waitForLeader(), "c", fmt.Sprint("kept-", i))
 	}
 	require.NoError(s, s.Resume("n3"))
 	time.Sleep(wait)
@@ -46,8 +46,8 @@ func rolledBack(s *stage, lost, written int, wait time.Duration) {
 
 // All disks return to an earlier snapshot under load, with a random network fault before and after.
 func TestRandomFaults_DiskRollback(t *testing.T) {
-	first, count := uint64(1), max(1, fromEnvironment(t, "HOIST_SIM_SEEDS", 0)/8)
-	if seed := fromEnvironment(t, "HOIST_SIM_SEED", 0); seed > 0 {
+	first, count := uint64(1), max(1, uintFromEnv(t, "HOIST_SIM_SEEDS", 0)/8)
+	if seed := uintFromEnv(t, "HOIST_SIM_SEED", 0); seed > 0 {
 		first, count = seed, 1
 	}
 	var network []chaos.Nemesis

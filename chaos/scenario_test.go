@@ -18,56 +18,56 @@ import (
 type scenario struct {
 	name    string
 	options clustertest.Options
-	play    func(s *stage)
+	play    func(s *scenarioEnv)
 }
 
-// stage is a world with one client.
-type stage struct {
+// scenarioEnv is a world with one client.
+type scenarioEnv struct {
 	*testing.T
 	*chaos.Virtual
-	h    *chaos.History
-	made int
+	history *chaos.History
+	opCount int
 }
 
-// do performs one operation on a node. The operation may fail.
-func (s *stage) do(node string, in chaos.Input) chaos.Op {
-	s.made++
-	return s.attempt(node, fmt.Sprint("directed-", s.made), in)
+// performOp performs one operation on a node. The operation may fail.
+func (s *scenarioEnv) performOp(node string, in chaos.Input) chaos.Op {
+	s.opCount++
+	return s.performOpWithID(node, fmt.Sprint("directed-", s.opCount), in)
 }
 
-// attempt is like do, with a given request ID.
-func (s *stage) attempt(node, request string, in chaos.Input) chaos.Op {
-	s.made++
+// performOpWithID is like do, with a given request ID.
+func (s *scenarioEnv) performOpWithID(node, request string, in chaos.Input) chaos.Op {
+	s.opCount++
 	if in.Environment == "" {
 		in.Environment = chaos.Registers
 	}
-	op := chaos.Op{Client: 1, ID: s.made, Request: request, Node: node, Input: in, Call: s.h.Now()}
+	op := chaos.Op{Client: 1, ID: s.opCount, Request: request, Node: node, Input: in, Call: s.history.Now()}
 	if in.Kind.Reads() {
 		op.Request = ""
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()
 	s.Client(node).Do(ctx, &op)
-	op.Return = s.h.Now()
-	s.h.Add(op)
+	op.Return = s.history.Now()
+	s.history.Add(op)
 	time.Sleep(time.Millisecond) // orders the next operation strictly after this one
 	return op
 }
 
-// put writes a register.
-func (s *stage) put(node, key, value string) chaos.Op {
-	return s.do(node, chaos.Input{Kind: chaos.Put, Key: key, Value: value})
+// putRegister writes a register.
+func (s *scenarioEnv) putRegister(node, key, value string) chaos.Op {
+	return s.performOp(node, chaos.Input{Kind: chaos.Put, Key: key, Value: value})
 }
 
-func (s *stage) read(node, key string, kind chaos.Kind) chaos.Op {
-	return s.do(node, chaos.Input{Kind: kind, Key: key})
+func (s *scenarioEnv) readRegister(node, key string, kind chaos.Kind) chaos.Op {
+	return s.performOp(node, chaos.Input{Kind: kind, Key: key})
 }
 
-// leader waits for a leader and returns its name.
-func (s *stage) leader() string { return s.Cluster().WaitLeader().Name }
+// waitForLeader waits for a leader and returns its name.
+func (s *scenarioEnv) waitForLeader() string { return s.Cluster().WaitLeader().Name }
 
-// role returns a node's Raft role, even before it has established its term.
-func (s *stage) role(node string) string {
+// raftRole returns a node's Raft role, even before it has established its term.
+func (s *scenarioEnv) raftRole(node string) string {
 	for _, m := range s.Cluster().Up() {
 		if m.Name == node {
 			return m.Node().Status().Role
@@ -76,8 +76,8 @@ func (s *stage) role(node string) string {
 	return ""
 }
 
-// written returns the number of entries in a node's log.
-func (s *stage) written(node string) uint64 {
+// logLength returns the number of entries in a node's log.
+func (s *scenarioEnv) logLength(node string) uint64 {
 	for _, m := range s.Cluster().Up() {
 		if m.Name == node {
 			length, err := m.Disk.Length()
@@ -89,9 +89,9 @@ func (s *stage) written(node string) uint64 {
 	return 0
 }
 
-// others returns all nodes except the leader.
-func (s *stage) others() (rest []string) {
-	leader := s.leader()
+// followers returns all nodes except the leader.
+func (s *scenarioEnv) followers() (rest []string) {
+	leader := s.waitForLeader()
 	for _, n := range s.Nodes() {
 		if n != leader {
 			rest = append(rest, n)
@@ -100,9 +100,9 @@ func (s *stage) others() (rest []string) {
 	return rest
 }
 
-// lead transfers leadership to a node.
-func (s *stage) lead(node string) {
-	if s.leader() == node {
+// transferLeadershipTo transfers leadership to a node.
+func (s *scenarioEnv) transferLeadershipTo(node string) {
+	if s.waitForLeader() == node {
 		return
 	}
 	m := s.Cluster().WaitLeader()
@@ -110,8 +110,8 @@ func (s *stage) lead(node string) {
 	s.Cluster().Wait("the transfer", 5*time.Second, func() bool { l := s.Cluster().Leader(); return l != nil && l.Name == node })
 }
 
-// cutOff isolates a node.
-func (s *stage) cutOff(node string) {
+// isolateNode isolates a node.
+func (s *scenarioEnv) isolateNode(node string) {
 	for _, other := range s.Nodes() {
 		if other != node {
 			require.NoError(s, s.Line(node, other, chaos.Line{Cut: true}))
@@ -120,15 +120,15 @@ func (s *stage) cutOff(node string) {
 	}
 }
 
-// follow records the states of a subscriber of the given nodes until the returned function is called.
-func (s *stage) follow(environment string, nodes ...string) (stop func()) {
+// startSubscriber records the states of a subscriber of the given nodes until the returned function is called.
+func (s *scenarioEnv) startSubscriber(environment string, nodes ...string) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
-	go func() { defer close(done); chaos.Follow(ctx, s, s.h, 100, environment, nodes) }()
+	go func() { defer close(done); chaos.Follow(ctx, s, s.history, 100, environment, nodes) }()
 	return func() { cancel(); <-done }
 }
 
-const ladder = `
+const timedPlanTemplate = `
 name: p
 flag: r
 target: {variant: "on"}
@@ -136,8 +136,8 @@ steps: [{setWeight: 10}, {hold: %s}, {setWeight: 40}, {hold: %s}, {setWeight: 60
 analysis: none
 `
 
-// measured is a plan that advances based on a metric.
-const measured = `
+// planWithMetric is a plan that advances based on a metric.
+const planWithMetric = `
 name: p
 flag: r
 target: {variant: "on"}
@@ -147,23 +147,23 @@ analysis:
     metrics: [{name: errors, interval: 1s, failureCondition: "result[0] > 0.05", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]
 `
 
-// rollout creates the flag and starts a rollout on it.
-func (s *stage) rollout(hold string) (id string) {
-	s.do(s.leader(), chaos.Input{Kind: chaos.Put, Environment: chaos.Rollouts, Key: "r"})
-	return s.start(hold)
+// createFlagAndStartRollout creates the flag and starts a rollout on it.
+func (s *scenarioEnv) createFlagAndStartRollout(hold string) (id string) {
+	s.performOp(s.waitForLeader(), chaos.Input{Kind: chaos.Put, Environment: chaos.Rollouts, Key: "r"})
+	return s.startRollout(hold)
 }
 
-func (s *stage) start(hold string) string {
-	op := s.do(s.leader(), chaos.Input{Kind: chaos.Start, Environment: chaos.Rollouts, Plan: fmt.Sprintf(ladder, hold, hold, hold)})
+func (s *scenarioEnv) startRollout(hold string) string {
+	op := s.performOp(s.waitForLeader(), chaos.Input{Kind: chaos.Start, Environment: chaos.Rollouts, Plan: fmt.Sprintf(timedPlanTemplate, hold, hold, hold)})
 	return model.RolloutID("p", op.Revision)
 }
 
-func (s *stage) move(id string, m model.RolloutAction) {
-	s.do(s.leader(), chaos.Input{Kind: chaos.Move, Environment: chaos.Rollouts, Key: id, Value: string(m)})
+func (s *scenarioEnv) applyRolloutAction(id string, m model.RolloutAction) {
+	s.performOp(s.waitForLeader(), chaos.Input{Kind: chaos.Move, Environment: chaos.Rollouts, Key: id, Value: string(m)})
 }
 
-// run plays a scenario and checks its history.
-func (d scenario) run(t *testing.T) *chaos.Report {
+// playAndCheck plays a scenario and checks its history.
+func (d scenario) playAndCheck(t *testing.T) *chaos.Report {
 	report := &chaos.Report{Trial: chaos.Trial{Seed: 1}}
 	synctest.Test(t, func(t *testing.T) {
 		h := chaos.NewHistory(time.Now())
@@ -171,7 +171,7 @@ func (d scenario) run(t *testing.T) *chaos.Report {
 		defer w.Close()
 		w.Cluster().WaitLeader()
 		time.Sleep(time.Second)
-		d.play(&stage{T: t, Virtual: w, h: h})
+		d.play(&scenarioEnv{T: t, Virtual: w, history: h})
 		w.Heal()
 		report.Violations = append(chaos.Settle(w, h), w.ExitViolations()...)
 		report.Evidence = chaos.Evidence{History: h, Dump: w.Dump()}
@@ -182,10 +182,10 @@ func (d scenario) run(t *testing.T) *chaos.Report {
 
 // Without a defect, no scenario violates an invariant. TestDefects_AreDetected runs them with one.
 func TestScenarios(t *testing.T) {
-	for _, d := range scenarios() {
+	for _, d := range allScenarios() {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			for _, v := range d.run(t).Violations {
+			for _, v := range d.playAndCheck(t).Violations {
 				t.Error(v)
 			}
 		})

@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// measuring starts a rollout on a node and returns a function that records one measurement.
-func measuring(t *testing.T, node *cluster.Node, store *fsm.Store) func() {
+// startMeasuredRollout starts a rollout on a node and returns a function that records one measurement.
+func startMeasuredRollout(t *testing.T, node *cluster.Node, store *fsm.Store) func() {
 	t.Helper()
 	dev := model.Scope{Tenant: "default", Environment: "dev"}
 	plan := &model.Plan{}
@@ -48,8 +48,8 @@ func measuring(t *testing.T, node *cluster.Node, store *fsm.Store) func() {
 	}
 }
 
-// soundRecords checks that an archive holds every event from the first, each with its record.
-func soundRecords(t *testing.T, dir string, rows uint64) {
+// requireCompleteRolloutArchive checks that an archive holds every event from the first, each with its record.
+func requireCompleteRolloutArchive(t *testing.T, dir string, rows uint64) {
 	t.Helper()
 	folder := filepath.Join(dir, "rollouts")
 	report, err := archive.Verify(folder)
@@ -70,38 +70,38 @@ func soundRecords(t *testing.T, dir string, rows uint64) {
 func TestRolloutArchive_KeepsMeasurementResults(t *testing.T) {
 	t.Parallel()
 	dir, store := t.TempDir(), fsm.NewStore()
-	config := cluster.Config{Store: store, DataDir: dir, Logger: logger()}
+	config := cluster.Config{Store: store, DataDir: dir, Logger: testLogger()}
 	node, err := cluster.Open(t.Context(), config)
 	require.NoError(t, err)
-	measure := measuring(t, node, store)
+	measure := startMeasuredRollout(t, node, store)
 	for range 300 {
 		measure()
 	}
 	require.NoError(t, node.Close())
-	soundRecords(t, dir, 301)
+	requireCompleteRolloutArchive(t, dir, 301)
 
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "rollouts")))
 	config.Store = fsm.NewStore()
 	node, err = cluster.Open(t.Context(), config)
 	require.NoError(t, err)
 	require.NoError(t, node.Close())
-	soundRecords(t, dir, 301)
+	requireCompleteRolloutArchive(t, dir, 301)
 }
 
 func TestRolloutArchive_BackfillsAfterSnapshotInstall(t *testing.T) {
 	firstStore := fsm.NewStore()
-	first, err := cluster.Open(t.Context(), cluster.Config{Store: firstStore, Logger: logger(), NodeName: "first", DataDir: t.TempDir(), TrailingLogs: 1,
+	first, err := cluster.Open(t.Context(), cluster.Config{Store: firstStore, Logger: testLogger(), NodeName: "first", DataDir: t.TempDir(), TrailingLogs: 1,
 		PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, first.Close()) })
-	measure := measuring(t, first, firstStore)
+	measure := startMeasuredRollout(t, first, firstStore)
 	for range 40 { // fewer events than the state retains
 		measure()
 	}
 	_, err = first.Snapshot(t.Context())
 	require.NoError(t, err)
 	dir, store := t.TempDir(), fsm.NewStore()
-	second, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger(), NodeName: "second", DataDir: dir,
+	second, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: testLogger(), NodeName: "second", DataDir: dir,
 		PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Join: []string{first.Status().GossipAddr}})
 	require.NoError(t, err)
 	measure()
@@ -113,7 +113,7 @@ func TestRolloutArchive_BackfillsAfterSnapshotInstall(t *testing.T) {
 		require.Less(t, time.Since(start), time.Minute)
 	}
 	require.NoError(t, second.Close())
-	soundRecords(t, dir, want)
+	requireCompleteRolloutArchive(t, dir, want)
 }
 
 // Measurements taken after a backup are not part of the restored history, so they are set aside.
@@ -124,12 +124,12 @@ func TestRolloutArchive_TruncatedByRestore(t *testing.T) {
 	foreign := fsm.ChainAudit([]model.Written{{Audit: model.Audit{Index: 1, Verb: "rollout.start"}}, {Audit: model.Audit{Index: 2, Verb: "rollout.measured"}}})
 	require.NoError(t, a.Append(foreign))
 	require.NoError(t, a.Close())
-	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: logger()})
+	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: testLogger()})
 	require.NoError(t, err)
-	measure := measuring(t, node, store)
+	measure := startMeasuredRollout(t, node, store)
 	measure()
 	require.NoError(t, node.Close())
-	soundRecords(t, dir, 2)
+	requireCompleteRolloutArchive(t, dir, 2)
 	aside, err := filepath.Glob(filepath.Join(dir, "rollouts", "*.parted*"))
 	require.NoError(t, err)
 	require.NotEmpty(t, aside)

@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// writeRows changes flags until n more audit events are applied.
-func writeRows(t *testing.T, node *cluster.Node, n int) {
+// writeAuditEvents changes flags until n more audit events are applied.
+func writeAuditEvents(t *testing.T, node *cluster.Node, n int) {
 	t.Helper()
 	for round := 0; n > 0; round++ {
 		var commands []fsm.Command
@@ -37,9 +37,9 @@ func TestAuditArchive_KeepsEvictedEvents(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	store := fsm.NewStore()
-	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: logger()})
+	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: testLogger()})
 	require.NoError(t, err)
-	writeRows(t, node, 9000)
+	writeAuditEvents(t, node, 9000)
 	require.NoError(t, node.Close())
 	seq, hash := store.State().AuditHead()
 	require.Greater(t, seq, uint64(9000-1))
@@ -53,21 +53,21 @@ func TestAuditArchive_KeepsEvictedEvents(t *testing.T) {
 func TestAuditArchive_BackfillsAfterSnapshotInstall(t *testing.T) {
 	t.Parallel()
 	other := t.TempDir()
-	config := cluster.Config{Store: fsm.NewStore(), Logger: logger(), NodeName: "first", DataDir: t.TempDir(), TrailingLogs: 1,
+	config := cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), NodeName: "first", DataDir: t.TempDir(), TrailingLogs: 1,
 		PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1}
 	first, err := cluster.Open(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, first.Close()) })
-	writeRows(t, first, 9000)
+	writeAuditEvents(t, first, 9000)
 	_, err = first.Snapshot(t.Context())
 	require.NoError(t, err)
 
 	store := fsm.NewStore()
-	second, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger(), NodeName: "second", DataDir: other,
+	second, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: testLogger(), NodeName: "second", DataDir: other,
 		PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Join: []string{first.Status().GossipAddr}})
 	require.NoError(t, err)
 	for start := time.Now(); ; { // the archive is written asynchronously
-		writeRows(t, first, 1)
+		writeAuditEvents(t, first, 1)
 		seq, _ := second.AuditArchive().Head()
 		if have, _ := store.State().AuditHead(); have > 0 && seq+100 > have {
 			break
@@ -84,10 +84,10 @@ func TestAuditArchive_BackfillsAfterSnapshotInstall(t *testing.T) {
 // After a crash, the archive may hold events that the state has not replayed yet.
 func TestAuditArchive_NotTruncatedWhenAheadOfState(t *testing.T) {
 	dir, store := t.TempDir(), fsm.NewStore()
-	config := cluster.Config{Store: store, DataDir: dir, Logger: logger()}
+	config := cluster.Config{Store: store, DataDir: dir, Logger: testLogger()}
 	node, err := cluster.Open(t.Context(), config)
 	require.NoError(t, err)
-	writeRows(t, node, 20)
+	writeAuditEvents(t, node, 20)
 	require.NoError(t, node.Close())
 	seq, _ := store.State().AuditHead()
 	for _, file := range []string{"applied.json", "applied.mark"} { // simulate a power failure, after which the state restarts at an older index
@@ -96,7 +96,7 @@ func TestAuditArchive_NotTruncatedWhenAheadOfState(t *testing.T) {
 	config.Store = fsm.NewStore()
 	node, err = cluster.Open(t.Context(), config)
 	require.NoError(t, err)
-	writeRows(t, node, 1)
+	writeAuditEvents(t, node, 1)
 	require.NoError(t, node.Close())
 	report, err := archive.Verify(filepath.Join(dir, "audit"))
 	require.NoError(t, err)

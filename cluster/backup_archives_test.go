@@ -22,7 +22,7 @@ import (
 
 func openNode(t *testing.T, config cluster.Config) (*cluster.Node, *fsm.Store) {
 	t.Helper()
-	config.Store, config.Logger, config.Hooks.Raft = fsm.NewStore(), logger(), patient
+	config.Store, config.Logger, config.Hooks.Raft = fsm.NewStore(), testLogger(), useLongRaftTimeouts
 	if config.DataDir == "" {
 		config.DataDir = t.TempDir()
 	}
@@ -32,8 +32,8 @@ func openNode(t *testing.T, config cluster.Config) (*cluster.Node, *fsm.Store) {
 	return node, config.Store
 }
 
-// restoreOn restores a backup through whichever node leads, and requires that all of them confirm it.
-func restoreOn(t *testing.T, file []byte, nodes ...*cluster.Node) {
+// restoreThroughLeader restores a backup through whichever node leads, and requires that all of them confirm it.
+func restoreThroughLeader(t *testing.T, file []byte, nodes ...*cluster.Node) {
 	t.Helper()
 	leader := -1
 	require.Eventually(t, func() bool {
@@ -51,8 +51,8 @@ func restoreOn(t *testing.T, file []byte, nodes ...*cluster.Node) {
 	require.Len(t, done.Verified, len(nodes))
 }
 
-// contentOf verifies an archive and returns its report and its events with their records.
-func contentOf(t *testing.T, a *archive.Archive) (model.AuditReport, []model.Written) {
+// verifyAndReadArchive verifies an archive and returns its report and its events with their records.
+func verifyAndReadArchive(t *testing.T, a *archive.Archive) (model.AuditReport, []model.Written) {
 	t.Helper()
 	report, err := a.Verify()
 	require.NoError(t, err)
@@ -65,8 +65,8 @@ func contentOf(t *testing.T, a *archive.Archive) (model.AuditReport, []model.Wri
 
 func requireSameArchive(t *testing.T, want, got *archive.Archive) {
 	t.Helper()
-	wantReport, wantRows := contentOf(t, want)
-	gotReport, gotRows := contentOf(t, got)
+	wantReport, wantRows := verifyAndReadArchive(t, want)
+	gotReport, gotRows := verifyAndReadArchive(t, got)
 	require.Equal(t, wantReport, gotReport)
 	require.True(t, slices.EqualFunc(wantRows, gotRows, func(a, b model.Written) bool { return bytes.Equal(a.Record, b.Record) }), "records differ")
 }
@@ -74,8 +74,8 @@ func requireSameArchive(t *testing.T, want, got *archive.Archive) {
 func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 	t.Parallel()
 	source, store := openNode(t, cluster.Config{})
-	writeRows(t, source, 9000) // more than the state holds
-	measure := measuring(t, source, store)
+	writeAuditEvents(t, source, 9000) // more than the state holds
+	measure := startMeasuredRollout(t, source, store)
 	for range 20 {
 		measure()
 	}
@@ -84,18 +84,18 @@ func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 	require.Empty(t, m.ArchiveError)
 
 	// The nodes have a history of their own. A restore cannot be retried, so the leader must keep its lease on a loaded machine.
-	nodes, _ := startThreeStores(t, func(c *cluster.Config) {
+	nodes, _ := startThreeNodesWithStores(t, func(c *cluster.Config) {
 		c.Hooks.Raft = func(r *raft.Config) {
 			r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = 3*time.Second, 3*time.Second, 3*time.Second
 		}
 	})
 	for _, scenario := range []string{"a new cluster", "the same cluster after more writes"} {
-		restoreOn(t, file, nodes...)
+		restoreThroughLeader(t, file, nodes...)
 		for _, n := range nodes {
 			requireSameArchive(t, source.AuditArchive(), n.AuditArchive())
 			requireSameArchive(t, source.Rollouts(), n.Rollouts())
 		}
-		proposeWithRetry(t, nodes[0], put(t, "later"))
+		proposeWithRetry(t, nodes[0], putFlagProposal(t, "later"))
 		head, _ := source.AuditArchive().Head()
 		require.Eventually(t, func() bool {
 			return !slices.ContainsFunc(nodes, func(n *cluster.Node) bool { seq, _ := n.AuditArchive().Head(); return seq != head+1 })
@@ -106,7 +106,7 @@ func TestRestore_BringsArchivesToEveryServer_Long(t *testing.T) {
 // Earlier releases decompress everything after the manifest and load it as the state.
 func TestBackup_ArchivesAreInvisibleToEarlierReleases(t *testing.T) {
 	source, store := openNode(t, cluster.Config{})
-	writeRows(t, source, 10)
+	writeAuditEvents(t, source, 10)
 	m, file, err := source.Backup()
 	require.NoError(t, err)
 	require.Equal(t, 1, m.Format)
@@ -125,7 +125,7 @@ func TestBackup_ArchivesAreInvisibleToEarlierReleases(t *testing.T) {
 func TestBackup_KeepsStateWhenArchiveIsUnreadable(t *testing.T) {
 	dir := t.TempDir()
 	source, _ := openNode(t, cluster.Config{DataDir: dir})
-	writeRows(t, source, 10)
+	writeAuditEvents(t, source, 10)
 	_, _, err := source.Backup()
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(filepath.Join(dir, "audit", "00000000000000000001.rows")))
@@ -135,8 +135,8 @@ func TestBackup_KeepsStateWhenArchiveIsUnreadable(t *testing.T) {
 	require.Zero(t, m.ArchiveSize)
 
 	target, store := openNode(t, cluster.Config{})
-	writeRows(t, target, 3)
-	restoreOn(t, file, target)
+	writeAuditEvents(t, target, 3)
+	restoreThroughLeader(t, file, target)
 	require.Equal(t, m.DomainHash, store.State().DomainHash())
 }
 
@@ -145,21 +145,21 @@ func TestRetention_ReachesNewServersAndBackups_Long(t *testing.T) {
 	first, _ := openNode(t, cluster.Config{NodeName: "first", PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1,
 		TrailingLogs: 1, ArchiveRetention: time.Millisecond})
 	require.Eventually(t, func() bool { _, err := first.ReadIndex(t.Context()); return err == nil }, time.Minute, 20*time.Millisecond)
-	writeRows(t, first, 16_384+8192)
+	writeAuditEvents(t, first, 16_384+8192)
 	require.Eventually(t, func() bool { return first.AuditArchive().Checkpoint().Row.Seq == 16_384 }, time.Minute, 20*time.Millisecond)
 	_, err := first.Snapshot(t.Context())
 	require.NoError(t, err)
-	want, _ := contentOf(t, first.AuditArchive())
+	want, _ := verifyAndReadArchive(t, first.AuditArchive())
 
 	_, file, err := first.Backup()
 	require.NoError(t, err)
 	restored, _ := openNode(t, cluster.Config{})
-	writeRows(t, restored, 3)
-	restoreOn(t, file, restored)
+	writeAuditEvents(t, restored, 3)
+	restoreThroughLeader(t, file, restored)
 	requireSameArchive(t, first.AuditArchive(), restored.AuditArchive())
 
 	joined, _ := openNode(t, cluster.Config{NodeName: "second", PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", Join: []string{first.Status().GossipAddr}})
 	require.Eventually(t, func() bool { seq, _ := joined.AuditArchive().Head(); return seq >= want.Last }, time.Minute, 20*time.Millisecond)
-	got, _ := contentOf(t, joined.AuditArchive())
+	got, _ := verifyAndReadArchive(t, joined.AuditArchive())
 	require.Equal(t, want.Expired, got.Expired)
 }

@@ -30,7 +30,7 @@ func BenchmarkWrite(b *testing.B) {
 }
 
 func benchmarkWrite(b *testing.B, clients int, through string) {
-	nodes := startThree(b)
+	nodes := startThreeNodes(b)
 	var targets []*cluster.Node
 	for _, n := range nodes {
 		if leads := n.Status().Role == "leader"; through == "all" || leads == (through == "leader") {
@@ -41,19 +41,19 @@ func benchmarkWrite(b *testing.B, clients int, through string) {
 		targets = targets[:1]
 	}
 	for c := range clients {
-		_, err := targets[c%len(targets)].Propose(b.Context(), put(b, fmt.Sprint("flag-", c)))
+		_, err := targets[c%len(targets)].Propose(b.Context(), putFlagProposal(b, fmt.Sprint("flag-", c)))
 		require.NoError(b, err)
 	}
 	b.ResetTimer()
-	inParallel(b, clients, func(c, i int) {
-		if _, err := targets[c%len(targets)].Propose(b.Context(), toggle(b, fmt.Sprint("flag-", c), i)); err != nil {
+	runConcurrentClients(b, clients, func(c, i int) {
+		if _, err := targets[c%len(targets)].Propose(b.Context(), toggleFlagProposal(b, fmt.Sprint("flag-", c), i)); err != nil {
 			b.Error(err)
 		}
 	})
 }
 
-// inParallel divides b.N operations among clients.
-func inParallel(b *testing.B, clients int, do func(client, i int)) {
+// runConcurrentClients divides b.N operations among clients.
+func runConcurrentClients(b *testing.B, clients int, do func(client, i int)) {
 	var next atomic.Int64
 	var wg sync.WaitGroup
 	start := time.Now()
@@ -72,10 +72,10 @@ func inParallel(b *testing.B, clients int, do func(client, i int)) {
 func BenchmarkBareRaft(b *testing.B) {
 	for _, clients := range []int{1, 64} {
 		b.Run(fmt.Sprintf("clients=%d", clients), func(b *testing.B) {
-			leader := startBare(b)
+			leader := startBareRaft(b)
 			data := make([]byte, 150)
 			b.ResetTimer()
-			inParallel(b, clients, func(int, int) {
+			runConcurrentClients(b, clients, func(int, int) {
 				if err := leader.Apply(data, time.Second).Error(); err != nil {
 					b.Error(err)
 				}
@@ -84,7 +84,7 @@ func BenchmarkBareRaft(b *testing.B) {
 	}
 }
 
-func startBare(b *testing.B) *raft.Raft {
+func startBareRaft(b *testing.B) *raft.Raft {
 	var servers []raft.Server
 	var all []*raft.Raft
 	leads := make(chan bool, 10)
@@ -102,8 +102,8 @@ func startBare(b *testing.B) *raft.Raft {
 		b.Cleanup(func() { require.NoError(b, store.Close()) })
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(b, err)
-		trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: bareStream{l}, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: time.Second, Logger: hclog.NewNullLogger()})
-		r, err := raft.NewRaft(c, bareFSM{}, store, store, raft.NewInmemSnapshotStore(), trans)
+		trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: tcpStreamLayer{l}, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: time.Second, Logger: hclog.NewNullLogger()})
+		r, err := raft.NewRaft(c, noopFSM{}, store, store, raft.NewInmemSnapshotStore(), trans)
 		require.NoError(b, err)
 		b.Cleanup(func() {
 			require.NoError(b, r.Shutdown().Error())
@@ -126,36 +126,36 @@ func startBare(b *testing.B) *raft.Raft {
 	}
 }
 
-type bareStream struct{ net.Listener }
+type tcpStreamLayer struct{ net.Listener }
 
-func (bareStream) Dial(a raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (tcpStreamLayer) Dial(a raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", string(a), timeout)
 }
 
-// bareFSM does nothing.
-type bareFSM struct{}
+// noopFSM does nothing.
+type noopFSM struct{}
 
-func (bareFSM) Apply(*raft.Log) any                 { return nil }
-func (bareFSM) Snapshot() (raft.FSMSnapshot, error) { return &raft.MockSnapshot{}, nil }
-func (bareFSM) Restore(io.ReadCloser) error         { return nil }
+func (noopFSM) Apply(*raft.Log) any                 { return nil }
+func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return &raft.MockSnapshot{}, nil }
+func (noopFSM) Restore(io.ReadCloser) error         { return nil }
 
-// BenchmarkVisible measures the time from the leader's acknowledgement of a write until both followers have applied it, on an idle cluster.
-func BenchmarkVisible(b *testing.B) {
-	nodes, stores := startThreeStores(b)
+// BenchmarkFollowerApplyLatency measures the time from the leader's acknowledgement of a write until both followers have applied it, on an idle cluster.
+func BenchmarkFollowerApplyLatency(b *testing.B) {
+	nodes, stores := startThreeNodesWithStores(b)
 	idle := time.NewTicker(20 * time.Millisecond)
 	defer idle.Stop()
 	var took []time.Duration
 	for i := 0; b.Loop(); i++ {
 		<-idle.C
 		start := time.Now()
-		r, err := leaderOf(nodes).Propose(b.Context(), toggle(b, "first", i))
+		r, err := leaderOf(nodes).Propose(b.Context(), toggleFlagProposal(b, "first", i))
 		require.NoError(b, err)
 		for _, s := range stores {
 			require.NoError(b, s.Wait(b.Context(), r.Revision))
 		}
 		took = append(took, time.Since(start))
 	}
-	peerReport(b, took, "visible")
+	reportPercentiles(b, took, "visible")
 }
 
 func leaderOf(nodes []*cluster.Node) *cluster.Node {
@@ -167,7 +167,7 @@ func leaderOf(nodes []*cluster.Node) *cluster.Node {
 	return nodes[0]
 }
 
-func peerReport(b *testing.B, took []time.Duration, what string) {
+func reportPercentiles(b *testing.B, took []time.Duration, what string) {
 	slices.Sort(took)
 	b.ReportMetric(float64(took[len(took)/2].Microseconds())/1000, what+"-p50-ms")
 	b.ReportMetric(float64(took[len(took)*99/100].Microseconds())/1000, what+"-p99-ms")

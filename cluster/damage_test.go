@@ -23,8 +23,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// flipsIn returns how many bit flips to try in a file. Log files get more, because they have more structure. Use -count for more coverage.
-func flipsIn(path string) int {
+// bitFlipCount returns how many bit flips to try in a file. Log files get more, because they have more structure. Use -count for more coverage.
+func bitFlipCount(path string) int {
 	if path == "raft.db" || strings.HasPrefix(path, "wal/") {
 		return 6
 	}
@@ -37,10 +37,10 @@ func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(proptest.Seeds(t, 1)[0], 0))
 	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
-		dir, before := written(t, log)
-		for _, path := range filesBelow(t, dir) {
-			places, heads := usedBytes(t, filepath.Join(dir, path))
-			for i := range min(flipsIn(path), len(places)) {
+		dir, before := populatedDataDir(t, log)
+		for _, path := range listFilesRecursively(t, dir) {
+			places, heads := writtenOffsets(t, filepath.Join(dir, path))
+			for i := range min(bitFlipCount(path), len(places)) {
 				at, bit, alone := places[random.IntN(len(places))], random.IntN(8), random.IntN(2) == 0
 				if i%2 == 0 {
 					at = heads[random.IntN(len(heads))]
@@ -49,18 +49,18 @@ func TestOpen_NeverServesDataWithFlippedBit_Long(t *testing.T) {
 					damaged := filepath.Join(t.TempDir(), "data")
 					require.NoError(t, os.CopyFS(damaged, os.DirFS(dir)))
 					flipBit(t, filepath.Join(damaged, path), at, bit)
-					t.Log(startDamaged(t, damaged, alone, before))
+					t.Log(openCorruptDataDir(t, damaged, alone, before))
 				})
 			}
 		}
 	}
 }
 
-// startDamaged starts a server on a corrupt directory, checks the outcome and returns a description of it.
-func startDamaged(t *testing.T, dir string, alone bool, before string) string {
-	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, Logger: logger(), DiskBallast: -1, BootstrapExpect: 1}
+// openCorruptDataDir starts a server on a corrupt directory, checks the outcome and returns a description of it.
+func openCorruptDataDir(t *testing.T, dir string, alone bool, before string) string {
+	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, Logger: testLogger(), DiskBallast: -1, BootstrapExpect: 1}
 	if !alone {
-		config.PeerAddr, config.GossipAddr, config.BootstrapExpect, config.Join = "127.0.0.1:0", "127.0.0.1:0", 0, []string{deaf(t)}
+		config.PeerAddr, config.GossipAddr, config.BootstrapExpect, config.Join = "127.0.0.1:0", "127.0.0.1:0", 0, []string{startClosingListener(t)}
 	}
 	node, err := cluster.Open(t.Context(), config)
 	if err != nil {
@@ -79,24 +79,24 @@ func startDamaged(t *testing.T, dir string, alone bool, before string) string {
 	if alone { // it leads as soon as its log is applied
 		require.Eventually(t, func() bool { return node.Status().Leader != "" }, time.Minute, time.Millisecond)
 	}
-	require.Equal(t, before, fingerprint(config.Store))
+	require.Equal(t, before, auditFingerprint(config.Store))
 	return "the same state"
 }
 
 // With an empty segment table, raft-wal would start a new log on top of the old segment files.
 func TestOpen_EmptySegmentTableIsCorrupt(t *testing.T) {
-	dir, before := written(t, storage.WAL)
+	dir, before := populatedDataDir(t, storage.WAL)
 	for _, alone := range []bool{true, false} {
 		damaged := filepath.Join(t.TempDir(), "data")
 		require.NoError(t, os.CopyFS(damaged, os.DirFS(dir)))
 		require.NoError(t, os.Remove(filepath.Join(damaged, "wal", "wal-meta.db")))
-		outcome := startDamaged(t, damaged, alone, before)
+		outcome := openCorruptDataDir(t, damaged, alone, before)
 		require.Equal(t, !alone, outcome == "quarantined", outcome)
 	}
 }
 
-// deaf returns the address of a listener that closes every connection.
-func deaf(t *testing.T) string {
+// startClosingListener returns the address of a listener that closes every connection.
+func startClosingListener(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, l.Close()) })
@@ -110,7 +110,7 @@ func deaf(t *testing.T) string {
 
 // A newer release may store more keys next to terms and votes. A downgrade must not treat them as corruption.
 func TestOpen_AcceptsStableKeysOfNewerRelease(t *testing.T) {
-	dir, before := written(t, storage.Bolt)
+	dir, before := populatedDataDir(t, storage.Bolt)
 	keep := func(value string) {
 		bolt, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dir, "raft.db"), MsgpackUseNewTimeFormat: true})
 		require.NoError(t, err)
@@ -118,41 +118,41 @@ func TestOpen_AcceptsStableKeysOfNewerRelease(t *testing.T) {
 	}
 	sum := crc32.Checksum([]byte("Newer"+"value"), crc32.MakeTable(crc32.Castagnoli))
 	keep("value\x00\x00" + string(binary.BigEndian.AppendUint32(nil, sum)))
-	require.Equal(t, "the same state", startDamaged(t, dir, true, before))
+	require.Equal(t, "the same state", openCorruptDataDir(t, dir, true, before))
 	keep("value")
-	require.Contains(t, startDamaged(t, dir, true, before), "unexpected key")
+	require.Contains(t, openCorruptDataDir(t, dir, true, before), "unexpected key")
 }
 
-// fingerprint identifies the whole write history, because audit events are hash-chained.
-func fingerprint(s *fsm.Store) string {
+// auditFingerprint identifies the whole write history, because audit events are hash-chained.
+func auditFingerprint(s *fsm.Store) string {
 	seq, hash := s.State().AuditHead()
 	return fmt.Sprint(seq, " ", hash)
 }
 
-// written creates a data directory with two snapshots and log entries after them.
-func written(t *testing.T, log storage.LogKind) (dir, state string) {
+// populatedDataDir creates a data directory with two snapshots and log entries after them.
+func populatedDataDir(t *testing.T, log storage.LogKind) (dir, state string) {
 	dir = t.TempDir()
-	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: logger(), DiskBallast: -1, BootstrapExpect: 1}
+	config := cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: testLogger(), DiskBallast: -1, BootstrapExpect: 1}
 	node, err := cluster.Open(t.Context(), config)
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		_, err := node.Propose(t.Context(), put(t, "first"))
+		_, err := node.Propose(t.Context(), putFlagProposal(t, "first"))
 		return err == nil
 	}, time.Minute, time.Millisecond)
 	for range 2 {
-		writeSome(t, node)
+		writeFlags(t, node)
 		_, err := node.Snapshot(t.Context())
 		require.NoError(t, err)
 	}
 	for i := range 20 {
-		_, err := node.Propose(t.Context(), toggle(t, "first", i))
+		_, err := node.Propose(t.Context(), toggleFlagProposal(t, "first", i))
 		require.NoError(t, err)
 	}
 	require.NoError(t, node.Close())
-	return dir, fingerprint(config.Store)
+	return dir, auditFingerprint(config.Store)
 }
 
-func filesBelow(t *testing.T, dir string) (paths []string) {
+func listFilesRecursively(t *testing.T, dir string) (paths []string) {
 	require.NoError(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			paths = append(paths, path)
@@ -163,9 +163,9 @@ func filesBelow(t *testing.T, dir string) (paths []string) {
 	return paths
 }
 
-// usedBytes returns the offsets of a file outside runs of zeros, which were never written. heads are the offsets at the start of a page,
+// writtenOffsets returns the offsets of a file outside runs of zeros, which were never written. heads are the offsets at the start of a page,
 // where bbolt keeps its structure.
-func usedBytes(t *testing.T, path string) (places, heads []int) {
+func writtenOffsets(t *testing.T, path string) (places, heads []int) {
 	data, err := os.ReadFile(path)
 	require.NoError(t, err)
 	text := string(data)

@@ -13,9 +13,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func leading(t *testing.T, members []*member) *member {
+func waitForLeader(t *testing.T, members []*restartableNode) *restartableNode {
 	t.Helper()
-	var leader *member
+	var leader *restartableNode
 	require.Eventually(t, func() bool {
 		for _, m := range members {
 			if _, leads := m.node.Leading(); leads {
@@ -28,7 +28,7 @@ func leading(t *testing.T, members []*member) *member {
 	return leader
 }
 
-func flagIn(s *fsm.State, key string) bool {
+func hasFlag(s *fsm.State, key string) bool {
 	env, ok := s.Environment(dev.Tenant, dev.Environment)
 	if !ok {
 		return false
@@ -39,8 +39,8 @@ func flagIn(s *fsm.State, key string) bool {
 
 func TestRestore_ReachesEveryNodeWithNewEpoch(t *testing.T) {
 	t.Parallel()
-	members := startMembers(t)
-	writeSome(t, members[0].node)
+	members := startRestartableNodes(t)
+	writeFlags(t, members[0].node)
 	for _, m := range members { // wait until every member has the data
 		_, err := m.node.ReadIndex(t.Context())
 		require.NoError(t, err)
@@ -49,11 +49,11 @@ func TestRestore_ReachesEveryNodeWithNewEpoch(t *testing.T) {
 	require.NoError(t, err, "any node")
 	domain := members[2].config.Store.State().DomainHash()
 	require.Equal(t, domain, manifest.DomainHash)
-	late, err := members[1].node.Propose(t.Context(), put(t, "late"))
+	late, err := members[1].node.Propose(t.Context(), putFlagProposal(t, "late"))
 	require.NoError(t, err)
 	old := late.Epoch
 
-	leader := leading(t, members)
+	leader := waitForLeader(t, members)
 	waiting := make(chan error, 1)
 	go func() { waiting <- leader.config.Store.Wait(t.Context(), late.Revision+1000) }()
 	for _, m := range members {
@@ -73,27 +73,27 @@ func TestRestore_ReachesEveryNodeWithNewEpoch(t *testing.T) {
 		state := m.config.Store.State()
 		require.Equal(t, domain, state.DomainHash())
 		require.Equal(t, r.Epoch, state.Epoch())
-		require.True(t, flagIn(state, "some-3"))
-		require.False(t, flagIn(state, "late"))
+		require.True(t, hasFlag(state, "some-3"))
+		require.False(t, hasFlag(state, "late"))
 	}
 	for _, m := range members {
-		receipt, err := m.node.Propose(t.Context(), put(t, "after-"+m.config.NodeName))
+		receipt, err := m.node.Propose(t.Context(), putFlagProposal(t, "after-"+m.config.NodeName))
 		require.NoError(t, err)
 		require.Equal(t, r.Epoch, receipt.Epoch)
 	}
 	for _, m := range members {
 		require.NoError(t, m.node.Close())
 		m.open(t)
-		require.True(t, flagIn(m.config.Store.State(), "some-3"), "and stays so over a restart")
+		require.True(t, hasFlag(m.config.Store.State(), "some-3"), "and stays so over a restart")
 		require.Equal(t, r.Epoch, m.config.Store.State().Epoch())
 	}
 }
 
 func TestReadBackup_RejectsModifiedFile(t *testing.T) {
-	node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger()})
+	node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger()})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, node.Close()) }()
-	writeSome(t, node)
+	writeFlags(t, node)
 	_, file, err := node.Backup()
 	require.NoError(t, err)
 	file[len(file)-9] ^= 1
@@ -101,7 +101,7 @@ func TestReadBackup_RejectsModifiedFile(t *testing.T) {
 	require.ErrorContains(t, err, "SHA-256")
 	_, err = node.Restore(t.Context(), []byte("apiVersion: v1\n"))
 	require.ErrorContains(t, err, "invalid backup file")
-	_, err = node.Propose(t.Context(), put(t, "a"))
+	_, err = node.Propose(t.Context(), putFlagProposal(t, "a"))
 	require.NoError(t, err, "nothing happened")
 }
 
@@ -111,16 +111,16 @@ func TestRestore_IntoAnotherCluster(t *testing.T) {
 	open := func() (*cluster.Node, *fsm.Store) {
 		store := fsm.NewStore()
 		dir = t.TempDir()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger(), DataDir: dir})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: testLogger(), DataDir: dir})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, node.Close()) })
-		_, err = node.Propose(t.Context(), put(t, "own"))
+		_, err = node.Propose(t.Context(), putFlagProposal(t, "own"))
 		require.NoError(t, err)
 		return node, store
 	}
 	from, _ := open()
 	for range 3 {
-		writeSome(t, from)
+		writeFlags(t, from)
 	}
 	manifest, file, err := from.Backup()
 	require.NoError(t, err)
@@ -130,10 +130,10 @@ func TestRestore_IntoAnotherCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, own, store.State().ClusterID(), "the cluster stays the one it is")
 	require.Equal(t, manifest.DomainHash, store.State().DomainHash())
-	receipt, err := to.Propose(t.Context(), put(t, "new"))
+	receipt, err := to.Propose(t.Context(), putFlagProposal(t, "new"))
 	require.NoError(t, err)
 	require.Greater(t, receipt.Revision, manifest.Revision)
-	require.True(t, flagIn(store.State(), "new"))
+	require.True(t, hasFlag(store.State(), "new"))
 
 	require.NoError(t, to.Close())
 	report, err := archive.Verify(filepath.Join(dir, "audit"))
@@ -148,9 +148,9 @@ func TestRestore_IntoAnotherCluster(t *testing.T) {
 
 func TestRecover_SurvivorFormsNewCluster(t *testing.T) {
 	t.Parallel()
-	members := startMembers(t)
-	writeSome(t, members[0].node)
-	receipt, err := members[1].node.Propose(t.Context(), put(t, "last"))
+	members := startRestartableNodes(t)
+	writeFlags(t, members[0].node)
+	receipt, err := members[1].node.Propose(t.Context(), putFlagProposal(t, "last"))
 	require.NoError(t, err)
 	_, err = members[2].node.ReadIndex(t.Context())
 	require.NoError(t, err)
@@ -171,9 +171,9 @@ func TestRecover_SurvivorFormsNewCluster(t *testing.T) {
 
 	survivor := members[2]
 	survivor.open(t)
-	require.True(t, flagIn(survivor.config.Store.State(), "last"), "served at once")
-	leading(t, []*member{survivor})
-	after, err := survivor.node.Propose(t.Context(), put(t, "after"))
+	require.True(t, hasFlag(survivor.config.Store.State(), "last"), "served at once")
+	waitForLeader(t, []*restartableNode{survivor})
+	after, err := survivor.node.Propose(t.Context(), putFlagProposal(t, "after"))
 	require.NoError(t, err)
 	require.Equal(t, r.Epoch, after.Epoch)
 	require.Greater(t, after.Revision, receipt.Revision)

@@ -43,25 +43,25 @@ func TestConfig_RequiresKeyForNonLoopbackAddress(t *testing.T) {
 
 func TestOpen_ReplaysSnapshotAndLog(t *testing.T) {
 	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
-		t.Run(string(log), func(t *testing.T) { snapshotAndLog(t, log) })
+		t.Run(string(log), func(t *testing.T) { requireSnapshotAndLogReplayed(t, log) })
 	}
 }
 
-func snapshotAndLog(t *testing.T, log storage.LogKind) {
+func requireSnapshotAndLogReplayed(t *testing.T, log storage.LogKind) {
 	dir := t.TempDir()
 	config := func(store *fsm.Store) cluster.Config {
-		return cluster.Config{Store: store, DataDir: dir, LogStore: log, TrailingLogs: 1, Logger: logger()}
+		return cluster.Config{Store: store, DataDir: dir, LogStore: log, TrailingLogs: 1, Logger: testLogger()}
 	}
 	store := fsm.NewStore()
 	node, err := cluster.Open(t.Context(), config(store))
 	require.NoError(t, err)
 	for _, key := range []string{"a", "b", "c"} {
-		_, err = node.Propose(t.Context(), put(t, key))
+		_, err = node.Propose(t.Context(), putFlagProposal(t, key))
 		require.NoError(t, err)
 	}
 	_, err = node.Snapshot(t.Context())
 	require.NoError(t, err)
-	_, err = node.Propose(t.Context(), put(t, "d"))
+	_, err = node.Propose(t.Context(), putFlagProposal(t, "d"))
 	require.NoError(t, err)
 	want := store.State().FullHash()
 	require.NoError(t, node.Close())
@@ -76,11 +76,11 @@ func snapshotAndLog(t *testing.T, log storage.LogKind) {
 func TestOpen_KeepsOriginalLogStore(t *testing.T) {
 	t.Parallel()
 	open := func(dir string, log storage.LogKind) error {
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: logger()})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: testLogger()})
 		if err != nil {
 			return err
 		}
-		_, err = node.Propose(t.Context(), put(t, "a"))
+		_, err = node.Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		return node.Close()
 	}
@@ -119,10 +119,10 @@ func TestNode_FailsWhenDataDirectoryIsDeleted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: storage.WAL, Logger: logger()})
+			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: storage.WAL, Logger: testLogger()})
 			require.NoError(t, err)
 			defer node.Close()
-			_, err = node.Propose(t.Context(), put(t, "a"))
+			_, err = node.Propose(t.Context(), putFlagProposal(t, "a"))
 			require.NoError(t, err)
 			lose(t, dir)
 			select {
@@ -141,9 +141,9 @@ func TestOpen_RejectsLockedDataDirectory(t *testing.T) {
 	t.Parallel()
 	for _, log := range []storage.LogKind{storage.Bolt, storage.WAL} {
 		dir := t.TempDir()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: logger()})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, LogStore: log, Logger: testLogger()})
 		require.NoError(t, err)
-		_, err = cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, Logger: logger()})
+		_, err = cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, Logger: testLogger()})
 		require.ErrorContains(t, err, "is in use by another hoist process")
 		require.NoError(t, node.Close())
 	}
@@ -154,7 +154,7 @@ func TestMetrics_OneNodePerRegistry(t *testing.T) {
 	for range 2 {
 		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Registerer: registry})
 		require.NoError(t, err)
-		_, err = node.Propose(t.Context(), put(t, "a"))
+		_, err = node.Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		families, err := registry.Gather()
 		require.NoError(t, err)

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// nameServer installs a DNS resolver for the test process that resolves every IPv4 query to 127.0.0.1 and has no other records.
-func nameServer(t *testing.T) {
+// installLoopbackResolver installs a DNS resolver for the test process that resolves every IPv4 query to 127.0.0.1 and has no other records.
+func installLoopbackResolver(t *testing.T) {
 	server, err := net.ListenPacket("udp", "127.0.0.1:0")
 	require.NoError(t, err)
 	go func() {
@@ -45,14 +45,14 @@ func nameServer(t *testing.T) {
 }
 
 func TestGossip_ResolvesHostNames(t *testing.T) {
-	nameServer(t)
+	installLoopbackResolver(t)
 	for _, c := range []cluster.Config{
 		{GossipAddr: "node-1.example.:0"},
 		{GossipAddr: "localhost:0"},
 		{GossipAddr: "127.0.0.1:0", GossipAdvertise: "node-1.example.:7702"},
 		{GossipAddr: "0.0.0.0:0", GossipAdvertise: "node-1.example.:7702"},
 	} {
-		c.Store, c.PeerAddr, c.Insecure, c.Logger = fsm.NewStore(), "127.0.0.1:0", true, logger()
+		c.Store, c.PeerAddr, c.Insecure, c.Logger = fsm.NewStore(), "127.0.0.1:0", true, testLogger()
 		node, err := cluster.Open(t.Context(), c)
 		require.NoError(t, err)
 		host, _, err := net.SplitHostPort(node.Status().GossipAddr)
@@ -72,7 +72,7 @@ func TestGossip_RejectsUnusableAddress(t *testing.T) {
 		`gossip advertise address "10.0.0.1"`:   {GossipAddr: "127.0.0.1:0", GossipAdvertise: "10.0.0.1"},
 		`peer advertise address "0.0.0.0:7701"`: {GossipAddr: "127.0.0.1:0", PeerAdvertise: "0.0.0.0:7701"},
 	} {
-		c.Store, c.PeerAddr, c.Insecure, c.Logger = fsm.NewStore(), "127.0.0.1:0", true, logger()
+		c.Store, c.PeerAddr, c.Insecure, c.Logger = fsm.NewStore(), "127.0.0.1:0", true, testLogger()
 		_, err := cluster.Open(t.Context(), c)
 		require.ErrorIs(t, err, cluster.ErrConfig)
 		require.ErrorContains(t, err, words)
@@ -83,7 +83,7 @@ func TestGossip_RejectsUnusableAddress(t *testing.T) {
 func TestGossip_AcceptsLongestName(t *testing.T) {
 	for _, letter := range []string{"n", "ü", `"`} {
 		config := func(length int) cluster.Config {
-			return cluster.Config{Store: fsm.NewStore(), PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: logger(),
+			return cluster.Config{Store: fsm.NewStore(), PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: testLogger(),
 				PeerAdvertise: "127.0.0.1:7701", NodeName: strings.Repeat(letter, length)}
 		}
 		_, err := cluster.Open(t.Context(), config(1000))
@@ -113,7 +113,7 @@ func TestGossip_AcceptsLongestName(t *testing.T) {
 // An operator who set the key on only one server must not be led to suspect the network.
 func TestGossip_ReportsKeyMismatch(t *testing.T) {
 	open := func(c cluster.Config) *cluster.Node {
-		c.Store, c.PeerAddr, c.GossipAddr, c.Logger = fsm.NewStore(), "127.0.0.1:0", "127.0.0.1:0", logger()
+		c.Store, c.PeerAddr, c.GossipAddr, c.Logger = fsm.NewStore(), "127.0.0.1:0", "127.0.0.1:0", testLogger()
 		node, err := cluster.Open(t.Context(), c)
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, node.Close()) })

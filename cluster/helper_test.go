@@ -19,39 +19,39 @@ import (
 )
 
 var (
-	operator = model.Actor{Kind: "user", ID: "ada"}
-	dev      = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
+	operatorActor = model.Actor{Kind: "user", ID: "ada"}
+	dev           = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
 )
 
-// logger returns a logger that prints the nodes' logs on request.
-func logger() *slog.Logger {
+// testLogger returns a logger that prints the nodes' logs on request.
+func testLogger() *slog.Logger {
 	if os.Getenv("HOIST_TEST_LOG") == "" {
 		return slog.New(slog.DiscardHandler)
 	}
 	return slog.New(slog.NewTextHandler(os.Stderr, nil))
 }
 
-func proposal(t testing.TB, c fsm.Command) *fsm.Proposal {
+func newProposal(t testing.TB, c fsm.Command) *fsm.Proposal {
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(t, err)
-	return &fsm.Proposal{Actor: operator, Command: command}
+	return &fsm.Proposal{Actor: operatorActor, Command: command}
 }
 
-// put returns a proposal that writes a small flag.
-func put(t testing.TB, key string) *fsm.Proposal {
+// putFlagProposal returns a proposal that writes a small flag.
+func putFlagProposal(t testing.TB, key string) *fsm.Proposal {
 	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`))
 	require.NoError(t, err)
-	return proposal(t, fsm.PutFlag{Scope: dev, Flag: f})
+	return newProposal(t, fsm.PutFlag{Scope: dev, Flag: f})
 }
 
-// toggle returns a small proposal that changes the flag for each successive i.
-func toggle(t testing.TB, key string, i int) *fsm.Proposal {
-	return proposal(t, fsm.SetEnabled{Scope: dev, Key: key, Enabled: i%2 == 0})
+// toggleFlagProposal returns a small proposal that changes the flag for each successive i.
+func toggleFlagProposal(t testing.TB, key string, i int) *fsm.Proposal {
+	return newProposal(t, fsm.SetEnabled{Scope: dev, Key: key, Enabled: i%2 == 0})
 }
 
-// patient sets long Raft timeouts for real-time tests. On a shared machine, scheduling delays can exceed the LAN lease, and no leader would
+// useLongRaftTimeouts sets long Raft timeouts for real-time tests. On a shared machine, scheduling delays can exceed the LAN lease, and no leader would
 // be stable.
-func patient(c *raft.Config) {
+func useLongRaftTimeouts(c *raft.Config) {
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 600*time.Millisecond, 600*time.Millisecond, 600*time.Millisecond
 }
 
@@ -70,20 +70,20 @@ func proposeWithRetry(t *testing.T, node *cluster.Node, p *fsm.Proposal) {
 	}
 }
 
-// startThree starts three nodes over loopback, on disk, and waits for the first write.
-func startThree(t testing.TB) []*cluster.Node {
-	nodes, _ := startThreeStores(t)
+// startThreeNodes starts three nodes over loopback, on disk, and waits for the first write.
+func startThreeNodes(t testing.TB) []*cluster.Node {
+	nodes, _ := startThreeNodesWithStores(t)
 	return nodes
 }
 
-func startThreeStores(t testing.TB, more ...func(*cluster.Config)) (nodes []*cluster.Node, stores []*fsm.Store) {
+func startThreeNodesWithStores(t testing.TB, more ...func(*cluster.Config)) (nodes []*cluster.Node, stores []*fsm.Store) {
 	var join []string
 	for i := range 3 {
 		stores = append(stores, fsm.NewStore())
 		config := cluster.Config{
-			Store: stores[i], Logger: logger(), NodeName: fmt.Sprint("n", i+1), DataDir: t.TempDir(),
+			Store: stores[i], Logger: testLogger(), NodeName: fmt.Sprint("n", i+1), DataDir: t.TempDir(),
 			PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 3, Join: join,
-			Hooks: cluster.Hooks{Raft: patient},
+			Hooks: cluster.Hooks{Raft: useLongRaftTimeouts},
 		}
 		for _, change := range more {
 			change(&config)
@@ -95,7 +95,7 @@ func startThreeStores(t testing.TB, more ...func(*cluster.Config)) (nodes []*clu
 		join = []string{n.Status().GossipAddr}
 	}
 	for start := time.Now(); ; {
-		_, err := nodes[0].Propose(t.Context(), put(t, "first"))
+		_, err := nodes[0].Propose(t.Context(), putFlagProposal(t, "first"))
 		if err == nil {
 			return nodes, stores
 		}

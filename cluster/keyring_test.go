@@ -22,7 +22,7 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 	t.Parallel()
 	old, fresh := []byte("0123456789abcdef0123456789abcdef"), []byte("fedcba9876543210fedcba9876543210")
 	var configs []cluster.Config
-	nodes, _ := startThreeStores(t, func(c *cluster.Config) { c.GossipKey = old; configs = append(configs, *c) })
+	nodes, _ := startThreeNodesWithStores(t, func(c *cluster.Config) { c.GossipKey = old; configs = append(configs, *c) })
 
 	ctx, stop := context.WithCancel(t.Context())
 	var writing sync.WaitGroup
@@ -31,7 +31,7 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 		writing.Go(func() {
 			for ctx.Err() == nil {
 				key := fmt.Sprint("n", i, "-", written[i])
-				_, err := n.Propose(t.Context(), put(t, key))
+				_, err := n.Propose(t.Context(), putFlagProposal(t, key))
 				var rejected *model.Error
 				switch {
 				case err == nil:
@@ -98,7 +98,7 @@ func TestKeyring_RotatesKeyUnderWrites(t *testing.T) {
 	require.True(t, n.HasKey(fresh))
 	require.False(t, n.HasKey(old))
 	require.Eventually(t, func() bool {
-		_, err := n.Propose(t.Context(), put(t, "after"))
+		_, err := n.Propose(t.Context(), putFlagProposal(t, "after"))
 		var rejected *model.Error
 		return err == nil || !errors.As(err, &rejected)
 	}, time.Minute, 50*time.Millisecond)

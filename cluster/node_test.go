@@ -21,9 +21,9 @@ func TestMain(m *testing.M) {
 
 func TestNode_StandaloneInMemoryAcceptsWrites(t *testing.T) {
 	store := fsm.NewStore()
-	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger()})
+	node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: testLogger()})
 	require.NoError(t, err)
-	receipt, err := node.Propose(t.Context(), put(t, "a"))
+	receipt, err := node.Propose(t.Context(), putFlagProposal(t, "a"))
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, store.State().Index(), receipt.Revision)
 	require.Equal(t, fsm.StateVersion, store.State().ClusterVersion(), "a new cluster begins under the newest state version")
@@ -38,18 +38,18 @@ func TestNode_StandaloneInMemoryAcceptsWrites(t *testing.T) {
 // An undecodable entry would stop every process that applies it, at every start, so it must not reach the log.
 func TestPropose_RejectsUndecodableCommand(t *testing.T) {
 	store := fsm.NewStore()
-	n, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger()})
+	n, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: testLogger()})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, n.Close()) }()
-	_, err = n.Propose(t.Context(), put(t, "a"))
+	_, err = n.Propose(t.Context(), putFlagProposal(t, "a"))
 	require.NoError(t, err)
 	for _, data := range [][]byte{{1, 99, 0, '{', '}'}, {}, make([]byte, 1<<20)} {
-		_, err = n.Propose(t.Context(), &fsm.Proposal{Actor: operator, Command: data})
+		_, err = n.Propose(t.Context(), &fsm.Proposal{Actor: operatorActor, Command: data})
 		var e *model.Error
 		require.ErrorAs(t, err, &e)
 		require.Contains(t, []model.Kind{model.KindMalformed, model.KindInvalid}, e.Kind)
 	}
-	_, err = n.Propose(t.Context(), put(t, "b"))
+	_, err = n.Propose(t.Context(), putFlagProposal(t, "b"))
 	require.NoError(t, err)
 }
 
@@ -58,14 +58,14 @@ func TestNode_StandaloneServesStateAfterRestart(t *testing.T) {
 	dir := t.TempDir()
 	open := func() (*cluster.Node, *fsm.Store) {
 		store := fsm.NewStore()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: logger()})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, DataDir: dir, Logger: testLogger()})
 		require.NoError(t, err)
 		return node, store
 	}
 	node, _ := open()
 	_, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir})
 	require.ErrorContains(t, err, "in use by another hoist process")
-	receipt, err := node.Propose(t.Context(), put(t, "a"))
+	receipt, err := node.Propose(t.Context(), putFlagProposal(t, "a"))
 	require.NoError(t, err)
 	id := node.Status().NodeID
 	require.NoError(t, node.Close())
@@ -73,7 +73,7 @@ func TestNode_StandaloneServesStateAfterRestart(t *testing.T) {
 	node, store := open()
 	require.GreaterOrEqual(t, store.State().Index(), receipt.Revision, "served before a leader is elected")
 	require.Equal(t, id, node.Status().NodeID)
-	again, err := node.Propose(t.Context(), put(t, "b"))
+	again, err := node.Propose(t.Context(), putFlagProposal(t, "b"))
 	require.NoError(t, err)
 	require.Greater(t, again.Revision, receipt.Revision)
 	require.Equal(t, receipt.Epoch, again.Epoch)
@@ -82,15 +82,15 @@ func TestNode_StandaloneServesStateAfterRestart(t *testing.T) {
 
 func TestNode_ThreeOverLoopbackConverge(t *testing.T) {
 	t.Parallel()
-	nodes := startThree(t)
+	nodes := startThreeNodes(t)
 	for i, n := range nodes {
 		start := time.Now()
-		_, err := n.Propose(t.Context(), toggle(t, "first", i))
+		_, err := n.Propose(t.Context(), toggleFlagProposal(t, "first", i))
 		require.NoError(t, err)
 		_, err = n.ReadIndex(t.Context())
 		require.NoError(t, err)
 		t.Log(n.Status().Role, time.Since(start))
-		_, err = n.Propose(t.Context(), &fsm.Proposal{Actor: operator, Command: make([]byte, 2<<20)})
+		_, err = n.Propose(t.Context(), &fsm.Proposal{Actor: operatorActor, Command: make([]byte, 2<<20)})
 		var rejected *model.Error
 		require.ErrorAs(t, err, &rejected)
 		require.Contains(t, []model.Kind{model.KindMalformed, model.KindInvalid}, rejected.Kind, "no server sends what is too long for a message")

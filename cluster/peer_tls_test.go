@@ -20,16 +20,16 @@ import (
 func TestPeerPort_RejectsClientsWithoutKey(t *testing.T) {
 	t.Parallel()
 	key := []byte("0123456789abcdef0123456789abcdef")
-	nodes, _ := startThreeStores(t, func(c *cluster.Config) { c.GossipKey = key })
+	nodes, _ := startThreeNodesWithStores(t, func(c *cluster.Config) { c.GossipKey = key })
 	for _, n := range nodes {
-		_, err := n.Propose(t.Context(), put(t, "through-"+n.Status().NodeName))
+		_, err := n.Propose(t.Context(), putFlagProposal(t, "through-"+n.Status().NodeName))
 		require.NoError(t, err)
 	}
 	address := nodes[0].Status().PeerAddr
 
 	plain, err := net.Dial("tcp", address)
 	require.NoError(t, err)
-	require.NotContains(t, greeted(t, plain), "cluster", "no word to who speaks in the clear")
+	require.NotContains(t, sendHello(t, plain), "cluster", "no word to who speaks in the clear")
 
 	_, private, err := ed25519.GenerateKey(rand.Reader)
 	require.NoError(t, err)
@@ -39,12 +39,12 @@ func TestPeerPort_RejectsClientsWithoutKey(t *testing.T) {
 	for _, certificates := range [][]tls.Certificate{nil, {{Certificate: [][]byte{own}, PrivateKey: private}}} {
 		conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, Certificates: certificates})
 		require.NoError(t, err, "the client's handshake ends before the server has verified its certificate")
-		require.Empty(t, greeted(t, conn))
+		require.Empty(t, sendHello(t, conn))
 	}
 }
 
-// greeted sends a hello and returns what the peer port sends until it closes the connection or one second passes.
-func greeted(t *testing.T, conn net.Conn) string {
+// sendHello sends a hello and returns what the peer port sends until it closes the connection or one second passes.
+func sendHello(t *testing.T, conn net.Conn) string {
 	t.Helper()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(time.Second)))
 	hello := `{"cluster":"hoist","from":"a stranger"}`

@@ -83,8 +83,8 @@ func (ps *peerMonitor) localState() peerState {
 	}
 }
 
-// peerReport is the last poll result for a server.
-type peerReport struct {
+// reportPercentiles is the last poll result for a server.
+type reportPercentiles struct {
 	state          peerState
 	at             time.Time // time of the last response
 	lastPollFailed bool      // the last poll got no response
@@ -93,15 +93,17 @@ type peerReport struct {
 	lag            uint64    // committed entries that it lacked
 }
 
-func (r peerReport) healthy(now time.Time) bool { return !r.at.IsZero() && now.Sub(r.at) < healthyFor }
+func (r reportPercentiles) healthy(now time.Time) bool {
+	return !r.at.IsZero() && now.Sub(r.at) < healthyFor
+}
 
 // peerReports holds the latest report for each server.
 type peerReports struct {
 	mu   sync.Mutex
-	byID map[string]peerReport
+	byID map[string]reportPercentiles
 }
 
-func (r *peerReports) get(id string) peerReport {
+func (r *peerReports) get(id string) reportPercentiles {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.byID[id]
@@ -113,13 +115,13 @@ func (r *peerReports) recordResponse(id string, s peerState, wall time.Time, com
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byID == nil {
-		r.byID = map[string]peerReport{}
+		r.byID = map[string]reportPercentiles{}
 	}
 	old := r.byID[id]
 	if !old.healthy(now) {
 		old.since = now
 	}
-	r.byID[id] = peerReport{state: s, at: now, since: old.since, wall: wall, lag: commit - min(commit, s.Last)}
+	r.byID[id] = reportPercentiles{state: s, at: now, since: old.since, wall: wall, lag: commit - min(commit, s.Last)}
 }
 
 // recordFailure records that a server did not respond.

@@ -17,13 +17,13 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// damage is a way to corrupt the data directory of a stopped server.
-type damage struct {
-	words string // expected substring of the error
-	do    func(t *testing.T, dir string)
+// corruption is a way to corrupt the data directory of a stopped server.
+type corruption struct {
+	wantError string // expected substring of the error
+	apply     func(t *testing.T, dir string)
 }
 
-func damages() map[string]damage {
+func corruptions() map[string]corruption {
 	overwrite := func(name string, at int64, bytes int) func(*testing.T, string) {
 		return func(t *testing.T, dir string) {
 			f, err := os.OpenFile(filepath.Join(dir, name), os.O_WRONLY, 0)
@@ -33,13 +33,13 @@ func damages() map[string]damage {
 			require.NoError(t, f.Close())
 		}
 	}
-	head := damage{"raft.db is corrupt", overwrite("raft.db", 0, 2*os.Getpagesize())}
+	head := corruption{"raft.db is corrupt", overwrite("raft.db", 0, 2*os.Getpagesize())}
 	if testing.Short() { // each case starts a three-node cluster
-		return map[string]damage{"the log's head is overwritten": head}
+		return map[string]corruption{"the log's head is overwritten": head}
 	}
-	return map[string]damage{
+	return map[string]corruption{
 		"the log's head is overwritten": head,
-		"the log's file is cut off":     {"raft.db is corrupt", cutOffLog},
+		"the log's file is cut off":     {"raft.db is corrupt", truncateLogFile},
 		"the log's file is lost":        {"raft.db is missing", func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, "raft.db"))) }},
 		"the identity is overwritten":   {"node.json is corrupt", overwrite("node.json", 0, 10)},
 		"a snapshot does not match its checksum": {"snapshot", func(t *testing.T, dir string) {
@@ -58,24 +58,24 @@ func damages() map[string]damage {
 
 func TestQuarantine_NodeRejoinsAsNewServer(t *testing.T) {
 	t.Parallel()
-	for name, d := range damages() {
+	for name, d := range corruptions() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			members := startMembers(t)
+			members := startRestartableNodes(t)
 			victim := members[2]
-			writeSome(t, members[0].node)
+			writeFlags(t, members[0].node)
 			_, err := victim.node.Snapshot(t.Context())
 			require.NoError(t, err)
 			old := victim.node.Status().NodeID
 			require.NoError(t, victim.node.Close())
-			d.do(t, victim.config.DataDir)
+			d.apply(t, victim.config.DataDir)
 
 			victim.open(t)
 			require.NotEqual(t, old, victim.node.Status().NodeID, "never under the id it may have voted with")
 			aside, err := filepath.Glob(filepath.Join(victim.config.DataDir, "quarantine-*"))
 			require.NoError(t, err)
 			require.Len(t, aside, 1)
-			receipt, err := members[0].node.Propose(t.Context(), put(t, "after"))
+			receipt, err := members[0].node.Propose(t.Context(), putFlagProposal(t, "after"))
 			require.NoError(t, err)
 			require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= receipt.Revision }, time.Minute, 10*time.Millisecond)
 			require.Equal(t, "non-voter", victim.node.Status().Role)
@@ -93,9 +93,9 @@ func TestQuarantine_NodeRejoinsAsNewServer(t *testing.T) {
 // A log that ends before the applied index is internally consistent. Only the separately stored applied index reveals the loss.
 func TestQuarantine_DetectsLostLogTail(t *testing.T) {
 	t.Parallel()
-	members := startMembers(t)
+	members := startRestartableNodes(t)
 	victim := members[2]
-	writeSome(t, members[0].node)
+	writeFlags(t, members[0].node)
 	applied := members[0].config.Store.State().Index()
 	require.Eventually(t, func() bool { return victim.config.Store.State().Index() >= applied }, time.Minute, 10*time.Millisecond)
 	old := victim.node.Status().NodeID
@@ -115,9 +115,9 @@ func TestQuarantine_DetectsLostLogTail(t *testing.T) {
 // The process crashed midway through the quarantine: the identity has been moved, but the old log has not.
 func TestQuarantine_ResumesAfterCrash(t *testing.T) {
 	t.Parallel()
-	members := startMembers(t)
+	members := startRestartableNodes(t)
 	victim := members[2]
-	writeSome(t, members[0].node)
+	writeFlags(t, members[0].node)
 	applied := members[0].config.Store.State().Index()
 	require.NoError(t, victim.node.Close())
 	in := func(name ...string) string { return filepath.Join(append([]string{victim.config.DataDir}, name...)...) }
@@ -138,7 +138,7 @@ func TestQuarantine_ResumesAfterCrash(t *testing.T) {
 func TestQuarantine_SkippedWithoutPeers(t *testing.T) {
 	t.Parallel()
 	for name, harm := range map[string]func(t *testing.T, dir string){
-		"the log's file is cut off": cutOffLog,
+		"the log's file is cut off": truncateLogFile,
 		"all but the identity is lost": func(t *testing.T, dir string) {
 			for _, name := range []string{"raft.db", "snapshots", "applied.json", "applied.mark"} {
 				require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
@@ -148,11 +148,11 @@ func TestQuarantine_SkippedWithoutPeers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			open := func() (*cluster.Node, error) {
-				return cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: logger()})
+				return cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), DataDir: dir, PeerAddr: "127.0.0.1:0", GossipAddr: "127.0.0.1:0", BootstrapExpect: 1, Logger: testLogger()})
 			}
 			node, err := open()
 			require.NoError(t, err)
-			writeSome(t, node)
+			writeFlags(t, node)
 			require.NoError(t, node.Close())
 			harm(t, dir)
 			_, err = open()
@@ -165,7 +165,7 @@ func TestQuarantine_SkippedWithoutPeers(t *testing.T) {
 	}
 }
 
-func cutOffLog(t *testing.T, dir string) {
+func truncateLogFile(t *testing.T, dir string) {
 	require.NoError(t, os.Truncate(filepath.Join(dir, "raft.db"), 3*int64(os.Getpagesize())))
 }
 
@@ -175,8 +175,8 @@ func TestQuarantine_WaitsForQuorumInsteadOfBootstrapping(t *testing.T) {
 	t.Parallel()
 	for _, victims := range []int{2, 3} {
 		t.Run(fmt.Sprint(victims, " of three"), func(t *testing.T) {
-			members := startMembers(t)
-			writeSome(t, members[0].node)
+			members := startRestartableNodes(t)
+			writeFlags(t, members[0].node)
 			for _, m := range members {
 				require.Eventually(t, func() bool {
 					_, err := os.Stat(filepath.Join(m.config.DataDir, "members.json"))
@@ -187,7 +187,7 @@ func TestQuarantine_WaitsForQuorumInsteadOfBootstrapping(t *testing.T) {
 				require.NoError(t, m.node.Close())
 			}
 			for _, m := range members[3-victims:] {
-				cutOffLog(t, m.config.DataDir)
+				truncateLogFile(t, m.config.DataDir)
 			}
 			for _, m := range members {
 				m.open(t)
@@ -207,45 +207,45 @@ func TestQuarantine_WaitsForQuorumInsteadOfBootstrapping(t *testing.T) {
 	}
 }
 
-// member is a node that can be closed and opened again; it keeps its ports and its directory.
-type member struct {
+// restartableNode is a node that can be closed and opened again; it keeps its ports and its directory.
+type restartableNode struct {
 	node   *cluster.Node
 	config cluster.Config
 }
 
 // open starts the member with a fresh store.
-func (m *member) open(t *testing.T) {
+func (m *restartableNode) open(t *testing.T) {
 	m.config.Store = fsm.NewStore()
 	var err error
 	m.node, err = cluster.Open(t.Context(), m.config)
 	require.NoError(t, err)
 }
 
-// startMembers starts three on-disk members over loopback with aggressive log compaction, and waits for the first write.
-func startMembers(t *testing.T) (members []*member) {
+// startRestartableNodes starts three on-disk members over loopback with aggressive log compaction, and waits for the first write.
+func startRestartableNodes(t *testing.T) (members []*restartableNode) {
 	addresses, err := freeport.Addresses(6) // a member keeps its ports across restarts
 	require.NoError(t, err)
 	for i := range 3 {
-		m := &member{config: cluster.Config{
-			Logger: logger(), NodeName: fmt.Sprint("n", i+1), DataDir: t.TempDir(), TrailingLogs: 5,
+		m := &restartableNode{config: cluster.Config{
+			Logger: testLogger(), NodeName: fmt.Sprint("n", i+1), DataDir: t.TempDir(), TrailingLogs: 5,
 			PeerAddr: addresses[2*i], GossipAddr: addresses[2*i+1], BootstrapExpect: 3, Join: addresses[1:2],
-			Hooks: cluster.Hooks{Raft: patient},
+			Hooks: cluster.Hooks{Raft: useLongRaftTimeouts},
 		}}
 		m.open(t)
 		t.Cleanup(func() { require.NoError(t, m.node.Close()) })
 		members = append(members, m)
 	}
 	require.Eventually(t, func() bool {
-		_, err := members[0].node.Propose(t.Context(), put(t, "first"))
+		_, err := members[0].node.Propose(t.Context(), putFlagProposal(t, "first"))
 		return err == nil
 	}, time.Minute, 10*time.Millisecond)
 	return members
 }
 
-// writeSome writes a few flags.
-func writeSome(t *testing.T, n *cluster.Node) {
+// writeFlags writes a few flags.
+func writeFlags(t *testing.T, n *cluster.Node) {
 	for i := range 20 {
-		_, err := n.Propose(t.Context(), put(t, fmt.Sprint("some-", i)))
+		_, err := n.Propose(t.Context(), putFlagProposal(t, fmt.Sprint("some-", i)))
 		require.NoError(t, err)
 	}
 }

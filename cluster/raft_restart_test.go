@@ -11,19 +11,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-type nothing struct{}
+type noopFSM struct{}
 
-func (nothing) Apply(*raft.Log) any                 { return nil }
-func (nothing) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
-func (nothing) Restore(io.ReadCloser) error         { return nil }
+func (noopFSM) Apply(*raft.Log) any                 { return nil }
+func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
+func (noopFSM) Restore(io.ReadCloser) error         { return nil }
 
-// slow is a log store whose writes block until the test releases them.
-type slow struct {
+// blockingLogStore is a log store whose writes block until the test releases them.
+type blockingLogStore struct {
 	*raft.InmemStore
 	gate chan chan struct{} // each write sends the channel that releases it
 }
 
-func (s *slow) StoreLogs(logs []*raft.Log) error {
+func (s *blockingLogStore) StoreLogs(logs []*raft.Log) error {
 	if logs[0].Type == raft.LogCommand {
 		wait := make(chan struct{})
 		s.gate <- wait
@@ -39,9 +39,9 @@ func TestRaftInstance_ShutdownFailsPendingWrites(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := raft.DefaultConfig()
 			c.LocalID, c.Logger, c.BatchApplyCh, c.MaxAppendEntries = "here", hclog.NewNullLogger(), true, 2
-			store := &slow{raft.NewInmemStore(), make(chan chan struct{})}
+			store := &blockingLogStore{raft.NewInmemStore(), make(chan chan struct{})}
 			address, trans := raft.NewInmemTransport("")
-			r, err := raft.NewRaft(c, nothing{}, store, store.InmemStore, raft.NewInmemSnapshotStore(), trans)
+			r, err := raft.NewRaft(c, noopFSM{}, store, store.InmemStore, raft.NewInmemSnapshotStore(), trans)
 			require.NoError(t, err)
 			require.NoError(t, r.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "here", Address: address}}}).Error())
 			<-r.LeaderCh()

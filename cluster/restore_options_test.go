@@ -26,14 +26,14 @@ func proposeAsUser(t *testing.T, node *cluster.Node, c fsm.Command) {
 
 func TestRestoreWith_NoServerPublishesStateWithoutKillOrFreeze(t *testing.T) {
 	t.Parallel()
-	nodes, stores := startThreeStores(t, func(c *cluster.Config) { // a restore cannot be retried, so the leader must keep its lease
+	nodes, stores := startThreeNodesWithStores(t, func(c *cluster.Config) { // a restore cannot be retried, so the leader must keep its lease
 		c.Hooks.Raft = func(r *raft.Config) {
 			r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = 3*time.Second, 3*time.Second, 3*time.Second
 		}
 	})
 	at := slices.IndexFunc(nodes, func(n *cluster.Node) bool { return n.Status().Role == "leader" })
 	leader := nodes[at]
-	measuring(t, leader, stores[at])() // starts a rollout of the flag f
+	startMeasuredRollout(t, leader, stores[at])() // starts a rollout of the flag f
 	_, file, err := leader.Backup()
 	require.NoError(t, err)
 	proposeAsUser(t, leader, fsm.Kill{Scope: devScope, Key: "f", Reason: "corrupts carts"})
@@ -58,10 +58,10 @@ func TestRestoreWith_NoServerPublishesStateWithoutKillOrFreeze(t *testing.T) {
 			}
 		}
 		require.Positive(t, restored)
-		_, events := contentOf(t, nodes[i].AuditArchive())
+		_, events := verifyAndReadArchive(t, nodes[i].AuditArchive())
 		kill := events[slices.IndexFunc(events, func(e model.Written) bool { return e.Verb == "flag.kill" })]
 		require.Regexp(t, "^kept across a restore: killed by ann at .*: corrupts carts$", kill.Reason)
-		_, history := contentOf(t, nodes[i].Rollouts())
+		_, history := verifyAndReadArchive(t, nodes[i].Rollouts())
 		require.Equal(t, "rollout.abort", history[len(history)-1].Verb)
 		require.NotEmpty(t, history[len(history)-1].Record)
 	}
@@ -75,7 +75,7 @@ func TestRestore_SucceedsIfFreezeOfBackupHasExpired(t *testing.T) {
 	_, file, err := source.Backup()
 	require.NoError(t, err)
 	target, store := openNode(t, cluster.Config{})
-	restoreOn(t, file, target)
+	restoreThroughLeader(t, file, target)
 	env, _ := store.State().Environment("default", "dev")
 	require.Nil(t, env.Frozen())
 }

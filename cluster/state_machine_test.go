@@ -8,15 +8,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// sinkOf is a snapshot sink whose Close returns a given error.
-type sinkOf struct {
+// fakeSnapshotSink is a snapshot sink whose Close returns a given error.
+type fakeSnapshotSink struct {
 	bytes.Buffer
-	close error
+	closeErr error
 }
 
-func (s *sinkOf) Close() error { return s.close }
-func (*sinkOf) Cancel() error  { return nil }
-func (*sinkOf) ID() string     { return "a test's" }
+func (s *fakeSnapshotSink) Close() error { return s.closeErr }
+func (*fakeSnapshotSink) Cancel() error  { return nil }
+func (*fakeSnapshotSink) ID() string     { return "a test's" }
 
 // Entries may be truncated from the log only after the snapshot is durable, which a successful Close signals.
 func TestSnapshot_DoneOnlyAfterClose(t *testing.T) {
@@ -25,7 +25,7 @@ func TestSnapshot_DoneOnlyAfterClose(t *testing.T) {
 		m.tailCost.Store(100)
 		snapshot, err := m.Snapshot()
 		require.NoError(t, err)
-		require.ErrorIs(t, snapshot.Persist(&sinkOf{close: failure}), failure)
+		require.ErrorIs(t, snapshot.Persist(&fakeSnapshotSink{closeErr: failure}), failure)
 		require.Equal(t, failure != nil, m.tailCost.Load() == 100)
 		require.Equal(t, failure != nil, m.snapshotAge() == 0)
 	}

@@ -21,7 +21,7 @@ func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
 		open := func() *cluster.Node {
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: 8 * 4000, Hooks: cluster.Hooks{Stores: stores}})
+			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 8 * 4000, Hooks: cluster.Hooks{Stores: stores}})
 			require.NoError(t, err)
 			return node
 		}
@@ -29,7 +29,7 @@ func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 		written := 0
 		busy := func(bytes int, pause time.Duration) {
 			for from := written; written < from+bytes; time.Sleep(pause) {
-				p := put(t, fmt.Sprint("flag-", written))
+				p := putFlagProposal(t, fmt.Sprint("flag-", written))
 				_, err := node.Propose(t.Context(), p)
 				require.NoError(t, err)
 				written += len(p.Command)
@@ -79,7 +79,7 @@ func TestSnapshot_TriggeredByLongLogTail(t *testing.T) {
 func TestSnapshot_TriggeredByLargeCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: 4 << 20, Hooks: cluster.Hooks{Stores: stores}})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 4 << 20, Hooks: cluster.Hooks{Stores: stores}})
 		require.NoError(t, err)
 		batch := fsm.Batch{Scope: model.Scope{Tenant: "default", Environment: "dev"}}
 		for i := range 3000 {
@@ -108,7 +108,7 @@ func TestSnapshot_TriggeredByLargeCommit(t *testing.T) {
 func TestSnapshot_FollowsHeavyEntriesImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: 1 << 20, Hooks: cluster.Hooks{Stores: stores}})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: 1 << 20, Hooks: cluster.Hooks{Stores: stores}})
 		require.NoError(t, err)
 		defer node.Close()
 		dev, segment := model.Scope{Tenant: "default", Environment: "dev"}, &evaluator.Segment{Key: "long"}
@@ -138,10 +138,10 @@ func TestSnapshot_FollowsHeavyEntriesImmediately(t *testing.T) {
 func TestSnapshot_WaitsForArchive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := fsm.NewStore()
-		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: logger(), DataDir: t.TempDir()})
+		node, err := cluster.Open(t.Context(), cluster.Config{Store: store, Logger: testLogger(), DataDir: t.TempDir()})
 		require.NoError(t, err)
 		defer node.Close()
-		_, err = node.Propose(t.Context(), put(t, "checkout"))
+		_, err = node.Propose(t.Context(), putFlagProposal(t, "checkout"))
 		require.NoError(t, err)
 		_, err = node.Snapshot(t.Context())
 		require.NoError(t, err)
@@ -156,7 +156,7 @@ func TestReplay_LargeWriteIsReplayedOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stores := storage.MemoryStores()
 		open := func(bytes int64) *cluster.Node {
-			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: logger(), SnapshotBytes: bytes, Hooks: cluster.Hooks{Stores: stores}})
+			node, err := cluster.Open(t.Context(), cluster.Config{Store: fsm.NewStore(), Logger: testLogger(), SnapshotBytes: bytes, Hooks: cluster.Hooks{Stores: stores}})
 			require.NoError(t, err)
 			return node
 		}

@@ -24,7 +24,7 @@ import (
 // The manual's recipe, with shorter intervals: Prometheus evaluates the rule, and Alertmanager notifies the trigger.
 func TestAlertmanager_KillsOncePerFiring(t *testing.T) {
 	t.Parallel()
-	needs(t, "prometheus-alertmanager", "prometheus")
+	skipUnlessInstalled(t, "prometheus-alertmanager", "prometheus")
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)
@@ -37,9 +37,9 @@ func TestAlertmanager_KillsOncePerFiring(t *testing.T) {
 		require.NoError(t, process.Start())
 		t.Cleanup(func() { _ = process.Wait() }) // killed with the context
 	}
-	running := start(t, write("flags.yaml", checkout))
-	secret := running.hoist(t, "token", "create", "--kind", "trigger", "--action", "kill", "--flag", "checkout", "--name", "errors")
-	running.hoist(t, "env", "freeze", "dev", "--reason", "release freeze")
+	running := startDevServer(t, write("flags.yaml", checkoutManifest))
+	secret := running.runCLI(t, "token", "create", "--kind", "trigger", "--action", "kill", "--flag", "checkout", "--name", "errors")
+	running.runCLI(t, "env", "freeze", "dev", "--reason", "release freeze")
 	front, results := recordTriggerResults(t, running.url)
 	var errorRatio atomic.Int32
 	errorRatio.Store(1)
@@ -55,7 +55,7 @@ func TestAlertmanager_KillsOncePerFiring(t *testing.T) {
 	require.Len(t, recipe, 2)
 	adapt := strings.NewReplacer("for: 2m", "for: 0s", "group_interval: 10s", "group_interval: 100ms\n      repeat_interval: 100ms",
 		"https://hoist.example.com", front, "/etc/alertmanager/hoist.token", write("token", secret+"\n"))
-	addresses := ports(t, 2)
+	addresses := freeAddresses(t, 2)
 	run("prometheus-alertmanager", "--config.file="+write("alertmanager.yml", adapt.Replace(recipe[1][1])), "--storage.path="+filepath.Join(dir, "alertmanager"),
 		"--web.listen-address="+addresses[0], "--cluster.listen-address=")
 	run("prometheus", "--storage.tsdb.path="+filepath.Join(dir, "prometheus"), "--web.listen-address="+addresses[1], "--config.file="+write("prometheus.yml", fmt.Sprintf(`
@@ -70,12 +70,12 @@ scrape_configs: [{job_name: app, scrape_interval: 500ms, static_configs: [{targe
 		t.Helper()
 		require.Eventually(t, func() bool { return results[result].Load() > seen }, 2*time.Minute, 20*time.Millisecond, result)
 	}
-	served := func() string { return running.hoist(t, "eval", "checkout", "-o", "json") }
+	served := func() string { return running.runCLI(t, "eval", "checkout", "-o", "json") }
 	await("fired", 0)
 	require.NotContains(t, served(), "express")
-	require.Regexp(t, `flag\.kill .*alert "CheckoutErrors"`, running.hoist(t, "audit", "list", "-o", "wide"))
+	require.Regexp(t, `flag\.kill .*alert "CheckoutErrors"`, running.runCLI(t, "audit", "list", "-o", "wide"))
 
-	running.hoist(t, "flag", "unkill", "checkout")
+	running.runCLI(t, "flag", "unkill", "checkout")
 	await("duplicate", results["duplicate"].Load()+1)
 	require.Contains(t, served(), "express", "a repeated notification does not undo the unkill")
 

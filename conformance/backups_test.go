@@ -28,14 +28,14 @@ func startMinIO(t *testing.T) *minio.Client {
 	t.Helper()
 	t.Setenv("AWS_ACCESS_KEY_ID", minIOUser)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", minIOSecret)
-	store, _ := runMinIO(t)
+	store, _ := startMinIOWithEnv(t)
 	return store
 }
 
-// runMinIO is startMinIO for parallel tests. It returns the credentials as environment variables.
-func runMinIO(t *testing.T) (*minio.Client, []string) {
+// startMinIOWithEnv is startMinIO for parallel tests. It returns the credentials as environment variables.
+func startMinIOWithEnv(t *testing.T) (*minio.Client, []string) {
 	t.Helper()
-	needs(t, "minio")
+	skipUnlessInstalled(t, "minio")
 	const user, secret = minIOUser, minIOSecret
 	at, err := freeport.Addresses(1)
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestBackup_UploadsToMinIO(t *testing.T) {
 		return keys
 	}
 
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
 	dir := t.TempDir()
 	server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
@@ -128,7 +128,7 @@ func TestBackup_UnverifiableUploadsDoNotAccumulate(t *testing.T) {
 		t.Cleanup(at.Close)
 		t.Setenv("AWS_ACCESS_KEY_ID", "hoist")
 		t.Setenv("AWS_SECRET_ACCESS_KEY", "only for tests")
-		path, err := binary()
+		path, err := hoistBinary()
 		require.NoError(t, err)
 		server := exec.Command(path, "server", "--bootstrap-expect", "1", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--insecure-no-auth",
 			"--data-dir", t.TempDir(), "--stop-with-stdin", "--backup-s3", at.URL+"/backups", "--backup-every", "50ms")

@@ -32,21 +32,21 @@ type variantResult struct {
 // Three servers export to MinIO. They get duplicates, late events and unrelated ones, and are killed before their first upload,
 // just after the experiment has ended.
 func TestExport_ManualSQLReproducesResults(t *testing.T) {
-	needs(t, "duckdb")
+	skipUnlessInstalled(t, "duckdb")
 	t.Parallel()
-	store, credentials := runMinIO(t)
+	store, credentials := startMinIOWithEnv(t)
 	require.NoError(t, store.MakeBucket(t.Context(), "analytics", minio.MakeBucketOptions{}))
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(`flags:
   - {key: button, type: string, enabled: true, variants: [{key: red, value: red}, {key: blue, value: blue}], off: red, default: {variant: red}}
 `), 0o600))
-	nodes, processes := clusterWithEnv(t, manifest,
+	nodes, processes := startClusterWithEnv(t, manifest,
 		append(credentials, "HOIST_SERVER__EXPORT_S3="+store.EndpointURL().String()+"/analytics/hoist", "HOIST_SERVER__EXPORT_EVERY=1h"))
 	for _, kind := range []string{"rate", "count", "mean"} {
-		nodes[0].hoist(t, "metric", "put", kind, "--kind", kind, "--event", "purchase", "--window", "1s", "--grace", "1s")
+		nodes[0].runCLI(t, "metric", "put", kind, "--kind", kind, "--event", "purchase", "--window", "1s", "--grace", "1s")
 	}
-	nodes[0].hoist(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "rate", "--guardrail", "count", "--guardrail", "mean")
-	nodes[0].hoist(t, "experiment", "start", "colour", "--wait")
+	nodes[0].runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "rate", "--guardrail", "count", "--guardrail", "mean")
+	nodes[0].runCLI(t, "experiment", "start", "colour", "--wait")
 
 	// The batches carry sentAt, so the server dates their events by its own clock, however slow the test is.
 	const users = 150
@@ -55,7 +55,7 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 	var exposures, outcomes []object
 	for user := range users {
 		var bulk struct{ Flags []struct{ Variant string } }
-		nodes[0].post(t, "/ofrep/v1/evaluate/flags", object{"context": unitsOf(user)}, &bulk)
+		nodes[0].postJSON(t, "/ofrep/v1/evaluate/flags", object{"context": unitsOf(user)}, &bulk)
 		exposures = append(exposures, object{"flag": "button", "variant": bulk.Flags[0].Variant, "label": "experiment/colour", "units": unitsOf(user), "at": sentAt})
 		for n := range random.IntN(4) {
 			outcome := object{"event": "purchase", "units": unitsOf(user + n/2*users), "at": sentAt.Add(-time.Duration(n) * 2 * time.Second), "value": float64(random.IntN(9000)-1000) / 100}
@@ -70,13 +70,13 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 			return slices.DeleteFunc(slices.Clone(events), func(e object) bool { return len(fmt.Sprint(e["units"]))%len(nodes) != i })
 		}
 		batch := object{"sentAt": sentAt, "exposures": mine(exposures), "outcomes": mine(outcomes)}
-		node.post(t, "/api/v1/events", batch, &struct{}{})
-		node.post(t, "/api/v1/events", batch, &struct{}{})
+		node.postJSON(t, "/api/v1/events", batch, &struct{}{})
+		node.postJSON(t, "/api/v1/events", batch, &struct{}{})
 	}
 	inWindow := time.Now()
 
 	var want []variantResult
-	eventually(t, "all users are counted", func() bool {
+	waitFor(t, "all users are counted", func() bool {
 		want = nodes[0].experimentResults(t)
 		return len(want) == 2 && want[0].Users+want[1].Users == users
 	})
@@ -85,12 +85,12 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 		late = append(late, object{"event": "purchase", "units": unitsOf(user), "value": 5, "id": "after the window"},
 			object{"event": "purchase", "units": unitsOf(user), "value": 7, "id": "after the grace period", "at": inWindow})
 	}
-	nodes[1].post(t, "/api/v1/events", object{"outcomes": late}, &struct{}{})
+	nodes[1].postJSON(t, "/api/v1/events", object{"outcomes": late}, &struct{}{})
 	// The end cuts off users who are not counted yet.
 	for user := range 30 {
-		nodes[0].post(t, "/ofrep/v1/evaluate/flags/button", object{"context": unitsOf(10*users + user)}, &struct{}{})
+		nodes[0].postJSON(t, "/ofrep/v1/evaluate/flags/button", object{"context": unitsOf(10*users + user)}, &struct{}{})
 	}
-	nodes[0].hoist(t, "experiment", "ship", "colour", "blue", "--wait")
+	nodes[0].runCLI(t, "experiment", "ship", "colour", "blue", "--wait")
 	shipped := time.Now()
 	want = nodes[0].experimentResults(t)
 	for _, p := range processes {
@@ -99,12 +99,12 @@ func TestExport_ManualSQLReproducesResults(t *testing.T) {
 		p.start()
 	}
 	// If no server saw the end before it was killed, they export it up to 10 s after the restart.
-	eventually(t, "the end of the experiment is exported", func() bool { return strings.Contains(exportedPeriods(t, store), `"state":"COMPLETED"`) })
+	waitFor(t, "the end of the experiment is exported", func() bool { return strings.Contains(exportedPeriods(t, store), `"state":"COMPLETED"`) })
 	for _, node := range nodes {
-		eventually(t, "the buffer is uploaded", func() bool { return strings.Contains(node.metrics(), "\nhoist_export_buffer_bytes 0\n") })
+		waitFor(t, "the buffer is uploaded", func() bool { return strings.Contains(node.scrapeMetrics(), "\nhoist_export_buffer_bytes 0\n") })
 	}
 
-	eventually(t, "the windows that were cut off have passed", func() bool { return time.Since(shipped) > 2*time.Second })
+	waitFor(t, "the windows that were cut off have passed", func() bool { return time.Since(shipped) > 2*time.Second })
 
 	// DuckDB would have to download its S3 extension, so it reads a copy of the bucket.
 	dir := t.TempDir()
@@ -170,8 +170,8 @@ func (s server) experimentResults(t *testing.T) (rows []variantResult) {
 			}
 		}
 	}
-	s.backend = s.admin
-	s.post(t, "/hoist.v1.ExperimentService/Get", object{"environment": "dev", "key": "colour"}, &x)
+	s.serverToken = s.adminToken
+	s.postJSON(t, "/hoist.v1.ExperimentService/Get", object{"environment": "dev", "key": "colour"}, &x)
 	m := x.Experiment.Results.Metrics
 	for i, arm := range slices.Backward(m[0].Arms) {
 		if m[1].Arms[i].People != arm.People || m[2].Arms[i].People != arm.People {
@@ -182,12 +182,12 @@ func (s server) experimentResults(t *testing.T) (rows []variantResult) {
 	return rows
 }
 
-func (s server) post(t *testing.T, path string, body, result any) {
+func (s server) postJSON(t *testing.T, path string, body, result any) {
 	encoded, err := json.Marshal(body)
 	require.NoError(t, err)
 	request, err := http.NewRequest(http.MethodPost, s.url+path, bytes.NewReader(encoded))
 	require.NoError(t, err)
-	request.Header = http.Header{"Authorization": {"Bearer " + s.backend}, "Content-Type": {"application/json"}}
+	request.Header = http.Header{"Authorization": {"Bearer " + s.serverToken}, "Content-Type": {"application/json"}}
 	response, err := http.DefaultClient.Do(request)
 	require.NoError(t, err)
 	defer response.Body.Close()
@@ -195,10 +195,10 @@ func (s server) post(t *testing.T, path string, body, result any) {
 	require.NoError(t, json.NewDecoder(response.Body).Decode(result))
 }
 
-// metrics returns "" while the server is starting.
-func (s server) metrics() string {
+// scrapeMetrics returns "" while the server is starting.
+func (s server) scrapeMetrics() string {
 	request, _ := http.NewRequest(http.MethodGet, s.url+"/metrics", nil) // the URL is valid
-	request.Header.Set("Authorization", "Bearer "+s.admin)
+	request.Header.Set("Authorization", "Bearer "+s.adminToken)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return ""

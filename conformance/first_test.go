@@ -8,12 +8,12 @@ import (
 	"github.com/cucumber/godog"
 )
 
-// first registers the steps of evaluation.feature, the older suite with one step per type.
-func (w *world) first(s *godog.ScenarioContext) {
-	w.common(s)
+// registerV1Steps registers the steps of evaluation.feature, the older suite with one step per type.
+func (w *scenarioState) registerV1Steps(s *godog.ScenarioContext) {
+	w.registerCommonSteps(s)
 	ask := func(ctx context.Context, kind, key, fallback string) (err error) {
-		w.key, w.about = key, map[string]any{}
-		if w.fallback, err = parse(kind, fallback); err != nil {
+		w.key, w.attributes = key, map[string]any{}
+		if w.defaultValue, err = parseCell(kind, fallback); err != nil {
 			return err
 		}
 		return w.evaluate(ctx)
@@ -31,31 +31,31 @@ func (w *world) first(s *godog.ScenarioContext) {
 			})
 	}
 	s.Step(`^an object flag with key "([^"]*)" is evaluated with (?:details and )?a null default value$`, func(ctx context.Context, key string) error {
-		w.key, w.about, w.fallback = key, map[string]any{}, nil
+		w.key, w.attributes, w.defaultValue = key, map[string]any{}, nil
 		return w.evaluate(ctx)
 	})
 	s.Step(`^the resolved object (?:details )?value should be contain fields "([^"]*)", "([^"]*)", and "([^"]*)", with values "([^"]*)", "([^"]*)" and (\d+), respectively$`, w.checkFields)
 	s.Step(`^the variant should be "([^"]*)", and the reason should be "([^"]*)"$`, w.checkVariant)
-	w.firstContext(s)
-	w.firstErrors(s, ask)
+	w.registerV1ContextSteps(s)
+	w.registerV1ErrorSteps(s, ask)
 }
 
-func (w *world) checkValue(kind, text string) error {
-	want, err := parse(kind, text)
+func (w *scenarioState) checkValue(kind, text string) error {
+	want, err := parseCell(kind, text)
 	if err != nil {
 		return err
 	}
-	return equal("the value", want, w.got.value)
+	return checkEqual("the value", want, w.got.value)
 }
 
-func (w *world) checkVariant(variant, reason string) error {
-	if err := equal("the variant", variant, w.got.variant); err != nil {
+func (w *scenarioState) checkVariant(variant, reason string) error {
+	if err := checkEqual("the variant", variant, w.got.variant); err != nil {
 		return err
 	}
-	return equal("the reason", reason, w.got.reason)
+	return checkEqual("the reason", reason, w.got.reason)
 }
 
-func (w *world) checkFields(a, b, c, first, second, third string) error {
+func (w *scenarioState) checkFields(a, b, c, first, second, third string) error {
 	flag, err := strconv.ParseBool(first)
 	if err != nil {
 		return err
@@ -64,23 +64,23 @@ func (w *world) checkFields(a, b, c, first, second, third string) error {
 	if err != nil {
 		return err
 	}
-	return equal("the value", any(map[string]any{a: flag, b: second, c: number}), w.got.value)
+	return checkEqual("the value", any(map[string]any{a: flag, b: second, c: number}), w.got.value)
 }
 
-func (w *world) firstContext(s *godog.ScenarioContext) {
+func (w *scenarioState) registerV1ContextSteps(s *godog.ScenarioContext) {
 	s.Step(`^context contains keys "([^"]*)", "([^"]*)", "([^"]*)", "([^"]*)" with values "([^"]*)", "([^"]*)", (\d+), "([^"]*)"$`,
 		func(a, b, c, d, first, second, third, fourth string) error {
 			number, err := strconv.ParseInt(third, 10, 64)
-			w.about = map[string]any{a: first, b: second, c: number, d: fourth}
+			w.attributes = map[string]any{a: first, b: second, c: number, d: fourth}
 			return err
 		})
 	s.Step(`^a flag with key "([^"]*)" is evaluated with default value "([^"]*)"$`, func(ctx context.Context, key, fallback string) error {
-		w.key, w.fallback = key, fallback
+		w.key, w.defaultValue = key, fallback
 		return w.evaluate(ctx)
 	})
 	s.Step(`^the resolved string response should be "([^"]*)"$`, func(want string) error { return w.checkValue("String", want) })
 	s.Step(`^the resolved flag value is "([^"]*)" when the context is empty$`, func(ctx context.Context, want string) error {
-		w.about = map[string]any{}
+		w.attributes = map[string]any{}
 		if err := w.evaluate(ctx); err != nil {
 			return err
 		}
@@ -88,16 +88,16 @@ func (w *world) firstContext(s *godog.ScenarioContext) {
 	})
 }
 
-func (w *world) firstErrors(s *godog.ScenarioContext, ask func(ctx context.Context, kind, key, fallback string) error) {
+func (w *scenarioState) registerV1ErrorSteps(s *godog.ScenarioContext, ask func(ctx context.Context, kind, key, fallback string) error) {
 	s.Step(`^a non-existent string flag with key "([^"]*)" is evaluated with details and a fallback value "([^"]*)"$`,
 		func(ctx context.Context, key, fallback string) error { return ask(ctx, "String", key, fallback) })
 	s.Step(`^a string flag with key "([^"]*)" is evaluated as an integer, with details and a fallback value (\d+)$`,
 		func(ctx context.Context, key, fallback string) error { return ask(ctx, "Integer", key, fallback) })
-	s.Step(`^the default (?:string|integer) value should be returned$`, func() error { return equal("the value", w.fallback, w.got.value) })
+	s.Step(`^the default (?:string|integer) value should be returned$`, func() error { return checkEqual("the value", w.defaultValue, w.got.value) })
 	s.Step(`^the reason should indicate an error and the error code should indicate .* with "(\w+)"$`, func(code string) error {
 		if w.got.reason != "ERROR" {
 			return fmt.Errorf("the reason is %s", w.got.reason)
 		}
-		return equal("the error code", code, w.got.code)
+		return checkEqual("the error code", code, w.got.code)
 	})
 }

@@ -54,10 +54,10 @@ func provider(ctx context.Context) error {
 
 // The examples of the Go guide run as printed, apart from their addresses and cache file.
 func TestGoGuide_ExamplesRunAsPrinted(t *testing.T) {
-	needs(t, "go")
+	skipUnlessInstalled(t, "go")
 	t.Parallel()
-	running, dir := start(t, "../examples/shop"), t.TempDir()
-	running.hoist(t, "segment", "add", "beta-testers", "user-1")
+	running, dir := startDevServer(t, "../examples/shop"), t.TempDir()
+	running.runCLI(t, "segment", "add", "beta-testers", "user-1")
 	page, err := os.ReadFile("../docs/guides/sdk-go.md")
 	require.NoError(t, err)
 	example := func(heading string) string {
@@ -69,7 +69,7 @@ func TestGoGuide_ExamplesRunAsPrinted(t *testing.T) {
 	source := filepath.Join(dir, "main.go")
 	require.NoError(t, os.WriteFile(source, fmt.Appendf(nil, goGuideProgram, example("Evaluating a flag"), example("OpenFeature")), 0o600))
 	program := exec.CommandContext(t.Context(), "go", "run", source, running.url)
-	program.Env = append(os.Environ(), "HOIST_TOKEN="+running.backend)
+	program.Env = append(os.Environ(), "HOIST_TOKEN="+running.serverToken)
 	output, err := program.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	require.Contains(t, string(output), "the new checkout\ntrue\n")

@@ -18,12 +18,12 @@ import (
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 )
 
-// clientPatience is how long the clients of a failing canary wait. Those of a healthy one have no timeout, so load cannot fail it.
-const clientPatience = 500 * time.Millisecond
+// clientTimeout is how long the clients of a failing canary wait. Those of a healthy one have no timeout, so load cannot fail it.
+const clientTimeout = 500 * time.Millisecond
 
-func (s scenario) clientContext(ctx context.Context) (context.Context, context.CancelFunc) {
+func (s canaryScenario) clientContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if s == hangs || s == halfHangs || s == refusesConnection || s == noHealthyHost {
-		return context.WithTimeout(ctx, clientPatience)
+		return context.WithTimeout(ctx, clientTimeout)
 	}
 	return context.WithCancel(ctx)
 }
@@ -31,7 +31,7 @@ func (s scenario) clientContext(ctx context.Context) (context.Context, context.C
 // guardedService is a version of a service that behaves as its scenario says, over HTTP or gRPC, and counts its own requests.
 type guardedService struct {
 	healthv1.UnimplementedHealthServer
-	scenario scenario
+	scenario canaryScenario
 	received atomic.Int64
 
 	mu            sync.Mutex
@@ -64,8 +64,8 @@ func (g *guardedService) Check(ctx context.Context, _ *healthv1.HealthCheckReque
 	return &healthv1.HealthCheckResponse{}, nil
 }
 
-// minSample is how many requests the metrics of a self-reporting canary need.
-const minSample = 10
+// minSampleSize is how many requests the metrics of a self-reporting canary need.
+const minSampleSize = 10
 
 func (g *guardedService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.mu.Lock()
@@ -85,7 +85,7 @@ func (g *guardedService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/metrics":
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		fmt.Fprintf(w, "requests_total{%s} %g\nerrors_total{%[1]s} %[3]g\n", label, ended, failed)
-	case r.URL.Path == "/stats" && (label == "" || ended < minSample):
+	case r.URL.Path == "/stats" && (label == "" || ended < minSampleSize):
 		fmt.Fprint(w, "{}")
 	case r.URL.Path == "/stats":
 		fmt.Fprintf(w, `{"errorRate": "%g"}`, failed/ended)
@@ -98,9 +98,9 @@ func (g *guardedService) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // startHTTPService returns the address of a service in a scenario.
-func startHTTPService(t *testing.T, s scenario) string {
+func startHTTPService(t *testing.T, s canaryScenario) string {
 	if s == refusesConnection {
-		return ports(t, 1)[0]
+		return freeAddresses(t, 1)[0]
 	}
 	service := httptest.NewServer(&guardedService{scenario: s})
 	t.Cleanup(func() { service.CloseClientConnections(); service.Close() })
@@ -108,9 +108,9 @@ func startHTTPService(t *testing.T, s scenario) string {
 }
 
 // startGRPCService returns the address of a service in a scenario.
-func startGRPCService(t *testing.T, s scenario) string {
+func startGRPCService(t *testing.T, s canaryScenario) string {
 	if s == refusesConnection {
-		return ports(t, 1)[0]
+		return freeAddresses(t, 1)[0]
 	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -124,22 +124,22 @@ func startGRPCService(t *testing.T, s scenario) string {
 	return listener.Addr().String()
 }
 
-// sendHTTP makes the cell's users send their requests to an address. They ignore the results: observing those is the provider's job.
-func (c *guardCell) sendHTTP(t *testing.T, address string) {
+// useHTTPTraffic makes the cell's users send their requests to an address. They ignore the results: observing those is the provider's job.
+func (c *guardCase) useHTTPTraffic(t *testing.T, address string) {
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
 	t.Cleanup(client.CloseIdleConnections)
-	c.request = func(ctx context.Context, user int) {
+	c.sendRequest = func(ctx context.Context, user int) {
 		ctx, cancel := c.scenario.clientContext(ctx)
 		defer cancel()
 		request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address, nil)
-		request.Header.Set("X-User", visitor(4*user))
+		request.Header.Set("X-User", userID(4*user))
 		response, err := client.Do(request)
 		if err != nil {
 			return
 		}
 		defer response.Body.Close()
 		if c.scenario == healthyStreams {
-			time.AfterFunc(clientPatience, cancel)
+			time.AfterFunc(clientTimeout, cancel)
 		}
 		io.Copy(io.Discard, response.Body)
 	}

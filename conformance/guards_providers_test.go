@@ -32,9 +32,9 @@ const (
 )
 
 // startPrometheusGuard runs a Prometheus that scrapes each canary.
-func startPrometheusGuard(metric string) func(*testing.T, server, []*guardCell) {
-	return func(t *testing.T, _ server, cells []*guardCell) {
-		folder, free := t.TempDir(), ports(t, 2)
+func startPrometheusGuard(metric string) func(*testing.T, server, []*guardCase) {
+	return func(t *testing.T, _ server, cells []*guardCase) {
+		folder, free := t.TempDir(), freeAddresses(t, 2)
 		config := "scrape_configs:\n- job_name: canaries\n  scrape_interval: 1s\n  static_configs:\n"
 		for _, c := range cells {
 			canary, address := startHTTPService(t, c.scenario), free[0]
@@ -42,8 +42,8 @@ func startPrometheusGuard(metric string) func(*testing.T, server, []*guardCell) 
 				address = free[1]
 			}
 			config += fmt.Sprintf("  - {targets: [%q], labels: {flag: %s}}\n", canary, c.scenario)
-			c.metric = fmt.Sprintf(metric, address, `{flag="{{args.flag}}",variant="{{args.cohort}}"}`, minSample)
-			c.sendHTTP(t, canary)
+			c.metric = fmt.Sprintf(metric, address, `{flag="{{args.flag}}",variant="{{args.cohort}}"}`, minSampleSize)
+			c.useHTTPTraffic(t, canary)
 		}
 		require.NoError(t, os.WriteFile(filepath.Join(folder, "prometheus.yml"), []byte(config), 0o600))
 		process := exec.Command("prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=data", "--web.listen-address="+free[0])
@@ -52,7 +52,7 @@ func startPrometheusGuard(metric string) func(*testing.T, server, []*guardCell) 
 		t.Cleanup(func() { process.Process.Kill(); process.Wait() })
 		// Before the first scrapes every cell would have no data, whatever its scenario.
 		scraped := fmt.Sprintf("http://%s/api/v1/query?query=%s", free[0], url.QueryEscape(fmt.Sprintf("count(count_over_time(up[5m]) > 1) == %d", len(cells))))
-		eventually(t, "Prometheus has scraped every canary twice", func() bool {
+		waitFor(t, "Prometheus has scraped every canary twice", func() bool {
 			response, err := http.Get(scraped)
 			if err != nil {
 				return false
@@ -65,16 +65,16 @@ func startPrometheusGuard(metric string) func(*testing.T, server, []*guardCell) 
 }
 
 // startWebGuard queries each canary's own JSON endpoint.
-func startWebGuard(t *testing.T, _ server, cells []*guardCell) {
+func startWebGuard(t *testing.T, _ server, cells []*guardCase) {
 	for _, c := range cells {
 		canary := startHTTPService(t, c.scenario)
-		c.sendHTTP(t, canary)
+		c.useHTTPTraffic(t, canary)
 		timeout := guardTimeout
 		switch c.scenario {
 		case providerDown:
-			canary = ports(t, 1)[0]
+			canary = freeAddresses(t, 1)[0]
 		case hangs:
-			timeout = clientPatience
+			timeout = clientTimeout
 		}
 		c.metric = fmt.Sprintf(`failureCondition: 'asFloat(result) > 0.05', web: {url: "http://%s/stats?v={{args.cohort}}", jsonPath: $.errorRate, timeout: %s}`,
 			canary, timeout)
@@ -83,10 +83,10 @@ func startWebGuard(t *testing.T, _ server, cells []*guardCell) {
 
 // startProxyGuard gives each cell a route. configure starts an edge and its proxy for some cells; those whose scenario affects a whole edge
 // or proxy get their own.
-func startProxyGuard(configure func(*routed, []*guardCell)) func(*testing.T, server, []*guardCell) {
-	return func(t *testing.T, s server, cells []*guardCell) {
+func startProxyGuard(configure func(*proxyFixture, []*guardCase)) func(*testing.T, server, []*guardCase) {
+	return func(t *testing.T, s server, cells []*guardCase) {
 		routes := hoistv1connect.NewRouteServiceClient(s.adminClient(), s.url)
-		groups := map[scenario][]*guardCell{}
+		groups := map[canaryScenario][]*guardCase{}
 		for _, c := range cells {
 			key, condition, group := string(c.scenario), "result > 0.05", healthy
 			switch c.scenario {
@@ -96,18 +96,18 @@ func startProxyGuard(configure func(*routed, []*guardCell)) func(*testing.T, ser
 				group = c.scenario
 			}
 			groups[group] = append(groups[group], c)
-			c.metric = fmt.Sprintf("failureCondition: %s, traffic: {route: %s, minRequests: %d}", condition, key, minSample)
+			c.metric = fmt.Sprintf("failureCondition: %s, traffic: {route: %s, minRequests: %d}", condition, key, minSampleSize)
 			_, err := routes.Put(t.Context(), &hoistv1.PutRouteRequest{Environment: "dev", Route: &hoistv1.Route{Key: key, Flag: key, User: "X-User",
 				Targets: []*hoistv1.RouteTarget{{Variant: "stable", Target: key + "-v1"}, {Variant: "canary", Target: key + "-v2"}}}})
 			require.NoError(t, err)
 		}
-		edges := map[scenario]*routed{}
+		edges := map[canaryScenario]*proxyFixture{}
 		for name, group := range groups {
-			edges[name] = &routed{t: t, server: s, folder: socketFolder(t)}
+			edges[name] = &proxyFixture{t: t, server: s, folder: socketFolder(t)}
 			configure(edges[name], group)
 		}
 		for _, c := range cells {
-			eventually(t, "the proxy has route "+string(c.scenario), func() bool {
+			waitFor(t, "the proxy has route "+string(c.scenario), func() bool {
 				got, err := routes.Get(t.Context(), &hoistv1.GetRouteRequest{Environment: "dev", Key: string(c.scenario)})
 				outputs := got.GetRoute().GetOutputs()
 				return err == nil && len(outputs) == 1 && outputs[0].GetProblem() == ""
@@ -117,13 +117,13 @@ func startProxyGuard(configure func(*routed, []*guardCell)) func(*testing.T, ser
 	}
 }
 
-func proxyExample(t *testing.T, name string) string {
+func readProxyExample(t *testing.T, name string) string {
 	text, err := os.ReadFile(filepath.Join("../examples/proxies", name))
 	require.NoError(t, err)
 	return string(text)
 }
 
-func routeList(cells []*guardCell) string {
+func routeListYAML(cells []*guardCase) string {
 	var keys []string
 	for _, c := range cells {
 		keys = append(keys, string(c.scenario))
@@ -131,12 +131,12 @@ func routeList(cells []*guardCell) string {
 	return "[" + strings.Join(keys, ", ") + "]"
 }
 
-func configureHAProxy(r *routed, cells []*guardCell) {
-	config, _, _ := strings.Cut(proxyExample(r.t, "haproxy.cfg"), "frontend web")
+func configureHAProxy(r *proxyFixture, cells []*guardCase) {
+	config, _, _ := strings.Cut(readProxyExample(r.t, "haproxy.cfg"), "frontend web")
 	config += "\toption abortonclose\n"
 	stable := startHTTPService(r.t, healthy)
 	for _, c := range cells {
-		free := ports(r.t, 2)
+		free := freeAddresses(r.t, 2)
 		backend, canary := fmt.Sprintf("%%[lua.hoist(%s)]", c.scenario), startHTTPService(r.t, c.scenario)
 		switch c.scenario {
 		case noHealthyHost:
@@ -149,12 +149,12 @@ func configureHAProxy(r *routed, cells []*guardCell) {
 		}
 		config += fmt.Sprintf("frontend %s\n\tbind %s\n\tuse_backend %s\nbackend %[1]s-v1\n\tserver one %[4]s\nbackend %[1]s-v2\n\tserver one %[5]s\n",
 			c.scenario, free[0], backend, stable, canary)
-		c.sendHTTP(r.t, free[0])
+		c.useHTTPTraffic(r.t, free[0])
 	}
 	r.realProxy = haproxy
-	r.write("haproxy.cfg", config)
-	r.write(r.proxies, proxyExample(r.t, r.proxies)+"  routes: "+routeList(cells)+"\n")
-	r.up()
+	r.writeFile("haproxy.cfg", config)
+	r.writeFile(r.proxiesFile, readProxyExample(r.t, r.proxiesFile)+"  routes: "+routeListYAML(cells)+"\n")
+	r.startEdgeAndProxy()
 }
 
 // unhealthyCluster is a cluster of Envoy's own whose only host fails its health check.
@@ -166,18 +166,18 @@ const unhealthyCluster = `    - name: %s-v2
         endpoints: [{lb_endpoints: [{endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: %s}}}}]}]
 `
 
-// xdsProxies is the edge's file up to its list of targets.
-func xdsProxies(listen string, cells []*guardCell) string {
-	return fmt.Sprintf("web-1:\n  kind: xds\n  listen: %s\n  folder: xds\n  routes: %s\n  targets:\n", listen, routeList(cells))
+// xdsProxiesYAML is the edge's file up to its list of targets.
+func xdsProxiesYAML(listen string, cells []*guardCase) string {
+	return fmt.Sprintf("web-1:\n  kind: xds\n  listen: %s\n  folder: xds\n  routes: %s\n  targets:\n", listen, routeListYAML(cells))
 }
 
-func configureEnvoy(r *routed, cells []*guardCell) {
+func configureEnvoy(r *proxyFixture, cells []*guardCase) {
 	port := func(address string) string { return strings.TrimPrefix(address, "127.0.0.1:") }
-	xds, stable := ports(r.t, 1)[0], startHTTPService(r.t, healthy)
-	config := strings.Replace(proxyExample(r.t, "envoy.yaml"), "18000", port(xds), 1)
-	proxies, listeners := xdsProxies(xds, cells), "  listeners:\n"
+	xds, stable := freeAddresses(r.t, 1)[0], startHTTPService(r.t, healthy)
+	config := strings.Replace(readProxyExample(r.t, "envoy.yaml"), "18000", port(xds), 1)
+	proxies, listeners := xdsProxiesYAML(xds, cells), "  listeners:\n"
 	for _, c := range cells {
-		free, canary := ports(r.t, 2), strconv.Quote(startHTTPService(r.t, c.scenario))
+		free, canary := freeAddresses(r.t, 2), strconv.Quote(startHTTPService(r.t, c.scenario))
 		switch c.scenario {
 		case noHealthyHost:
 			config, canary = config+fmt.Sprintf(unhealthyCluster, c.scenario, port(free[1])), ""
@@ -186,25 +186,25 @@ func configureEnvoy(r *routed, cells []*guardCell) {
 		}
 		proxies += fmt.Sprintf("    %s-v1: [%q]\n    %[1]s-v2: [%[3]s]\n", c.scenario, stable, canary)
 		listeners += fmt.Sprintf("    %s: %s\n", c.scenario, free[0])
-		c.sendHTTP(r.t, free[0])
+		c.useHTTPTraffic(r.t, free[0])
 	}
 	r.realProxy = envoy
-	r.write("envoy.yaml", config)
-	r.write(r.proxies, proxies+listeners)
-	r.up()
+	r.writeFile("envoy.yaml", config)
+	r.writeFile(r.proxiesFile, proxies+listeners)
+	r.startEdgeAndProxy()
 }
 
-func configureGRPC(r *routed, cells []*guardCell) {
-	xds, stable := ports(r.t, 1)[0], startGRPCService(r.t, healthy)
-	proxies, canaries := xdsProxies(xds, cells), map[scenario]string{}
+func configureGRPC(r *proxyFixture, cells []*guardCase) {
+	xds, stable := freeAddresses(r.t, 1)[0], startGRPCService(r.t, healthy)
+	proxies, canaries := xdsProxiesYAML(xds, cells), map[canaryScenario]string{}
 	for _, c := range cells {
 		canaries[c.scenario] = startGRPCService(r.t, c.scenario)
 		proxies += fmt.Sprintf("    %s-v1: [%q]\n    %[1]s-v2: [%[3]q]\n", c.scenario, stable, canaries[c.scenario])
 	}
-	r.proxies, r.edgeToken = "proxies.yaml", r.hoist("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
-	r.write(r.proxies, proxies)
+	r.proxiesFile, r.edgeToken = "proxies.yaml", r.runCLI("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
+	r.writeFile(r.proxiesFile, proxies)
 	r.startEdge()
-	resolver, err := grpcxds.NewXDSResolverWithConfigForTesting([]byte(strings.Replace(proxyExample(r.t, "grpc-bootstrap.json"), "127.0.0.1:18000", xds, 1)))
+	resolver, err := grpcxds.NewXDSResolverWithConfigForTesting([]byte(strings.Replace(readProxyExample(r.t, "grpc-bootstrap.json"), "127.0.0.1:18000", xds, 1)))
 	require.NoError(r.t, err)
 	dial := func(target string) healthv1.HealthClient {
 		connection, err := grpc.NewClient(target, grpc.WithResolvers(resolver), grpc.WithTransportCredentials(insecure.NewCredentials()))
@@ -218,7 +218,7 @@ func configureGRPC(r *routed, cells []*guardCell) {
 		if c.scenario == notInstrumented { // its calls bypass xDS
 			client = dial("passthrough:///" + canaries[c.scenario])
 		}
-		c.request = func(ctx context.Context, _ int) {
+		c.sendRequest = func(ctx context.Context, _ int) {
 			ctx, cancel := c.scenario.clientContext(ctx)
 			defer cancel()
 			client.Check(ctx, &healthv1.HealthCheckRequest{})

@@ -20,31 +20,31 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-// scenario is a column of the guard table: the state of a canary and its monitoring. It also names the cell's flag and route.
-type scenario string
+// canaryScenario is a column of the guard table: the state of a canary and its monitoring. It also names the cell's flag and route.
+type canaryScenario string
 
 // Every provider has a cell for each of these.
 const (
-	healthy           scenario = "healthy"
-	returnsErrors     scenario = "errors" // to every second request
-	hangs             scenario = "hangs"  // on every request; clients give up
-	refusesConnection scenario = "refused"
-	noHealthyHost     scenario = "no-healthy-host"
-	noTraffic         scenario = "no-traffic"
-	notInstrumented   scenario = "not-instrumented"
-	notANumber        scenario = "nan"
-	providerDown      scenario = "provider-down"
-	noDataPass        scenario = "no-data-pass" // no traffic, and the plan opts out
+	healthy           canaryScenario = "healthy"
+	returnsErrors     canaryScenario = "errors" // to every second request
+	hangs             canaryScenario = "hangs"  // on every request; clients give up
+	refusesConnection canaryScenario = "refused"
+	noHealthyHost     canaryScenario = "no-healthy-host"
+	noTraffic         canaryScenario = "no-traffic"
+	notInstrumented   canaryScenario = "not-instrumented"
+	notANumber        canaryScenario = "nan"
+	providerDown      canaryScenario = "provider-down"
+	noDataPass        canaryScenario = "no-data-pass" // no traffic, and the plan opts out
 )
 
-var requiredScenarios = []scenario{healthy, returnsErrors, hangs, refusesConnection, noHealthyHost, noTraffic, notInstrumented, notANumber,
+var requiredScenarios = []canaryScenario{healthy, returnsErrors, hangs, refusesConnection, noHealthyHost, noTraffic, notInstrumented, notANumber,
 	providerDown, noDataPass}
 
 // A provider has a cell for these if it can observe them.
 const (
-	halfHangs      scenario = "half-hangs"      // on every second request; clients give up
-	halfStaysOpen  scenario = "half-stays-open" // likewise, but clients keep waiting
-	healthyStreams scenario = "healthy-streams" // responses never end; clients close them
+	halfHangs      canaryScenario = "half-hangs"      // on every second request; clients give up
+	halfStaysOpen  canaryScenario = "half-stays-open" // likewise, but clients keep waiting
+	healthyStreams canaryScenario = "healthy-streams" // responses never end; clients close them
 )
 
 // guardResult is what a cell's rollout must come to.
@@ -58,24 +58,24 @@ type guardResult struct {
 var completes = guardResult{phase: "completed"}
 
 func rollsBack(detail string) guardResult { return guardResult{phase: "rolled_back", detail: detail} }
-func waits(detail string) guardResult     { return guardResult{phase: "paused", detail: detail} }
+func pauses(detail string) guardResult    { return guardResult{phase: "paused", detail: detail} }
 
 // guardProvider is a row of the guard table.
 type guardProvider struct {
-	name  string
-	needs []string // programs
+	name     string
+	programs []string // programs
 	// start runs the provider and the canaries until the test ends, and fills in the cells. Their flags exist, with the variants stable
 	// and canary.
-	start func(t *testing.T, s server, cells []*guardCell)
-	want  map[scenario]guardResult
+	start func(t *testing.T, s server, cells []*guardCase)
+	want  map[canaryScenario]guardResult
 }
 
-// guardCell is one rollout.
-type guardCell struct {
-	scenario scenario
-	metric   string                              // fields of the plan's metric, in YAML flow style
-	request  func(ctx context.Context, user int) // sends one request of a user
-	prepare  func()                              // optional; runs when the first hold has begun, before the first request
+// guardCase is one rollout.
+type guardCase struct {
+	scenario    canaryScenario
+	metric      string                              // fields of the plan's metric, in YAML flow style
+	sendRequest func(ctx context.Context, user int) // sends one request of a user
+	prepare     func()                              // optional; runs when the first hold has begun, before the first request
 }
 
 func guardProviders() []guardProvider {
@@ -87,31 +87,31 @@ func guardProviders() []guardProvider {
 		backlog   = `backlog of \S+-v2`
 	)
 	return []guardProvider{
-		{"prometheus", []string{"prometheus"}, startPrometheusGuard(ratioMetric), map[scenario]guardResult{
-			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("^$"), halfHangs: rollsBack("^$"), hangs: waits(noValue),
-			refusesConnection: waits(noValue), noHealthyHost: waits(noValue), noTraffic: waits(noValue), notInstrumented: waits(noValue),
-			notANumber: waits(noValue), providerDown: rollsBack("connection refused")}},
-		{"burn-rate", []string{"prometheus"}, startPrometheusGuard(burnRateMetric), map[scenario]guardResult{
-			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("burn rate exceeds"), halfHangs: rollsBack("burn rate exceeds"), hangs: waits("no requests"),
-			refusesConnection: waits("no requests"), noHealthyHost: waits("no requests"), noTraffic: waits("no requests"),
-			notInstrumented: waits("no requests"), notANumber: waits("no requests"), providerDown: rollsBack("connection refused")}},
-		{"web", nil, startWebGuard, map[scenario]guardResult{
+		{"prometheus", []string{"prometheus"}, startPrometheusGuard(ratioMetric), map[canaryScenario]guardResult{
+			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("^$"), halfHangs: rollsBack("^$"), hangs: pauses(noValue),
+			refusesConnection: pauses(noValue), noHealthyHost: pauses(noValue), noTraffic: pauses(noValue), notInstrumented: pauses(noValue),
+			notANumber: pauses(noValue), providerDown: rollsBack("connection refused")}},
+		{"burn-rate", []string{"prometheus"}, startPrometheusGuard(burnRateMetric), map[canaryScenario]guardResult{
+			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("burn rate exceeds"), halfHangs: rollsBack("burn rate exceeds"), hangs: pauses("no requests"),
+			refusesConnection: pauses("no requests"), noHealthyHost: pauses("no requests"), noTraffic: pauses("no requests"),
+			notInstrumented: pauses("no requests"), notANumber: pauses("no requests"), providerDown: rollsBack("connection refused")}},
+		{"web", nil, startWebGuard, map[canaryScenario]guardResult{
 			healthy: completes, noDataPass: completes, returnsErrors: rollsBack("^$"), halfHangs: rollsBack("^$"), hangs: rollsBack("deadline exceeded"),
-			refusesConnection: rollsBack("connection refused"), noHealthyHost: rollsBack("503"), noTraffic: waits(noValue),
-			notInstrumented: waits(noValue), notANumber: waits("is NaN"), providerDown: rollsBack("connection refused")}},
-		{"haproxy", []string{"haproxy"}, startProxyGuard(configureHAProxy), map[scenario]guardResult{
+			refusesConnection: rollsBack("connection refused"), noHealthyHost: rollsBack("503"), noTraffic: pauses(noValue),
+			notInstrumented: pauses(noValue), notANumber: pauses("is NaN"), providerDown: rollsBack("connection refused")}},
+		{"haproxy", []string{"haproxy"}, startProxyGuard(configureHAProxy), map[canaryScenario]guardResult{
 			healthy: completes, healthyStreams: completes, noDataPass: completes, returnsErrors: rollsBack(failed), hangs: rollsBack(failed),
-			halfHangs: rollsBack(failed), halfStaysOpen: waits(backlog), refusesConnection: rollsBack(failed), noHealthyHost: rollsBack(failed),
-			noTraffic: waits(uncounted), notInstrumented: waits(uncounted), notANumber: waits("is NaN"), providerDown: waits(uncounted)}},
-		{"envoy", []string{"envoy"}, startProxyGuard(configureEnvoy), map[scenario]guardResult{
+			halfHangs: rollsBack(failed), halfStaysOpen: pauses(backlog), refusesConnection: rollsBack(failed), noHealthyHost: rollsBack(failed),
+			noTraffic: pauses(uncounted), notInstrumented: pauses(uncounted), notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
+		{"envoy", []string{"envoy"}, startProxyGuard(configureEnvoy), map[canaryScenario]guardResult{
 			healthy: completes, healthyStreams: completes, noDataPass: completes, returnsErrors: rollsBack(failed), hangs: rollsBack(failed),
-			halfHangs: rollsBack(failed), refusesConnection: rollsBack(failed), noHealthyHost: waits(silent),
+			halfHangs: rollsBack(failed), refusesConnection: rollsBack(failed), noHealthyHost: pauses(silent),
 			halfStaysOpen: {phase: "paused", detail: backlog, timesOut: true},
-			noTraffic:     waits(uncounted), notInstrumented: waits("load_stats_config"), notANumber: waits("is NaN"), providerDown: waits(uncounted)}},
-		{"grpc", nil, startProxyGuard(configureGRPC), map[scenario]guardResult{
+			noTraffic:     pauses(uncounted), notInstrumented: pauses("load_stats_config"), notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
+		{"grpc", nil, startProxyGuard(configureGRPC), map[canaryScenario]guardResult{
 			healthy: completes, noDataPass: completes, returnsErrors: rollsBack(failed), hangs: rollsBack(failed), halfHangs: rollsBack(failed),
-			halfStaysOpen: waits(backlog), refusesConnection: waits(silent), noHealthyHost: waits(silent), noTraffic: waits(uncounted),
-			notInstrumented: waits(uncounted), notANumber: waits("is NaN"), providerDown: waits(uncounted)}},
+			halfStaysOpen: pauses(backlog), refusesConnection: pauses(silent), noHealthyHost: pauses(silent), noTraffic: pauses(uncounted),
+			notInstrumented: pauses(uncounted), notANumber: pauses("is NaN"), providerDown: pauses(uncounted)}},
 	}
 }
 
@@ -130,21 +130,21 @@ func TestGuards_PassOnlyOnEvidence(t *testing.T) {
 }
 
 func (p guardProvider) run(t *testing.T) {
-	needs(t, p.needs...)
+	skipUnlessInstalled(t, p.programs...)
 	for _, s := range requiredScenarios {
 		require.Contains(t, p.want, s)
 	}
-	var cells []*guardCell
+	var cells []*guardCase
 	flags := "flags:\n"
 	for _, s := range slices.Sorted(maps.Keys(p.want)) {
 		require.Equal(t, s == healthy || s == healthyStreams || s == noDataPass, p.want[s] == completes, "whether %s may complete", s)
-		cells = append(cells, &guardCell{scenario: s})
+		cells = append(cells, &guardCase{scenario: s})
 		flags += fmt.Sprintf("  - {key: %s, type: string, enabled: true, variants: [{key: stable, value: s}, {key: canary, value: c}], "+
 			"\"off\": stable, default: {variant: stable}}\n", s)
 	}
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(manifest, []byte(flags), 0o600))
-	s := start(t, manifest)
+	s := startDevServer(t, manifest)
 	p.start(t, s, cells)
 	var row sync.WaitGroup
 	for _, c := range cells {
@@ -161,7 +161,7 @@ const guardPlan = `{kind: RolloutPlan, name: %[1]s, flag: %[1]s, target: {varian
 const guardTimeout = 3 * time.Minute
 
 // run starts the cell's rollout and its traffic, and follows the rollout to its result.
-func (c *guardCell) run(t *testing.T, s server, want guardResult) {
+func (c *guardCase) run(t *testing.T, s server, want guardResult) {
 	ctx, cancel := context.WithTimeout(t.Context(), guardTimeout)
 	var traffic sync.WaitGroup
 	defer traffic.Wait()
@@ -181,7 +181,7 @@ func (c *guardCell) run(t *testing.T, s server, want guardResult) {
 		}
 		traffic.Go(func() {
 			for user, pace := 0, time.Tick(50*time.Millisecond); ctx.Err() == nil; user++ {
-				traffic.Go(func() { c.request(ctx, user) })
+				traffic.Go(func() { c.sendRequest(ctx, user) })
 				<-pace
 			}
 		})
@@ -218,7 +218,7 @@ func (want guardResult) reachedBy(r *hoistv1.Rollout) bool {
 }
 
 // adminClient sends the server's admin token with every request.
-func (s server) adminClient() connect.HTTPClient { return bearerClient(s.admin) }
+func (s server) adminClient() connect.HTTPClient { return bearerClient(s.adminToken) }
 
 type bearerClient string
 

@@ -26,8 +26,8 @@ type suiteFlag struct {
 // object is a piece of a manifest.
 type object = map[string]any
 
-// inCode is the variant of flags without a default. It has no value, so the caller's default is served.
-const inCode = "in-code"
+// codeDefaultVariant is the variant of flags without a default. It has no value, so the caller's default is served.
+const codeDefaultVariant = "in-code"
 
 // importSuite translates test-flags.json into a manifest file and returns its path and the number of flags.
 func importSuite(t *testing.T, path string) (manifest string, count int) {
@@ -64,13 +64,13 @@ func importFlag(t *testing.T, key string, flag suiteFlag) object {
 	for _, name := range names {
 		variants = append(variants, object{"key": name, "value": flag.Variants[name]})
 	}
-	serve := inCode
+	serve := codeDefaultVariant
 	if flag.DefaultVariant != nil {
 		serve = *flag.DefaultVariant
 	} else {
-		variants = append(variants, object{"key": inCode})
+		variants = append(variants, object{"key": codeDefaultVariant})
 	}
-	imported := object{"key": key, "type": typeOf(t, flag.Variants[names[0]]), "enabled": !flag.Disabled, "variants": variants,
+	imported := object{"key": key, "type": flagTypeOf(t, flag.Variants[names[0]]), "enabled": !flag.Disabled, "variants": variants,
 		"default": object{"variant": serve}}
 	if len(flag.Metadata) > 0 {
 		imported["metadata"] = flag.Metadata
@@ -81,7 +81,7 @@ func importFlag(t *testing.T, key string, flag suiteFlag) object {
 	return imported
 }
 
-func typeOf(t *testing.T, value any) string {
+func flagTypeOf(t *testing.T, value any) string {
 	t.Helper()
 	switch value.(type) {
 	case bool:
@@ -99,13 +99,13 @@ func typeOf(t *testing.T, value any) string {
 
 // All expressions are terms joined by &&, followed by a conditional. An empty result means that no rule matched.
 var (
-	expression = regexp.MustCompile(`^(.+) \? '([^']+)' : ''$`)
-	comparison = regexp.MustCompile(`^(\w+) (==|>) (.+)$`)
+	ternaryPattern    = regexp.MustCompile(`^(.+) \? '([^']+)' : ''$`)
+	comparisonPattern = regexp.MustCompile(`^(\w+) (==|>) (.+)$`)
 )
 
 func importRule(t *testing.T, evaluator string) object {
 	t.Helper()
-	parts := expression.FindStringSubmatch(evaluator)
+	parts := ternaryPattern.FindStringSubmatch(evaluator)
 	require.NotNil(t, parts, "an expression of another form: %s", evaluator)
 	var clauses []object
 	for term := range strings.SplitSeq(parts[1], " && ") {
@@ -121,7 +121,7 @@ func importTerm(term string) (object, error) {
 		// The suite's language treats a missing attribute and the string "false" as false, which clauses must state explicitly.
 		return object{"attribute": name, "operator": "in", "values": []any{false}, "coerce": true, "ifMissing": true}, nil
 	}
-	parts := comparison.FindStringSubmatch(term)
+	parts := comparisonPattern.FindStringSubmatch(term)
 	if parts == nil {
 		return nil, fmt.Errorf("a term of another form: %s", term)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const checkout = `flags:
+const checkoutManifest = `flags:
   - key: checkout
     type: string
     enabled: true
@@ -25,9 +25,9 @@ const checkout = `flags:
 func TestKill_ReachesRunningClient(t *testing.T) {
 	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
-	running := start(t, manifest)
-	client := clientOf(t, running, t.Name())
+	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
+	running := startDevServer(t, manifest)
+	client := newOFREPClient(t, running, t.Name())
 	about := openfeature.NewEvaluationContext("user-1", nil)
 	ask := func() openfeature.StringEvaluationDetails {
 		got, err := client.StringValueDetails(context.Background(), "checkout", "in-code", about)
@@ -37,15 +37,15 @@ func TestKill_ReachesRunningClient(t *testing.T) {
 
 	require.Equal(t, "express", ask().Value)
 
-	running.hoist(t, "flag", "kill", "checkout", "--reason", "payment errors")
+	running.runCLI(t, "flag", "kill", "checkout", "--reason", "payment errors")
 	killed := ask()
 	require.Equal(t, "classic", killed.Value)
 	require.Equal(t, openfeature.StaticReason, killed.Reason)
 
-	running.hoist(t, "flag", "unkill", "checkout")
+	running.runCLI(t, "flag", "unkill", "checkout")
 	require.Equal(t, "express", ask().Value)
 
-	running.hoist(t, "flag", "disable", "checkout")
+	running.runCLI(t, "flag", "disable", "checkout")
 	disabled := ask()
 	require.Equal(t, "in-code", disabled.Value)
 	require.Equal(t, openfeature.DisabledReason, disabled.Reason)
@@ -55,19 +55,19 @@ func TestKill_ReachesRunningClient(t *testing.T) {
 func TestRevokedToken_RejectsRunningClient(t *testing.T) {
 	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
-	running := start(t, manifest)
+	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
+	running := startDevServer(t, manifest)
 	leaver := running
-	leaver.backend = running.hoist(t, "token", "create", "--kind", "srv", "--name", "leaver")
+	leaver.serverToken = running.runCLI(t, "token", "create", "--kind", "srv", "--name", "leaver")
 	ask := func(c *openfeature.Client) (openfeature.StringEvaluationDetails, error) {
 		return c.StringValueDetails(context.Background(), "checkout", "in-code", openfeature.NewEvaluationContext("user-1", nil))
 	}
-	stays, leaves := clientOf(t, running, t.Name()+"-stays"), clientOf(t, leaver, t.Name()+"-leaves")
+	stays, leaves := newOFREPClient(t, running, t.Name()+"-stays"), newOFREPClient(t, leaver, t.Name()+"-leaves")
 	got, err := ask(leaves)
 	require.NoError(t, err)
 	require.Equal(t, "express", got.Value)
 
-	running.hoist(t, "token", "revoke", leaver.backend, "--reason", "left")
+	running.runCLI(t, "token", "revoke", leaver.serverToken, "--reason", "left")
 	got, err = ask(leaves)
 	require.ErrorContains(t, err, "auth")
 	require.Equal(t, "in-code", got.Value)

@@ -32,11 +32,11 @@ type nodeEvent struct {
 	Flags   []string
 }
 
-// startNode starts the npm providers against a server.
-func startNode(t *testing.T, s server) *nodeClients {
+// startNodeClients starts the npm providers against a server.
+func startNodeClients(t *testing.T, s server) *nodeClients {
 	t.Helper()
-	prepare(t, "node")
-	process := exec.Command("node", "clients.mjs", s.url, s.backend, s.client)
+	installDriver(t, "node")
+	process := exec.Command("node", "clients.mjs", s.url, s.serverToken, s.clientToken)
 	process.Dir = "node"
 	var stderr strings.Builder
 	process.Stderr = &stderr
@@ -79,8 +79,8 @@ func (n *nodeClients) send(command string) {
 	require.NoError(n.t, err)
 }
 
-// until returns the first matching event.
-func (n *nodeClients) until(what string, is func(nodeEvent) bool) nodeEvent {
+// waitForEvent returns the first matching event.
+func (n *nodeClients) waitForEvent(what string, is func(nodeEvent) bool) nodeEvent {
 	n.t.Helper()
 	patience := time.After(60 * time.Second)
 	for {
@@ -100,41 +100,41 @@ func (n *nodeClients) until(what string, is func(nodeEvent) bool) nodeEvent {
 // their tokens are revoked.
 func TestNPMProviders_FollowLiveServer(t *testing.T) {
 	t.Parallel()
-	prepare(t, "node")
+	installDriver(t, "node")
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
+	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
 	data := t.TempDir()
-	running, stop := startUntil(t, manifest, "--data-dir", data)
-	node := startNode(t, running)
+	running, stop := startStoppableDevServer(t, manifest, "--data-dir", data)
+	node := startNodeClients(t, running)
 	both := func(value string) func(nodeEvent) bool {
 		return func(e nodeEvent) bool { return e.Server == value && e.Web == value }
 	}
-	ready := node.until("both providers answer", both("express"))
+	ready := node.waitForEvent("both providers answer", both("express"))
 	require.Equal(t, "express", ready.Variant)
 	require.Equal(t, "STATIC", ready.Reason)
 
-	running.hoist(t, "flag", "kill", "checkout", "--reason", "payment errors")
-	changed := node.until("the change arrives by the event stream", func(e nodeEvent) bool { return e.Event == "changed" })
+	running.runCLI(t, "flag", "kill", "checkout", "--reason", "payment errors")
+	changed := node.waitForEvent("the change arrives by the event stream", func(e nodeEvent) bool { return e.Event == "changed" })
 	require.Equal(t, []string{"checkout"}, changed.Flags)
 	require.Equal(t, "classic", changed.Web)
 	require.Equal(t, "classic", changed.Server)
 
 	node.send("again")
-	node.until("nothing has changed", func(e nodeEvent) bool { return e.Status == 304 })
+	node.waitForEvent("nothing has changed", func(e nodeEvent) bool { return e.Status == 304 })
 
 	stop()
-	node.until("the stream is gone", func(e nodeEvent) bool { return e.Event == "stale" })
+	node.waitForEvent("the stream is gone", func(e nodeEvent) bool { return e.Event == "stale" })
 	node.send("ask")
-	node.until("the web provider serves what it knows", func(e nodeEvent) bool { return e.Event == "asked" && e.Web == "classic" && e.Server == "in-code" })
+	node.waitForEvent("the web provider serves what it knows", func(e nodeEvent) bool { return e.Event == "asked" && e.Web == "classic" && e.Server == "in-code" })
 
-	again, _ := startUntil(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
-	again.hoist(t, "flag", "unkill", "checkout")
-	node.until("a change after the restart arrives", both("express"))
+	again, _ := startStoppableDevServer(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
+	again.runCLI(t, "flag", "unkill", "checkout")
+	node.waitForEvent("a change after the restart arrives", both("express"))
 
-	again.hoist(t, "token", "revoke", running.backend, "--reason", "lost")
+	again.runCLI(t, "token", "revoke", running.serverToken, "--reason", "lost")
 	node.send("ask")
-	node.until("the server provider is rejected", func(e nodeEvent) bool { return e.Event == "asked" && e.Server == "in-code" })
-	again.hoist(t, "token", "revoke", running.client, "--reason", "lost")
+	node.waitForEvent("the server provider is rejected", func(e nodeEvent) bool { return e.Event == "asked" && e.Server == "in-code" })
+	again.runCLI(t, "token", "revoke", running.clientToken, "--reason", "lost")
 	node.send("again")
-	node.until("the web provider is rejected", func(e nodeEvent) bool { return e.Status == 401 })
+	node.waitForEvent("the web provider is rejected", func(e nodeEvent) bool { return e.Status == 401 })
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// otherClient evaluates flags, given with their in-code defaults, in an official flagd or Unleash client.
-type otherClient func(flags, context object) object
+// thirdPartyClient evaluates flags, given with their in-code defaults, in an official flagd or Unleash client.
+type thirdPartyClient func(flags, context object) object
 
-func startOther(t *testing.T, language, mode string, s server) otherClient {
-	p := prepare(t, language)
-	process := exec.Command(p.run[0], "other"+filepath.Ext(p.run[1]), mode, s.url, s.backend)
+func startThirdPartyClient(t *testing.T, language, mode string, s server) thirdPartyClient {
+	p := installDriver(t, language)
+	process := exec.Command(p.run[0], "other"+filepath.Ext(p.run[1]), mode, s.url, s.serverToken)
 	var stderr strings.Builder
 	process.Dir, process.Stderr = language, &stderr
 	stdin, err := process.StdinPipe()
@@ -41,8 +41,8 @@ func startOther(t *testing.T, language, mode string, s server) otherClient {
 	}
 }
 
-// serves waits until the client returns the given values.
-func (ask otherClient) serves(t *testing.T, flags, want object) {
+// waitForValues waits until the client returns the given values.
+func (ask thirdPartyClient) waitForValues(t *testing.T, flags, want object) {
 	t.Helper()
 	who, tick := object{"targetingKey": "user-1"}, time.Tick(50*time.Millisecond)
 	for end := time.Now().Add(time.Minute); time.Now().Before(end) && !assert.ObjectsAreEqual(want, ask(flags, who)); {
@@ -51,56 +51,56 @@ func (ask otherClient) serves(t *testing.T, flags, want object) {
 	require.Equal(t, want, ask(flags, who))
 }
 
-func manifestFile(t *testing.T, text string) string {
+func writeManifest(t *testing.T, text string) string {
 	path := filepath.Join(t.TempDir(), "flags.yaml")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
-const onOff = `type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off"`
+const onOffFlagFields = `type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off"`
 
-func TestOtherClients_FollowChangesAndKills(t *testing.T) {
+func TestFlagdAndUnleashClients_FollowChangesAndKills(t *testing.T) {
 	t.Parallel()
 	const nobody = `default: {split: {weights: [{variant: "on", weight: 1}, {variant: "off", weight: 99999}]}}` // by hoist's own hash
-	manifest := manifestFile(t, everyType+`  - {key: split, `+onOff+`, `+nobody+`}
-  - {key: child, `+onOff+`, `+nobody+`, prerequisites: [{flag: express, variants: ["on"]}]}
+	manifest := writeManifest(t, everyTypeManifest+`  - {key: split, `+onOffFlagFields+`, `+nobody+`}
+  - {key: child, `+onOffFlagFields+`, `+nobody+`, prerequisites: [{flag: express, variants: ["on"]}]}
   - {key: bare, type: string, variants: [{key: a, value: a}], default: {variant: a}}`)
 	for _, language := range []string{"node", "python"} {
 		for _, mode := range []string{"rpc", "in-process", "unleash"} {
 			t.Run(language+"/"+mode, func(t *testing.T) {
 				t.Parallel()
-				prepare(t, language)
+				installDriver(t, language)
 				data := t.TempDir()
-				running, stop := startUntil(t, manifest, "--data-dir", data)
-				ask, leftOut := startOther(t, language, mode, running), mode != "rpc"
-				ask.serves(t, object{"enabled": false, "express": false, "greeting": "", "limit": 1, "ratio": 0.1, "timeout": "", "theme": object{},
+				running, stop := startStoppableDevServer(t, manifest, "--data-dir", data)
+				ask, leftOut := startThirdPartyClient(t, language, mode, running), mode != "rpc"
+				ask.waitForValues(t, object{"enabled": false, "express": false, "greeting": "", "limit": 1, "ratio": 0.1, "timeout": "", "theme": object{},
 					"bare": "in-code", "unknown": "in-code", "split": true, "child": true},
 					object{"enabled": true, "express": true, "greeting": "hello", "limit": 42.0, "ratio": 1.0, "timeout": "15s",
 						"theme": object{"colour": "black", "sizes": []any{1.0, 2.5}, "more": object{"round": true}},
 						"bare":  "in-code", "unknown": "in-code", "split": leftOut, "child": leftOut})
 
-				running.hoist(t, "flag", "set", "greeting", "--default", "hi")
-				running.hoist(t, "flag", "kill", "split", "--reason", "errors")
-				running.hoist(t, "flag", "kill", "payments", "--reason", "errors")
-				ask.serves(t, object{"greeting": "", "split": true, "express": true, "child": true},
+				running.runCLI(t, "flag", "set", "greeting", "--default", "hi")
+				running.runCLI(t, "flag", "kill", "split", "--reason", "errors")
+				running.runCLI(t, "flag", "kill", "payments", "--reason", "errors")
+				ask.waitForValues(t, object{"greeting": "", "split": true, "express": true, "child": true},
 					object{"greeting": "hi", "split": false, "express": false, "child": false})
 
 				stop()
-				startUntil(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
-				running.hoist(t, "flag", "kill", "enabled", "--reason", "after a restart")
-				ask.serves(t, object{"enabled": true}, object{"enabled": false})
+				startStoppableDevServer(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
+				running.runCLI(t, "flag", "kill", "enabled", "--reason", "after a restart")
+				ask.waitForValues(t, object{"enabled": true}, object{"enabled": false})
 			})
 		}
 	}
 }
 
-// values returns the server's result for every flag.
-func (s server) values(t *testing.T, context object) object {
+// evaluateAllFlags returns the server's result for every flag.
+func (s server) evaluateAllFlags(t *testing.T, context object) object {
 	body, err := json.Marshal(object{"context": context})
 	require.NoError(t, err)
 	r, err := http.NewRequest(http.MethodPost, s.url+"/ofrep/v1/evaluate/flags", strings.NewReader(string(body)))
 	require.NoError(t, err)
-	r.Header = http.Header{"Content-Type": {"application/json"}, "X-Api-Key": {s.backend}}
+	r.Header = http.Header{"Content-Type": {"application/json"}, "X-Api-Key": {s.serverToken}}
 	response, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)
 	defer response.Body.Close()
@@ -116,8 +116,8 @@ func (s server) values(t *testing.T, context object) object {
 	return all
 }
 
-// translatable returns the flags that a protocol must be able to express, without keys and variants. hash is the client's hash profile.
-func translatable(mode, hash string) (flags []string) {
+// translatableFlags returns the flags that a protocol must be able to express, without keys and variants. hash is the client's hash profile.
+func translatableFlags(mode, hash string) (flags []string) {
 	comparisons := []string{`in, values: [pro, "5"]`, `in, values: [5, true], coerce: true`, `starts-with, values: [pr, ü]`, `ends-with, values: [ro]`,
 		`contains, values: [r]`, `gte, values: [5], as: number`, `in, values: [1, 5], as: number`}
 	if mode == "unleash" {
@@ -153,7 +153,7 @@ func translatable(mode, hash string) (flags []string) {
 }
 
 // Clients that evaluate locally match the server, also for attributes that are missing or of another type.
-func TestOtherClients_MatchServerResults(t *testing.T) {
+func TestFlagdAndUnleashClients_MatchServerResults(t *testing.T) {
 	t.Parallel()
 	texts := []any{nil, "pro", "Pro", "über", "5", "1", "-7.5", "true", "v2.0.0"}
 	typed := append([]any{"", 0, 1, 5, -1, 2.5, true, false, object{"n": 2}, []any{}, []any{"pro"}, []any{1, "x"}, []any{nil, object{"n": 2}}}, texts...)
@@ -167,15 +167,15 @@ func TestOtherClients_MatchServerResults(t *testing.T) {
 	} {
 		t.Run(c.language+"/"+c.mode, func(t *testing.T) {
 			t.Parallel()
-			prepare(t, c.language)
-			flags := translatable(c.mode, c.hash)
+			installDriver(t, c.language)
+			flags := translatableFlags(c.mode, c.hash)
 			text := "segments: [{key: beta, include: [user-3], exclude: [user-1], rules: [{if: [{attribute: a, operator: contains, values: [r]}]}]}]\nflags:\n"
 			for i, f := range flags {
-				text += fmt.Sprintf("  - {key: f%d, %s, %s}\n", i, onOff, f)
+				text += fmt.Sprintf("  - {key: f%d, %s, %s}\n", i, onOffFlagFields, f)
 			}
-			running := start(t, manifestFile(t, text))
-			ask := startOther(t, c.language, c.mode, running)
-			ask.serves(t, object{"f0": true}, object{"f0": false})
+			running := startDevServer(t, writeManifest(t, text))
+			ask := startThirdPartyClient(t, c.language, c.mode, running)
+			ask.waitForValues(t, object{"f0": true}, object{"f0": false})
 			wrong := map[string][]any{}
 			for i := range 3 * len(c.attributes) {
 				who := object{}
@@ -185,7 +185,7 @@ func TestOtherClients_MatchServerResults(t *testing.T) {
 				if i < 2*len(c.attributes) {
 					who["targetingKey"] = fmt.Sprint("user-", i)
 				}
-				want, inCode := running.values(t, who), object{}
+				want, inCode := running.evaluateAllFlags(t, who), object{}
 				for key, value := range want {
 					inCode[key] = value != true // exposes an error or an omitted flag
 				}

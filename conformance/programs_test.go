@@ -15,26 +15,26 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// asker evaluates a flag with one language's OpenFeature SDK, using the method for the type of the default.
-type asker func(key string, inCode any) reply
+// evaluateFunc evaluates a flag with one language's OpenFeature SDK, using the method for the type of the default.
+type evaluateFunc func(key string, inCode any) sdkResult
 
-// reply is the SDK's result.
-type reply struct {
+// sdkResult is the SDK's result.
+type sdkResult struct {
 	Value  any
 	Code   string // of the error
 	Detail string
 }
 
-// program is a small driver in a subfolder that implements an asker with a language's official SDK and OFREP provider.
-type program struct {
-	needs   []string   // on the PATH
-	install [][]string // installs its pinned dependencies
-	run     []string
+// sdkDriver is a small driver in a subfolder that implements an asker with a language's official SDK and OFREP provider.
+type sdkDriver struct {
+	programs []string   // on the PATH
+	install  [][]string // installs its pinned dependencies
+	run      []string
 }
 
-func programs() map[string]program {
+func sdkDrivers() map[string]sdkDriver {
 	python := filepath.Join(".venv", "bin", "python")
-	return map[string]program{
+	return map[string]sdkDriver{
 		"node": {[]string{"node", "npm"}, [][]string{{"npm", "ci", "--no-audit", "--no-fund", "--prefer-offline"}}, []string{"node", "ask.mjs"}},
 		"python": {[]string{"python3"}, [][]string{{"python3", "-m", "venv", ".venv"}, {python, "-m", "pip", "install", "--quiet", "-r", "requirements.txt"}},
 			[]string{python, "ask.py"}},
@@ -46,7 +46,7 @@ func programs() map[string]program {
 // installations holds, by language, a function that installs once and caches its error.
 var installations sync.Map
 
-func (p program) installIn(folder string) error {
+func (p sdkDriver) installIn(folder string) error {
 	for _, step := range p.install {
 		command := exec.Command(step[0], step[1:]...)
 		command.Dir = folder
@@ -57,11 +57,11 @@ func (p program) installIn(folder string) error {
 	return nil
 }
 
-// prepare installs a program's dependencies once, and skips the test if that is impossible.
-func prepare(t *testing.T, language string) program {
+// installDriver installs a program's dependencies once, and skips the test if that is impossible.
+func installDriver(t *testing.T, language string) sdkDriver {
 	t.Helper()
-	p := programs()[language]
-	needs(t, p.needs...)
+	p := sdkDrivers()[language]
+	skipUnlessInstalled(t, p.programs...)
 	install, _ := installations.LoadOrStore(language, sync.OnceValue(func() error { return p.installIn(language) }))
 	if err := install.(func() error)(); err != nil {
 		t.Skipf("the OpenFeature provider for %s could not be installed: %v", language, err)
@@ -69,11 +69,11 @@ func prepare(t *testing.T, language string) program {
 	return p
 }
 
-// speak starts a language's driver, which runs until the test ends.
-func speak(t *testing.T, language string, s server) asker {
+// startDriver starts a language's driver, which runs until the test ends.
+func startDriver(t *testing.T, language string, s server) evaluateFunc {
 	t.Helper()
-	p := prepare(t, language)
-	process := exec.Command(p.run[0], append(p.run[1:], s.url, s.backend)...)
+	p := installDriver(t, language)
+	process := exec.Command(p.run[0], append(p.run[1:], s.url, s.serverToken)...)
 	process.Dir = language
 	var stderr strings.Builder
 	process.Stderr = &stderr
@@ -89,9 +89,9 @@ func speak(t *testing.T, language string, s server) asker {
 		require.NoError(t, process.Wait(), &stderr)
 	})
 	lines := bufio.NewScanner(stdout)
-	return func(key string, inCode any) (got reply) {
+	return func(key string, inCode any) (got sdkResult) {
 		t.Helper()
-		question, err := json.Marshal(object{"type": typeInCode(inCode), "key": key, "default": inCode})
+		question, err := json.Marshal(object{"type": typeOfDefault(inCode), "key": key, "default": inCode})
 		require.NoError(t, err)
 		_, err = fmt.Fprintf(stdin, "%s\n", question)
 		require.NoError(t, err)
@@ -101,7 +101,7 @@ func speak(t *testing.T, language string, s server) asker {
 	}
 }
 
-func typeInCode(value any) string {
+func typeOfDefault(value any) string {
 	switch value.(type) {
 	case bool:
 		return "boolean"
@@ -115,17 +115,17 @@ func typeInCode(value any) string {
 	return "object"
 }
 
-// speakGo uses the Go SDK in this process.
-func speakGo(t *testing.T, s server) asker {
-	w := world{client: clientOf(t, s, t.Name()), about: object{}}
-	return func(key string, inCode any) reply {
-		w.key, w.fallback = key, inCode
+// newGoDriver uses the Go SDK in this process.
+func newGoDriver(t *testing.T, s server) evaluateFunc {
+	w := scenarioState{client: newOFREPClient(t, s, t.Name()), attributes: object{}}
+	return func(key string, inCode any) sdkResult {
+		w.key, w.defaultValue = key, inCode
 		require.NoError(t, w.evaluate(t.Context()))
-		return reply{Value: w.got.value, Code: w.got.code}
+		return sdkResult{Value: w.got.value, Code: w.got.code}
 	}
 }
 
-const everyType = `flags:
+const everyTypeManifest = `flags:
   - {key: enabled, type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off", default: {variant: "on"}}
   - {key: greeting, type: string, enabled: true, variants: [{key: hello, value: hello}, {key: hi, value: hi}], off: hello, default: {variant: hello}}
   - {key: limit, type: number, enabled: true, variants: [{key: low, value: 7}, {key: high, value: 42}], off: low, default: {variant: high}}
@@ -142,24 +142,24 @@ const everyType = `flags:
 // when there is no value.
 func TestOFREPProviders_WorkInEveryLanguage(t *testing.T) {
 	t.Parallel()
-	languages := map[string]func(*testing.T, server) asker{"go": speakGo}
-	for language := range programs() {
-		languages[language] = func(t *testing.T, s server) asker { return speak(t, language, s) }
+	languages := map[string]func(*testing.T, server) evaluateFunc{"go": newGoDriver}
+	for language := range sdkDrivers() {
+		languages[language] = func(t *testing.T, s server) evaluateFunc { return startDriver(t, language, s) }
 	}
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(everyType), 0o600))
+	require.NoError(t, os.WriteFile(manifest, []byte(everyTypeManifest), 0o600))
 	for language, begin := range languages {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
 			if language != "go" {
-				prepare(t, language)
+				installDriver(t, language)
 			}
 			data := t.TempDir()
-			running, stop := startUntil(t, manifest, "--data-dir", data)
+			running, stop := startStoppableDevServer(t, manifest, "--data-dir", data)
 			again := func() {
-				_, stop = startUntil(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
+				_, stop = startStoppableDevServer(t, manifest, "--data-dir", data, "--http", strings.TrimPrefix(running.url, "http://"))
 			}
-			hoist := func(args ...string) func() { return func() { running.hoist(t, args...) } }
+			hoist := func(args ...string) func() { return func() { running.runCLI(t, args...) } }
 			stop()
 			ask := begin(t, running)
 			for _, step := range []struct {
@@ -184,7 +184,7 @@ func TestOFREPProviders_WorkInEveryLanguage(t *testing.T) {
 				{"after it", hoist("flag", "kill", "payments", "--reason", "errors"), "express", true, false, ""},
 				{"a server that stopped", func() { stop() }, "enabled", false, false, "GENERAL"},
 				{"a server that came back", again, "enabled", false, true, ""},
-				{"a token that was revoked", hoist("token", "revoke", running.backend, "--reason", "left"), "enabled", false, false, "GENERAL"},
+				{"a token that was revoked", hoist("token", "revoke", running.serverToken, "--reason", "left"), "enabled", false, false, "GENERAL"},
 			} {
 				if step.first != nil {
 					step.first()

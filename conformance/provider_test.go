@@ -14,13 +14,13 @@ import (
 	hoist "github.com/hoistflags/hoist/transport/openfeature"
 )
 
-// inProcess installs hoist's in-process provider.
-func inProcess(t *testing.T, s server, domain string) *openfeature.Client {
+// newInProcessClient installs hoist's in-process provider.
+func newInProcessClient(t *testing.T, s server, domain string) *openfeature.Client {
 	t.Helper()
-	return follow(t, client.Config{Addr: s.url, Token: s.backend}, domain)
+	return newProviderClient(t, client.Config{Addr: s.url, Token: s.serverToken}, domain)
 }
 
-func follow(t *testing.T, cfg client.Config, domain string) *openfeature.Client {
+func newProviderClient(t *testing.T, cfg client.Config, domain string) *openfeature.Client {
 	t.Helper()
 	provider := hoist.NewProvider(cfg)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
@@ -30,8 +30,8 @@ func follow(t *testing.T, cfg client.Config, domain string) *openfeature.Client 
 	return openfeature.NewClient(domain)
 }
 
-// heard collects the events of one kind.
-func heard(t *testing.T, c *openfeature.Client, kind openfeature.EventType) <-chan openfeature.EventDetails {
+// collectEvents collects the events of one kind.
+func collectEvents(t *testing.T, c *openfeature.Client, kind openfeature.EventType) <-chan openfeature.EventDetails {
 	t.Helper()
 	out := make(chan openfeature.EventDetails, 16)
 	callback := func(d openfeature.EventDetails) { out <- d }
@@ -39,7 +39,7 @@ func heard(t *testing.T, c *openfeature.Client, kind openfeature.EventType) <-ch
 	return out
 }
 
-func within(t *testing.T, events <-chan openfeature.EventDetails, what string) openfeature.EventDetails {
+func waitForProviderEvent(t *testing.T, events <-chan openfeature.EventDetails, what string) openfeature.EventDetails {
 	t.Helper()
 	select {
 	case e := <-events:
@@ -55,30 +55,30 @@ func within(t *testing.T, events <-chan openfeature.EventDetails, what string) o
 func TestProvider_EmitsLifecycleEvents(t *testing.T) {
 	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
-	running, stop := startUntil(t, manifest)
-	cfg := client.Config{Addr: running.url, Token: running.backend, CacheFile: filepath.Join(t.TempDir(), "flags"), StaleAfter: 6 * time.Second}
-	c := follow(t, cfg, t.Name())
+	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
+	running, stop := startStoppableDevServer(t, manifest)
+	cfg := client.Config{Addr: running.url, Token: running.serverToken, CacheFile: filepath.Join(t.TempDir(), "flags"), StaleAfter: 6 * time.Second}
+	c := newProviderClient(t, cfg, t.Name())
 	ask := func(c *openfeature.Client) string {
 		got, err := c.StringValue(context.Background(), "checkout", "in-code", openfeature.NewEvaluationContext("user-1", nil))
 		require.NoError(t, err)
 		return got
 	}
 	require.Equal(t, "express", ask(c))
-	changed := heard(t, c, openfeature.ProviderConfigChange)
-	lost := heard(t, c, openfeature.ProviderError)
-	stale := heard(t, c, openfeature.ProviderStale)
+	changed := collectEvents(t, c, openfeature.ProviderConfigChange)
+	lost := collectEvents(t, c, openfeature.ProviderError)
+	stale := collectEvents(t, c, openfeature.ProviderStale)
 
-	running.hoist(t, "flag", "kill", "checkout", "--reason", "payment errors")
-	require.Equal(t, []string{"checkout"}, within(t, changed, "configuration changed").FlagChanges)
+	running.runCLI(t, "flag", "kill", "checkout", "--reason", "payment errors")
+	require.Equal(t, []string{"checkout"}, waitForProviderEvent(t, changed, "configuration changed").FlagChanges)
 	require.Equal(t, "classic", ask(c))
 
 	stop()
-	within(t, lost, "error")
-	within(t, stale, "stale")
+	waitForProviderEvent(t, lost, "error")
+	waitForProviderEvent(t, stale, "stale")
 	require.Equal(t, "classic", ask(c), "what was known is still served")
 
 	require.NoError(t, openfeature.SetNamedProviderWithContextAndWait(t.Context(), t.Name(), openfeature.NoopProvider{}))
 	require.Eventually(t, func() bool { _, err := os.Stat(cfg.CacheFile); return err == nil }, time.Minute, 50*time.Millisecond)
-	require.Equal(t, "classic", ask(follow(t, cfg, t.Name()+"-again")), "a restart without a server")
+	require.Equal(t, "classic", ask(newProviderClient(t, cfg, t.Name()+"-again")), "a restart without a server")
 }

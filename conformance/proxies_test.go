@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shopFlags serve the canary to 20 % of users.
-const shopFlags = `flags:
+// shopManifest serve the canary to 20 % of users.
+const shopManifest = `flags:
   - key: checkout
     type: string
     enabled: true
@@ -30,7 +30,7 @@ const shopFlags = `flags:
 func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 	t.Parallel()
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(shopFlags), 0o600))
+	require.NoError(t, os.WriteFile(manifest, []byte(shopManifest), 0o600))
 	for _, proxy := range []struct {
 		name, file string
 		command    func(file, folder string) []string
@@ -45,8 +45,8 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 	} {
 		t.Run(proxy.name, func(t *testing.T) {
 			t.Parallel()
-			needs(t, proxy.name)
-			hoist, stop := startUntil(t, manifest)
+			skipUnlessInstalled(t, proxy.name)
+			hoist, stop := startStoppableDevServer(t, manifest)
 			version := func(name string) string {
 				backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, name) }))
 				t.Cleanup(backend.Close)
@@ -54,10 +54,10 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 			}
 			text, err := os.ReadFile(filepath.Join("..", "examples", "proxies", proxy.file))
 			require.NoError(t, err)
-			folder, free := t.TempDir(), ports(t, 1)[0]
+			folder, free := t.TempDir(), freeAddresses(t, 1)[0]
 			_, port, _ := strings.Cut(free, ":")
 			file := filepath.Join(folder, proxy.file)
-			places := []string{`HOIST_TOKEN"`, hoist.backend + `"`, ":8000 {", ":" + port + " {"}
+			places := []string{`HOIST_TOKEN"`, hoist.serverToken + `"`, ":8000 {", ":" + port + " {"}
 			places = append(places, "200ms", "30s", "0.2s", "30s") // a slow machine must not look like an outage
 			for shown, address := range map[string]string{"7700": strings.TrimPrefix(hoist.url, "http://"), "8000": free, "8001": version("stable"), "8002": version("canary")} {
 				places = append(places, "127.0.0.1:"+shown, address, "127.0.0.1, port_value: "+shown, strings.Replace(address, ":", ", port_value: ", 1))
@@ -93,11 +93,11 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 				require.NoError(t, err)
 				return string(body)
 			}
-			eventually(t, "the proxy answers", func() bool { return get("") == "stable" })
+			waitFor(t, "the proxy answers", func() bool { return get("") == "stable" })
 			canaries, canary := 0, ""
 			for i := range 300 {
 				user := fmt.Sprint("user-", i)
-				want := hoist.variant(t, "checkout", user)
+				want := hoist.evaluateVariant(t, "checkout", user)
 				require.Equal(t, want, get(user), user)
 				if want == "canary" {
 					canary = user
@@ -106,13 +106,13 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 			}
 			require.InDelta(t, 60, canaries, 25)
 
-			hoist.hoist(t, "flag", "kill", "checkout")
+			hoist.runCLI(t, "flag", "kill", "checkout")
 			for i := range 30 {
 				require.Equal(t, "stable", get(fmt.Sprint("user-", i)))
 			}
-			hoist.hoist(t, "flag", "unkill", "checkout")
-			hoist.hoist(t, "token", "revoke", strings.Split(hoist.backend, "_")[2], "--reason", "test", "--wait")
-			eventually(t, "the token ends", func() bool {
+			hoist.runCLI(t, "flag", "unkill", "checkout")
+			hoist.runCLI(t, "token", "revoke", strings.Split(hoist.serverToken, "_")[2], "--reason", "test", "--wait")
+			waitFor(t, "the token ends", func() bool {
 				return get(canary) == "stable" || proxy.name == "envoy" && strings.Contains(get(canary), "401") // as its example warns
 			})
 			stop()
@@ -123,12 +123,12 @@ func TestProxies_RouteUsersByDecisionEndpoint(t *testing.T) {
 	}
 }
 
-// variant evaluates the flag for a user over OFREP.
-func (s server) variant(t *testing.T, flag, user string) string {
+// evaluateVariant evaluates the flag for a user over OFREP.
+func (s server) evaluateVariant(t *testing.T, flag, user string) string {
 	t.Helper()
 	r, err := http.NewRequest(http.MethodPost, s.url+"/ofrep/v1/evaluate/flags/"+flag, strings.NewReader(`{"context":{"targetingKey":"`+user+`"}}`))
 	require.NoError(t, err)
-	r.Header.Set("Authorization", "Bearer "+s.backend)
+	r.Header.Set("Authorization", "Bearer "+s.serverToken)
 	r.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)

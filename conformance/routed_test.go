@@ -20,9 +20,9 @@ import (
 
 // realProxy is a proxy from examples/proxies that applies splits locally.
 type realProxy struct {
-	name, proxies string // proxies is the file for the edge
-	needs         string // a required file in addition to the binary
-	command       []string
+	name, proxiesFile string // proxies is the file for the edge
+	requiredFile      string // a required file in addition to the binary
+	command           []string
 }
 
 var (
@@ -30,31 +30,31 @@ var (
 	envoy   = realProxy{"envoy", "proxies-xds.yaml", "/", []string{"envoy", "-c", "envoy.yaml", "--disable-hot-restart", "--concurrency", "2", "-l", "warn"}}
 	nginx   = realProxy{"nginx", "proxies-nginx.yaml", "/usr/lib/nginx/modules/ngx_http_js_module.so",
 		[]string{"nginx", "-p", ".", "-c", "nginx-route.conf", "-e", "stderr", "-g", "daemon off; master_process off;"}}
-	splitClients = realProxy{"split_clients", "proxies-split-clients.yaml", "/",
+	nginxSplitClients = realProxy{"split_clients", "proxies-split-clients.yaml", "/",
 		[]string{"nginx", "-p", ".", "-c", "nginx-split-clients.conf", "-e", "stderr", "-g", "daemon off;"}}
 )
 
-// routed is a real proxy with the files of examples/proxies, two versions of a shop, a server and an edge.
-type routed struct {
+// proxyFixture is a real proxy with the files of examples/proxies, two versions of a shop, a server and an edge.
+type proxyFixture struct {
 	realProxy
-	t                    *testing.T
-	server               server
-	folder, listen       string
-	edgeToken            string
-	client               *http.Client
-	canary               *httptest.Server
-	poisoned             atomic.Bool // the canary returns 500
-	running              *exec.Cmd
-	out                  strings.Builder
-	stopServer, stopEdge func()
+	t                     *testing.T
+	server                server
+	folder, listenAddress string
+	edgeToken             string
+	client                *http.Client
+	canary                *httptest.Server
+	canaryFails           atomic.Bool // the canary returns 500
+	proxyProcess          *exec.Cmd
+	proxyOutput           strings.Builder
+	stopServer, stopEdge  func()
 }
 
-// behind runs a test with each proxy. The test may edit the files before it calls up.
-func behind(t *testing.T, proxies []realProxy, test func(*testing.T, *routed)) {
+// forEachProxy runs a test with each proxy. The test may edit the files before it calls up.
+func forEachProxy(t *testing.T, proxies []realProxy, test func(*testing.T, *proxyFixture)) {
 	for _, proxy := range proxies {
 		t.Run(proxy.name, func(t *testing.T) {
 			t.Parallel()
-			test(t, prepareRouted(t, proxy))
+			test(t, newProxyFixture(t, proxy))
 		})
 	}
 }
@@ -67,12 +67,12 @@ func socketFolder(t *testing.T) string {
 	return folder
 }
 
-func prepareRouted(t *testing.T, proxy realProxy) *routed {
-	needs(t, proxy.command[0])
-	if _, err := os.Stat(proxy.needs); err != nil {
+func newProxyFixture(t *testing.T, proxy realProxy) *proxyFixture {
+	skipUnlessInstalled(t, proxy.command[0])
+	if _, err := os.Stat(proxy.requiredFile); err != nil {
 		t.Skipf("%s is not installed: %v", proxy.name, err)
 	}
-	r := &routed{realProxy: proxy, t: t, folder: socketFolder(t), client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
+	r := &proxyFixture{realProxy: proxy, t: t, folder: socketFolder(t), client: &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
 	t.Cleanup(r.client.CloseIdleConnections)
 	version := func(name string) *httptest.Server {
 		backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
@@ -80,7 +80,7 @@ func prepareRouted(t *testing.T, proxy realProxy) *routed {
 				serveWebSocket(name).ServeHTTP(w, request)
 				return
 			}
-			if name == "canary" && r.poisoned.Load() {
+			if name == "canary" && r.canaryFails.Load() {
 				w.WriteHeader(http.StatusInternalServerError)
 			}
 			fmt.Fprint(w, name)
@@ -88,13 +88,13 @@ func prepareRouted(t *testing.T, proxy realProxy) *routed {
 		t.Cleanup(backend.Close)
 		return backend
 	}
-	r.server, r.stopServer = startUntil(t, "../examples/proxies/flags.yaml")
+	r.server, r.stopServer = startStoppableDevServer(t, "../examples/proxies/flags.yaml")
 	stable := version("stable")
 	r.canary = version("canary")
-	free := ports(t, 2)
-	r.listen = free[0]
+	free := freeAddresses(t, 2)
+	r.listenAddress = free[0]
 	_, port, _ := strings.Cut(free[1], ":")
-	places := strings.NewReplacer("127.0.0.1:8000", r.listen, "18000", port, "8009", port,
+	places := strings.NewReplacer("127.0.0.1:8000", r.listenAddress, "18000", port, "8009", port,
 		"127.0.0.1:8001", stable.Listener.Addr().String(), "127.0.0.1:8002", r.canary.Listener.Addr().String())
 	files, err := os.ReadDir("../examples/proxies")
 	require.NoError(t, err)
@@ -102,80 +102,80 @@ func prepareRouted(t *testing.T, proxy realProxy) *routed {
 		if file.Type().IsRegular() {
 			text, err := os.ReadFile(filepath.Join("../examples/proxies", file.Name()))
 			require.NoError(t, err)
-			r.write(file.Name(), places.Replace(string(text)))
+			r.writeFile(file.Name(), places.Replace(string(text)))
 		}
 	}
-	r.route("stable=shop-v1,canary=shop-v2")
+	r.createRoute("stable=shop-v1,canary=shop-v2")
 	return r
 }
 
-func (r *routed) hoist(args ...string) string { return r.server.hoist(r.t, args...) }
+func (r *proxyFixture) runCLI(args ...string) string { return r.server.runCLI(r.t, args...) }
 
-func (r *routed) route(to string, options ...string) {
-	r.hoist(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
+func (r *proxyFixture) createRoute(to string, options ...string) {
+	r.runCLI(append([]string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", to}, options...)...)
 }
 
-func (r *routed) read(name string) string {
+func (r *proxyFixture) readFile(name string) string {
 	text, err := os.ReadFile(filepath.Join(r.folder, name))
 	require.NoError(r.t, err)
 	return string(text)
 }
 
-func (r *routed) write(name, text string) {
+func (r *proxyFixture) writeFile(name, text string) {
 	require.NoError(r.t, os.WriteFile(filepath.Join(r.folder, name), []byte(text), 0o600))
 }
 
-func (r *routed) edit(name, old, with string) {
-	require.Contains(r.t, r.read(name), old)
-	r.write(name, strings.Replace(r.read(name), old, with, 1))
+func (r *proxyFixture) replaceInFile(name, old, with string) {
+	require.Contains(r.t, r.readFile(name), old)
+	r.writeFile(name, strings.Replace(r.readFile(name), old, with, 1))
 }
 
-// up starts the edge and the proxy.
-func (r *routed) up() {
-	r.edgeToken = r.hoist("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
+// startEdgeAndProxy starts the edge and the proxy.
+func (r *proxyFixture) startEdgeAndProxy() {
+	r.edgeToken = r.runCLI("token", "create", "--kind", "edge", "-e", "dev", "--name", "edge")
 	r.startEdge()
-	r.start()
+	r.startProxy()
 	r.t.Cleanup(func() {
-		if r.stop(); r.t.Failed() {
-			r.t.Log(r.out.String())
+		if r.stopProxy(); r.t.Failed() {
+			r.t.Log(r.proxyOutput.String())
 		}
 	})
 }
 
-// start starts the proxy.
-func (r *routed) start() {
-	r.running = exec.Command(r.command[0], r.command[1:]...)
-	r.running.Dir, r.running.Stdout, r.running.Stderr = r.folder, &r.out, &r.out
-	require.NoError(r.t, r.running.Start())
+// startProxy starts the proxy.
+func (r *proxyFixture) startProxy() {
+	r.proxyProcess = exec.Command(r.command[0], r.command[1:]...)
+	r.proxyProcess.Dir, r.proxyProcess.Stdout, r.proxyProcess.Stderr = r.folder, &r.proxyOutput, &r.proxyOutput
+	require.NoError(r.t, r.proxyProcess.Start())
 }
 
-func (r *routed) stop() {
-	_ = r.running.Process.Signal(syscall.SIGTERM) // SIGKILL would orphan nginx's workers
-	_ = r.running.Wait()                          // the exit status is known
+func (r *proxyFixture) stopProxy() {
+	_ = r.proxyProcess.Process.Signal(syscall.SIGTERM) // SIGKILL would orphan nginx's workers
+	_ = r.proxyProcess.Wait()                          // the exit status is known
 }
 
-// says waits until the output of `hoist route status` contains the words, and returns the output.
-func (r *routed) says(words string) string {
+// waitForRouteStatus waits until the output of `hoist route status` contains the words, and returns the output.
+func (r *proxyFixture) waitForRouteStatus(words string) string {
 	r.t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		if status := r.hoist("route", "status", "shop"); strings.Contains(status, words) || time.Now().After(end) {
+		if status := r.runCLI("route", "status", "shop"); strings.Contains(status, words) || time.Now().After(end) {
 			require.Contains(r.t, status, words)
 			return status
 		}
 	}
 }
 
-// split sets the canary's percentage, and waits until the proxy serves it.
-func (r *routed) split(percent int) {
+// setCanaryPercent sets the canary's percentage, and waits until the proxy serves it.
+func (r *proxyFixture) setCanaryPercent(percent int) {
 	r.t.Helper()
-	r.hoist("route", "set-split", "shop", fmt.Sprintf("stable=%d%%,canary=%d%%", 100-percent, percent))
-	r.says("in effect")
-	eventually(r.t, "the proxy serves", func() bool { return r.version() == "stable" || r.version() == "canary" })
+	r.runCLI("route", "set-split", "shop", fmt.Sprintf("stable=%d%%,canary=%d%%", 100-percent, percent))
+	r.waitForRouteStatus("in effect")
+	waitFor(r.t, "the proxy serves", func() bool { return r.requestBackend() == "stable" || r.requestBackend() == "canary" })
 }
 
-// version returns the backend that a request with these headers reaches, or an error message.
-func (r *routed) version(headers ...string) string {
-	request, _ := http.NewRequest(http.MethodGet, "http://"+r.listen+"/cart?item=1", nil)
+// requestBackend returns the backend that a request with these headers reaches, or an error message.
+func (r *proxyFixture) requestBackend(headers ...string) string {
+	request, _ := http.NewRequest(http.MethodGet, "http://"+r.listenAddress+"/cart?item=1", nil)
 	for _, header := range headers {
 		name, value, _ := strings.Cut(header, ": ")
 		request.Header.Add(name, value)
@@ -190,12 +190,12 @@ func (r *routed) version(headers ...string) string {
 }
 
 // startEdge runs `hoist edge` in the folder of the proxy until stopEdge is called.
-func (r *routed) startEdge() {
+func (r *proxyFixture) startEdge() {
 	t := r.t
 	t.Helper()
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
-	process := exec.Command(path, "edge", "--upstream", r.server.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", r.proxies)
+	process := exec.Command(path, "edge", "--upstream", r.server.url, "--http", "127.0.0.1:0", "--stop-with-stdin", "--proxies-file", r.proxiesFile)
 	process.Dir = r.folder
 	process.Env = append(os.Environ(), "HOIST_TOKEN="+r.edgeToken)
 	stdin, err := process.StdinPipe()

@@ -61,9 +61,9 @@ func cookieHeaders(template, name, value string) (headers []string) {
 }
 
 // decisionVariant returns the variant that /decision gives a request with these headers. Proxies treat no variant as stable.
-func (r *routed) decisionVariant(headers []string) string {
+func (r *proxyFixture) decisionVariant(headers []string) string {
 	request, _ := http.NewRequest(http.MethodGet, r.server.url+"/decision/checkout", nil)
-	request.Header = http.Header{"Authorization": {"Bearer " + r.server.backend}, "Hoist-Attributes": {"targetingKey=cookie:uid"}}
+	request.Header = http.Header{"Authorization": {"Bearer " + r.server.serverToken}, "Hoist-Attributes": {"targetingKey=cookie:uid"}}
 	for _, header := range headers {
 		request.Header.Add("Cookie", strings.TrimPrefix(header, "Cookie: "))
 	}
@@ -75,20 +75,20 @@ func (r *routed) decisionVariant(headers []string) string {
 
 func TestRoutes_ReadCookiesLikeTheDecisionEndpoint(t *testing.T) {
 	t.Parallel()
-	behind(t, []realProxy{haproxy, envoy, nginx, splitClients}, func(t *testing.T, r *routed) {
-		r.route("stable=shop-v1,canary=shop-v2", "--match", "cookie:beta=yes:canary")
-		r.up()
-		r.split(50)
-		flags, err := client.Open(t.Context(), client.Config{Addr: r.server.url, Token: r.server.backend})
+	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
+		r.createRoute("stable=shop-v1,canary=shop-v2", "--match", "cookie:beta=yes:canary")
+		r.startEdgeAndProxy()
+		r.setCanaryPercent(50)
+		flags, err := client.Open(t.Context(), client.Config{Addr: r.server.url, Token: r.server.serverToken})
 		require.NoError(t, err)
 		defer flags.Close()
 		require.NoError(t, flags.Ready(t.Context()))
 		for _, c := range cookieCases {
-			if c.plain || r.name != splitClients.name {
-				matched := r.version(cookieHeaders(c.headers, "beta", "yes")...) == "canary"
+			if c.plain || r.name != nginxSplitClients.name {
+				matched := r.requestBackend(cookieHeaders(c.headers, "beta", "yes")...) == "canary"
 				assert.Equal(t, c.want == "VALUE", matched, "match in %q", c.headers)
 			}
-			if r.name == splitClients.name { // it has its own hash
+			if r.name == nginxSplitClients.name { // it has its own hash
 				continue
 			}
 			// A parser that reads another value gets all 16 variants right with a probability of 2^-16.
@@ -99,20 +99,20 @@ func TestRoutes_ReadCookiesLikeTheDecisionEndpoint(t *testing.T) {
 					variant = flags.String("checkout", "none", evaluator.NewContext(strings.ReplaceAll(c.want, "VALUE", id)))
 				}
 				headers := cookieHeaders(c.headers, "uid", id)
-				want, proxied, decided = append(want, variant), append(proxied, r.version(headers...)), append(decided, r.decisionVariant(headers))
+				want, proxied, decided = append(want, variant), append(proxied, r.requestBackend(headers...)), append(decided, r.decisionVariant(headers))
 			}
 			assert.Equal(t, want, proxied, "proxy, user in %q", c.headers)
 			assert.Equal(t, want, decided, "/decision, user in %q", c.headers)
 		}
-		r.split(99)
-		require.Equal(t, "stable", r.version(`Cookie: uid=""`), "an empty value identifies no user")
+		r.setCanaryPercent(99)
+		require.Equal(t, "stable", r.requestBackend(`Cookie: uid=""`), "an empty value identifies no user")
 	})
 }
 
 // The route has the most matches, and the longest names and values, that `hoist route create` accepts.
 func TestRoutes_LargestRouteFitsTheDefaultLimitsOfProxies(t *testing.T) {
 	t.Parallel()
-	behind(t, []realProxy{haproxy, envoy, nginx, splitClients}, func(t *testing.T, r *routed) {
+	forEachProxy(t, []realProxy{haproxy, envoy, nginx, nginxSplitClients}, func(t *testing.T, r *proxyFixture) {
 		var options, requests []string
 		for i := range 20 {
 			name, value := fmt.Sprintf("x%0127d", i), "a."+strings.Repeat("f", []int{126, 40, 41, 42, 43, 44, 45}[i/2%7])
@@ -122,23 +122,23 @@ func TestRoutes_LargestRouteFitsTheDefaultLimitsOfProxies(t *testing.T) {
 				options, requests = append(options, "--match", "cookie:"+name+"="+value+":canary"), append(requests, "Cookie: "+name+`="`+value+`"`)
 			}
 		}
-		r.route("stable=shop-v1,canary=shop-v2", options...)
-		if r.name == splitClients.name { // the longest route name that the manual allows with nginx's defaults
-			r.edit(r.proxies, "[shop]", "[shop, "+strings.Repeat("r", 40)+"]")
+		r.createRoute("stable=shop-v1,canary=shop-v2", options...)
+		if r.name == nginxSplitClients.name { // the longest route name that the manual allows with nginx's defaults
+			r.replaceInFile(r.proxiesFile, "[shop]", "[shop, "+strings.Repeat("r", 40)+"]")
 		}
-		r.up()
-		r.split(0)
+		r.startEdgeAndProxy()
+		r.setCanaryPercent(0)
 		for _, header := range requests {
-			require.Equal(t, "canary", r.version(header), header)
-			require.Equal(t, "stable", r.version(strings.Replace(header, "a.", "ax", 1)), header)
-			require.Equal(t, "stable", r.version(strings.Replace(header, "ff", "fff", 1)), header)
+			require.Equal(t, "canary", r.requestBackend(header), header)
+			require.Equal(t, "stable", r.requestBackend(strings.Replace(header, "a.", "ax", 1)), header)
+			require.Equal(t, "stable", r.requestBackend(strings.Replace(header, "ff", "fff", 1)), header)
 		}
-		if r.name == splitClients.name { // a restarted edge reads the split back from the file that it wrote
-			before := r.read("nginx/hoist.conf")
+		if r.name == nginxSplitClients.name { // a restarted edge reads the split back from the file that it wrote
+			before := r.readFile("nginx/hoist.conf")
 			r.stopEdge()
 			r.stopServer()
 			r.startEdge()
-			require.Equal(t, before, r.read("nginx/hoist.conf"))
+			require.Equal(t, before, r.readFile("nginx/hoist.conf"))
 		}
 	})
 }
@@ -154,13 +154,13 @@ func serveWebSocket(version string) http.Handler {
 
 func TestRoutes_WebSocketsFollowTheSplitAndSurviveAKill(t *testing.T) {
 	t.Parallel()
-	behind(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *routed) {
-		r.up()
-		r.split(50)
+	forEachProxy(t, []realProxy{haproxy, envoy}, func(t *testing.T, r *proxyFixture) {
+		r.startEdgeAndProxy()
+		r.setCanaryPercent(50)
 		dial := func(user int) *websocket.Conn {
-			config, err := websocket.NewConfig("ws://"+r.listen+"/socket", "http://"+r.listen)
+			config, err := websocket.NewConfig("ws://"+r.listenAddress+"/socket", "http://"+r.listenAddress)
 			require.NoError(t, err)
-			config.Header.Set("Cookie", strings.TrimPrefix(cookieOf(user), "Cookie: "))
+			config.Header.Set("Cookie", strings.TrimPrefix(userCookieHeader(user), "Cookie: "))
 			c, err := config.DialContext(t.Context())
 			require.NoError(t, err)
 			t.Cleanup(func() { c.Close() })
@@ -172,14 +172,14 @@ func TestRoutes_WebSocketsFollowTheSplitAndSurviveAKill(t *testing.T) {
 			require.NoError(t, websocket.Message.Receive(c, &reply))
 			return reply
 		}
-		variants := r.server.sidesInSDK(t)
+		variants := r.server.variantsFromSDK(t)
 		for user, want := range variants[:16] {
 			require.Equal(t, want+" ping\n", echo(dial(user)))
 		}
 		canaryUser := slices.Index(variants, "canary")
 		open := dial(canaryUser)
-		r.hoist("flag", "kill", "checkout")
-		eventually(t, "the kill takes effect", func() bool { return r.version(cookieOf(canaryUser)) == "stable" })
+		r.runCLI("flag", "kill", "checkout")
+		waitFor(t, "the kill takes effect", func() bool { return r.requestBackend(userCookieHeader(canaryUser)) == "stable" })
 		require.Equal(t, "canary ping\n", echo(open))
 		require.Equal(t, "stable ping\n", echo(dial(canaryUser)))
 	})

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// suite returns the path of a file of the OpenFeature suite, and skips the test where the data is absent.
-func suite(t *testing.T, name string) string {
+// suiteFilePath returns the path of a file of the OpenFeature suite, and skips the test where the data is absent.
+func suiteFilePath(t *testing.T, name string) string {
 	t.Helper()
 	path := filepath.Join("..", "..", "shared", "data", "conformance", "openfeature", name)
 	if _, err := os.Stat(path); err != nil {
@@ -23,8 +23,8 @@ func suite(t *testing.T, name string) string {
 	return path
 }
 
-// needs skips a test unless these third-party programs are installed. With -short only Go is used, and nothing is installed.
-func needs(t *testing.T, programs ...string) {
+// skipUnlessInstalled skips a test unless these third-party programs are installed. With -short only Go is used, and nothing is installed.
+func skipUnlessInstalled(t *testing.T, programs ...string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skipf("needs %s; run it with: make conformance", programs[0])
@@ -36,8 +36,8 @@ func needs(t *testing.T, programs ...string) {
 	}
 }
 
-// binary is the hoist under test: HOIST_BINARY, or one built once for all tests of the process.
-var binary = sync.OnceValues(func() (string, error) {
+// hoistBinary is the hoist under test: HOIST_BINARY, or one built once for all tests of the process.
+var hoistBinary = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("HOIST_BINARY"); path != "" {
 		return path, nil
 	}
@@ -62,7 +62,7 @@ func (e *buildError) Error() string { return "hoist does not build:\n" + e.outpu
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if path, err := binary(); err == nil && os.Getenv("HOIST_BINARY") == "" {
+	if path, err := hoistBinary(); err == nil && os.Getenv("HOIST_BINARY") == "" {
 		_ = os.RemoveAll(filepath.Dir(path)) // a leftover temporary folder is harmless
 	}
 	os.Exit(code)
@@ -70,24 +70,24 @@ func TestMain(m *testing.M) {
 
 // server is a running `hoist dev`.
 type server struct {
-	url                    string
-	pid                    int
-	admin, backend, client string // its tokens
+	url                                  string
+	pid                                  int
+	adminToken, serverToken, clientToken string // its tokens
 }
 
-// start runs `hoist dev` with the flags of a manifest file until the test ends.
-func start(t *testing.T, manifest string) server {
+// startDevServer runs `hoist dev` with the flags of a manifest file until the test ends.
+func startDevServer(t *testing.T, manifest string) server {
 	t.Helper()
-	running, _ := startUntil(t, manifest)
+	running, _ := startStoppableDevServer(t, manifest)
 	return running
 }
 
-// startUntil runs `hoist dev` until stop is called, or the test ends.
-func startUntil(t *testing.T, manifest string, options ...string) (running server, stop func()) {
+// startStoppableDevServer runs `hoist dev` until stop is called, or the test ends.
+func startStoppableDevServer(t *testing.T, manifest string, options ...string) (running server, stop func()) {
 	t.Helper()
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
-	process := exec.Command(path, append(append([]string{"dev", "--http", ports(t, 1)[0], "--stop-with-stdin"}, options...), manifest)...)
+	process := exec.Command(path, append(append([]string{"dev", "--http", freeAddresses(t, 1)[0], "--stop-with-stdin"}, options...), manifest)...)
 	stdin, err := process.StdinPipe()
 	require.NoError(t, err)
 	stdout, err := process.StdoutPipe()
@@ -108,20 +108,20 @@ func startUntil(t *testing.T, manifest string, options ...string) (running serve
 	lines := bufio.NewScanner(stdout)
 	require.True(t, lines.Scan(), "hoist dev printed no address")
 	running = server{url: lines.Text(), pid: process.Process.Pid}
-	for _, token := range []*string{&running.admin, &running.backend, &running.client} {
+	for _, token := range []*string{&running.adminToken, &running.serverToken, &running.clientToken} {
 		require.True(t, lines.Scan(), "hoist dev printed no token")
 		*token = lines.Text()
 	}
 	return running, stop
 }
 
-// hoist runs a command against the server and returns what it printed.
-func (s server) hoist(t *testing.T, args ...string) string {
+// runCLI runs a command against the server and returns what it printed.
+func (s server) runCLI(t *testing.T, args ...string) string {
 	t.Helper()
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
 	command := exec.Command(path, append(args, "--addr", s.url)...)
-	command.Env = append(os.Environ(), "HOIST_TOKEN="+s.admin)
+	command.Env = append(os.Environ(), "HOIST_TOKEN="+s.adminToken)
 	var stderr strings.Builder
 	command.Stderr = &stderr
 	out, err := command.Output()

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	soakFlags     = 50 // of each workload; few enough that each fills its history of 20 versions
+	soakFlagCount = 50 // of each workload; few enough that each fills its history of 20 versions
 	maxHeapGrowth = 0.05
 )
 
@@ -35,13 +35,13 @@ type workload struct {
 	step           func(i int) error
 }
 
-// soak sends load to a cluster.
-type soak struct {
-	nodes    []server
-	edge     string // URL
-	approver string // token
-	metrics  string // URL of a source that is always healthy
-	http     *http.Client
+// soakCluster sends load to a cluster.
+type soakCluster struct {
+	nodes           []server
+	edgeURL         string // URL
+	approverToken   string // token
+	metricSourceURL string // URL of a source that is always healthy
+	http            *http.Client
 }
 
 // The first half of the run fills every cap. The second half repeats the load, and must not enlarge the live heap.
@@ -51,15 +51,15 @@ func TestSoak_HeapReachesPlateau(t *testing.T) {
 	}
 	duration, err := time.ParseDuration(os.Getenv("HOIST_SOAK_DURATION"))
 	require.NoError(t, err)
-	s := startSoak(t)
+	s := startSoakCluster(t)
 	workloads := []workload{
-		{"writes", 250_000, 16, s.write}, // with those of the other workloads, more than the 262,144 request outcomes
-		{"guards", 1100, 2, s.guard},
-		{"rollouts", 1100, 2, s.rollout},
-		{"change requests", 1100, 2, s.changeRequest},
-		{"remote evaluations", 15_000, 2, s.evaluate},
-		{"short-lived clients", 2000, 4, s.connect},
-		{"deleted flags", 11_000, 4, s.createAndDelete},
+		{"writes", 250_000, 16, s.editFlag}, // with those of the other workloads, more than the 262,144 request outcomes
+		{"guards", 1100, 2, s.writeGuardedFlag},
+		{"rollouts", 1100, 2, s.startRollout},
+		{"change requests", 1100, 2, s.runChangeRequest},
+		{"remote evaluations", 15_000, 2, s.evaluateNewUser},
+		{"short-lived clients", 2000, 4, s.connectSDKClient},
+		{"deleted flags", 11_000, 4, s.createAndDeleteFlag},
 	}
 	for _, w := range workloads {
 		require.NoError(t, w.step(2*w.count), "one of the %s, before the load", w.name)
@@ -108,31 +108,31 @@ func (w workload) run(t *testing.T, first int, duration time.Duration) {
 	t.Logf("%d %s, of which %d failed", w.count, w.name, failed.Load())
 }
 
-func startSoak(t *testing.T) *soak {
+func startSoakCluster(t *testing.T) *soakCluster {
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"errors":0}`) }))
 	t.Cleanup(source.Close)
 	manifest := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(manifest, []byte(checkout), 0o600))
-	nodes, _ := clusterWithEnv(t, manifest, []string{"HOIST_SERVER__PROFILE=wan"}) // the servers compete with the load for CPU time
-	address := ports(t, 1)[0]
-	launch(t, "edge", "--upstream", nodes[0].url+","+nodes[1].url, "--http", address, "--data-dir", filepath.Join(t.TempDir(), "edge"),
-		"--token", nodes[0].hoist(t, "token", "create", "--kind", "edg", "-e", "dev", "--name", "outpost", "--wait"))
-	s := &soak{nodes: nodes, edge: "http://" + address, metrics: source.URL,
-		approver: nodes[0].hoist(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", "approver", "--wait"),
-		http:     &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}}
+	require.NoError(t, os.WriteFile(manifest, []byte(checkoutManifest), 0o600))
+	nodes, _ := startClusterWithEnv(t, manifest, []string{"HOIST_SERVER__PROFILE=wan"}) // the servers compete with the load for CPU time
+	address := freeAddresses(t, 1)[0]
+	startHoist(t, "edge", "--upstream", nodes[0].url+","+nodes[1].url, "--http", address, "--data-dir", filepath.Join(t.TempDir(), "edge"),
+		"--token", nodes[0].runCLI(t, "token", "create", "--kind", "edg", "-e", "dev", "--name", "outpost", "--wait"))
+	s := &soakCluster{nodes: nodes, edgeURL: "http://" + address, metricSourceURL: source.URL,
+		approverToken: nodes[0].runCLI(t, "token", "create", "--kind", "admin", "--role", "approver", "--owner", "approver", "--wait"),
+		http:          &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 32}}}
 	template := filepath.Join(t.TempDir(), "template.json")
 	require.NoError(t, os.WriteFile(template, []byte("{"+s.stepsAndAnalysis()+"}"), 0o600))
-	nodes[0].hoist(t, "template", "put", "standard", "-f", template, "--default", "--wait")
+	nodes[0].runCLI(t, "template", "put", "standard", "-f", template, "--default", "--wait")
 	return s
 }
 
-func (s *soak) stepsAndAnalysis() string {
+func (s *soakCluster) stepsAndAnalysis() string {
 	return `"steps":[{"setWeight":50},{"hold":"2s"}],"analysis":{"background":{"metrics":[{"name":"errors","scope":"global","interval":"1s",
-		"failureCondition":"result > 0.05","web":{"url":"` + s.metrics + `","jsonPath":"$.errors"}}]}}`
+		"failureCondition":"result > 0.05","web":{"url":"` + s.metricSourceURL + `","jsonPath":"$.errors"}}]}}`
 }
 
-// send returns the body of a successful response. header holds pairs of a name and a value.
-func (s *soak) send(method, url, token, body string, header ...string) ([]byte, error) {
+// sendRequest returns the body of a successful response. header holds pairs of a name and a value.
+func (s *soakCluster) sendRequest(method, url, token, body string, header ...string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(context.Background(), method, url, strings.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -154,50 +154,50 @@ func (s *soak) send(method, url, token, body string, header ...string) ([]byte, 
 	return data, err
 }
 
-// manage sends a request of step i to the servers in turn, with the admin token.
-func (s *soak) manage(i int, method, path, body string, header ...string) ([]byte, error) {
+// sendAdminRequest sends a request of step i to the servers in turn, with the admin token.
+func (s *soakCluster) sendAdminRequest(i int, method, path, body string, header ...string) ([]byte, error) {
 	node := s.nodes[i%len(s.nodes)]
-	return s.send(method, node.url+"/api/v1/"+path, node.admin, body, header...)
+	return s.sendRequest(method, node.url+"/api/v1/"+path, node.adminToken, body, header...)
 }
 
 // putFlag writes a definition that differs from that of every other step.
-func (s *soak) putFlag(i int, key string, header ...string) ([]byte, error) {
-	return s.manage(i, http.MethodPut, "config/feature-flags/"+key, fmt.Sprintf(`{"key":%q,"type":"boolean","enabled":true,
+func (s *soakCluster) putFlag(i int, key string, header ...string) ([]byte, error) {
+	return s.sendAdminRequest(i, http.MethodPut, "config/feature-flags/"+key, fmt.Sprintf(`{"key":%q,"type":"boolean","enabled":true,
 		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"},
 		"rules":[{"id":"listed","if":[{"attribute":"targetingKey","operator":"in","values":["user-%07d"]}],"then":{"variant":"on"}}]}`, key, i),
 		append(header, "Idempotency-Key", fmt.Sprint(key, "-", i))...)
 }
 
-func (s *soak) write(i int) error {
-	_, err := s.putFlag(i, fmt.Sprint("edited-", i%soakFlags))
+func (s *soakCluster) editFlag(i int) error {
+	_, err := s.putFlag(i, fmt.Sprint("edited-", i%soakFlagCount))
 	return err
 }
 
-func (s *soak) createAndDelete(i int) error {
+func (s *soakCluster) createAndDeleteFlag(i int) error {
 	key := fmt.Sprintf("deleted-%06d", i)
 	_, err := s.putFlag(i, key)
 	if err == nil {
-		_, err = s.manage(i, http.MethodDelete, "config/feature-flags/"+key, "")
+		_, err = s.sendAdminRequest(i, http.MethodDelete, "config/feature-flags/"+key, "")
 	}
 	return err
 }
 
-func (s *soak) guard(i int) error {
-	_, err := s.putFlag(i, fmt.Sprint("guarded-", i%soakFlags), "Hoist-Guard", "2s")
+func (s *soakCluster) writeGuardedFlag(i int) error {
+	_, err := s.putFlag(i, fmt.Sprint("guarded-", i%soakFlagCount), "Hoist-Guard", "2s")
 	return err
 }
 
-func (s *soak) rollout(i int) error {
-	key := fmt.Sprint("rollout-", i%soakFlags)
+func (s *soakCluster) startRollout(i int) error {
+	key := fmt.Sprint("rollout-", i%soakFlagCount)
 	_, err := s.putFlag(i, key)
 	if err == nil {
-		_, err = s.manage(i, http.MethodPost, "rollouts", fmt.Sprintf(`{"name":%q,"flag":%[1]q,"target":{"variant":"on"},%s}`, key, s.stepsAndAnalysis()))
+		_, err = s.sendAdminRequest(i, http.MethodPost, "rollouts", fmt.Sprintf(`{"name":%q,"flag":%[1]q,"target":{"variant":"on"},%s}`, key, s.stepsAndAnalysis()))
 	}
 	return err
 }
 
-func (s *soak) changeRequest(i int) error {
-	data, err := s.putFlag(i, fmt.Sprint("reviewed-", i%soakFlags), "Hoist-Change", "List another user")
+func (s *soakCluster) runChangeRequest(i int) error {
+	data, err := s.putFlag(i, fmt.Sprint("reviewed-", i%soakFlagCount), "Hoist-Change", "List another user")
 	if err != nil {
 		return err
 	}
@@ -206,57 +206,57 @@ func (s *soak) changeRequest(i int) error {
 		return err
 	}
 	path := "config/approvals/" + opened.ChangeID
-	if _, err := s.send(http.MethodPost, s.nodes[i%len(s.nodes)].url+"/api/v1/"+path+"/approve", s.approver, "{}"); err != nil {
+	if _, err := s.sendRequest(http.MethodPost, s.nodes[i%len(s.nodes)].url+"/api/v1/"+path+"/approve", s.approverToken, "{}"); err != nil {
 		return err
 	}
-	_, err = s.manage(i, http.MethodPost, path+"/apply", "{}")
+	_, err = s.sendAdminRequest(i, http.MethodPost, path+"/apply", "{}")
 	return err
 }
 
 // urls returns the addresses of the servers, and last that of the edge.
-func (s *soak) urls() []string {
-	return []string{s.nodes[0].url, s.nodes[1].url, s.nodes[2].url, s.edge}
+func (s *soakCluster) urls() []string {
+	return []string{s.nodes[0].url, s.nodes[1].url, s.nodes[2].url, s.edgeURL}
 }
 
-// evaluate sends a new user to every server and to the edge, because each keeps its own recent contexts.
-func (s *soak) evaluate(i int) error {
+// evaluateNewUser sends a new user to every server and to the edge, because each keeps its own recent contexts.
+func (s *soakCluster) evaluateNewUser(i int) error {
 	for _, url := range s.urls() {
 		body := fmt.Sprintf(`{"context":{"targetingKey":"user-%07d","plan":"pro"}}`, i)
-		if _, err := s.send(http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", s.nodes[0].backend, body); err != nil {
+		if _, err := s.sendRequest(http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", s.nodes[0].serverToken, body); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// connect runs an SDK client under a new instance name, as a short job would.
-func (s *soak) connect(i int) error {
+// connectSDKClient runs an SDK client under a new instance name, as a short job would.
+func (s *soakCluster) connectSDKClient(i int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	urls := s.urls()
-	flags, err := client.Open(ctx, client.Config{Addr: urls[i%len(urls)], Token: s.nodes[0].backend, Application: "job",
+	flags, err := client.Open(ctx, client.Config{Addr: urls[i%len(urls)], Token: s.nodes[0].serverToken, Application: "job",
 		Instance: fmt.Sprintf("job-%06d", i), SampleContexts: true})
 	if err != nil {
 		return err
 	}
-	flags.Bool(fmt.Sprint("edited-", i%soakFlags), false, evaluator.NewContext(fmt.Sprintf("job-user-%06d", i)))
+	flags.Bool(fmt.Sprint("edited-", i%soakFlagCount), false, evaluator.NewContext(fmt.Sprintf("job-user-%06d", i)))
 	return flags.Close()
 }
 
 // liveHeaps returns the live heap of each server and of the edge, in bytes. It takes the least of several samples, because snapshots and
 // running rollouts hold memory for a while. If HOIST_SOAK_PROFILES names a folder, it saves the heap profiles of the servers there.
-func (s *soak) liveHeaps(t *testing.T, half int) []float64 {
+func (s *soakCluster) liveHeaps(t *testing.T, half int) []float64 {
 	least := slices.Repeat([]float64{math.Inf(1)}, len(s.urls()))
 	for range 10 {
 		time.Sleep(time.Second)
 		for i, node := range s.nodes {
-			least[i] = min(least[i], s.readFigure(t, node.url+"/debug/pprof/heap?gc=1&debug=1", "# HeapAlloc ="))
+			least[i] = min(least[i], s.readNumber(t, node.url+"/debug/pprof/heap?gc=1&debug=1", "# HeapAlloc ="))
 		}
 		least[len(s.nodes)] = min(least[len(s.nodes)], s.edgeHeap(t))
 	}
 	if folder := os.Getenv("HOIST_SOAK_PROFILES"); folder != "" {
 		for i, node := range s.nodes {
-			profile, err := s.send(http.MethodGet, node.url+"/debug/pprof/heap?gc=1", node.admin, "")
+			profile, err := s.sendRequest(http.MethodGet, node.url+"/debug/pprof/heap?gc=1", node.adminToken, "")
 			require.NoError(t, err)
 			require.NoError(t, os.WriteFile(filepath.Join(folder, fmt.Sprintf("server%d-half%d.pprof", i+1, half+1)), profile, 0o600))
 		}
@@ -266,17 +266,17 @@ func (s *soak) liveHeaps(t *testing.T, half int) []float64 {
 
 // edgeHeap returns the live heap of the edge, which serves no profiles. Requests for its metrics produce garbage until it has collected twice.
 // With its GOGC of 50, it starts the next collection at 1.5 times the live heap.
-func (s *soak) edgeHeap(t *testing.T) float64 {
-	collections := func() float64 { return s.readFigure(t, s.edge+"/metrics", "go_gc_duration_seconds_count") }
+func (s *soakCluster) edgeHeap(t *testing.T) float64 {
+	collections := func() float64 { return s.readNumber(t, s.edgeURL+"/metrics", "go_gc_duration_seconds_count") }
 	for want := collections() + 2; collections() < want; {
 		time.Sleep(time.Millisecond)
 	}
-	return s.readFigure(t, s.edge+"/metrics", "go_memstats_next_gc_bytes") / 1.5
+	return s.readNumber(t, s.edgeURL+"/metrics", "go_memstats_next_gc_bytes") / 1.5
 }
 
-// readFigure returns the number on the line of a response that starts with the label.
-func (s *soak) readFigure(t *testing.T, url, label string) float64 {
-	body, err := s.send(http.MethodGet, url, s.nodes[0].admin, "", "Accept-Encoding", "identity") // a pooled compressor holds about 1 MB
+// readNumber returns the number on the line of a response that starts with the label.
+func (s *soakCluster) readNumber(t *testing.T, url, label string) float64 {
+	body, err := s.sendRequest(http.MethodGet, url, s.nodes[0].adminToken, "", "Accept-Encoding", "identity") // a pooled compressor holds about 1 MB
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(body), "\n"+label)
 	require.True(t, found, "%s has no line %q", url, label)

@@ -12,18 +12,18 @@ import (
 	"github.com/open-feature/go-sdk/openfeature"
 )
 
-// world is the state of one scenario.
-type world struct {
-	client   *openfeature.Client
-	kind     string // Boolean, String, Integer, Float, Object
-	key      string
-	fallback any
-	about    map[string]any
-	got      details
+// scenarioState is the state of one scenario.
+type scenarioState struct {
+	client       *openfeature.Client
+	flagType     string // Boolean, String, Integer, Float, Object
+	key          string
+	defaultValue any
+	attributes   map[string]any
+	got          evaluationDetails
 }
 
-// details are the evaluation details of any type.
-type details struct {
+// evaluationDetails are the evaluation details of any type.
+type evaluationDetails struct {
 	value    any
 	variant  string
 	reason   string
@@ -32,17 +32,17 @@ type details struct {
 	metadata openfeature.FlagMetadata
 }
 
-// common registers the steps that both suites use.
-func (w *world) common(s *godog.ScenarioContext) {
+// registerCommonSteps registers the steps that both suites use.
+func (w *scenarioState) registerCommonSteps(s *godog.ScenarioContext) {
 	s.Step(`^a stable provider$`, func() error { return nil }) // the provider is set before the suite starts
 }
 
 // evaluate calls the OpenFeature client's method for the flag's type.
-func (w *world) evaluate(ctx context.Context) error {
-	about := openfeature.NewTargetlessEvaluationContext(w.about)
+func (w *scenarioState) evaluate(ctx context.Context) error {
+	about := openfeature.NewTargetlessEvaluationContext(w.attributes)
 	var err error // the scenarios check the error in the details
 	var d openfeature.EvaluationDetails
-	switch fallback := w.fallback.(type) {
+	switch fallback := w.defaultValue.(type) {
 	case bool:
 		var r openfeature.BooleanEvaluationDetails
 		r, err = w.client.BooleanValueDetails(ctx, w.key, fallback, about)
@@ -72,8 +72,8 @@ func (w *world) evaluate(ctx context.Context) error {
 	return nil
 }
 
-// parse reads a cell as a value of the type; quotes are escaped in cells.
-func parse(kind, text string) (any, error) {
+// parseCell reads a cell as a value of the type; quotes are escaped in cells.
+func parseCell(kind, text string) (any, error) {
 	text = strings.ReplaceAll(text, `\"`, `"`)
 	switch kind {
 	case "Boolean":
@@ -92,45 +92,45 @@ func parse(kind, text string) (any, error) {
 	return nil, fmt.Errorf("unknown type %q", kind)
 }
 
-func equal[T any](what string, want, got T) error {
+func checkEqual[T any](what string, want, got T) error {
 	if !reflect.DeepEqual(want, got) {
 		return fmt.Errorf("%s is %#v, want %#v", what, got, want)
 	}
 	return nil
 }
 
-// second registers the steps of evaluation_v2.feature.
-func (w *world) second(s *godog.ScenarioContext) {
-	w.common(s)
+// registerV2Steps registers the steps of evaluation_v2.feature.
+func (w *scenarioState) registerV2Steps(s *godog.ScenarioContext) {
+	w.registerCommonSteps(s)
 	s.Step(`^an? (\w+)-flag with key "([^"]*)" and a fallback value "(.*)"$`, func(kind, key, fallback string) (err error) {
-		w.kind, w.key, w.about = kind, key, map[string]any{}
-		w.fallback, err = parse(kind, fallback)
+		w.flagType, w.key, w.attributes = kind, key, map[string]any{}
+		w.defaultValue, err = parseCell(kind, fallback)
 		return err
 	})
 	s.Step(`^a context containing a key "([^"]*)", with type "(\w+)" and with value "(.*)"$`, func(name, kind, text string) (err error) {
-		w.about[name], err = parse(kind, text)
+		w.attributes[name], err = parseCell(kind, text)
 		return err
 	})
-	s.Step(`^a context containing a key "([^"]*)" with null value$`, func(name string) { w.about[name] = nil })
+	s.Step(`^a context containing a key "([^"]*)" with null value$`, func(name string) { w.attributes[name] = nil })
 	s.Step(`^the flag was evaluated with details$`, w.evaluate)
 	s.Step(`^the resolved details value should be "(.*)"$`, func(text string) error {
-		want, err := parse(w.kind, text)
+		want, err := parseCell(w.flagType, text)
 		if err != nil {
 			return err
 		}
-		return equal("the value", want, w.got.value)
+		return checkEqual("the value", want, w.got.value)
 	})
-	s.Step(`^the reason should be "(\w+)"$`, func(want string) error { return equal("the reason", want, w.got.reason) })
-	s.Step(`^the error-code should be "(\w+)"$`, func(want string) error { return equal("the error code", want, w.got.code) })
-	s.Step(`^the flag key should be "(.*)"$`, func(want string) error { return equal("the flag key", want, w.got.flagKey) })
-	s.Step(`^the variant should be "(.*)"$`, func(want string) error { return equal("the variant", want, w.got.variant) })
+	s.Step(`^the reason should be "(\w+)"$`, func(want string) error { return checkEqual("the reason", want, w.got.reason) })
+	s.Step(`^the error-code should be "(\w+)"$`, func(want string) error { return checkEqual("the error code", want, w.got.code) })
+	s.Step(`^the flag key should be "(.*)"$`, func(want string) error { return checkEqual("the flag key", want, w.got.flagKey) })
+	s.Step(`^the variant should be "(.*)"$`, func(want string) error { return checkEqual("the variant", want, w.got.variant) })
 	s.Step(`^the resolved metadata should contain$`, w.checkMetadata)
 }
 
-func (w *world) checkMetadata(table *godog.Table) error {
+func (w *scenarioState) checkMetadata(table *godog.Table) error {
 	for _, row := range table.Rows[1:] {
 		name, kind, text := row.Cells[0].Value, row.Cells[1].Value, row.Cells[2].Value
-		want, err := parse(kind, text)
+		want, err := parseCell(kind, text)
 		if err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func (w *world) checkMetadata(table *godog.Table) error {
 		if err != nil {
 			return err
 		}
-		if err := equal("metadata "+name, want, got); err != nil {
+		if err := checkEqual("metadata "+name, want, got); err != nil {
 			return err
 		}
 	}

@@ -34,27 +34,27 @@ func exclusions() []exclusion {
 	}
 }
 
-func TestEvaluationFeature(t *testing.T) {
-	runFeature(t, "evaluation.feature", clientOf, (*world).first)
+func TestOpenFeatureSuite_V1OverOFREP(t *testing.T) {
+	runFeature(t, "evaluation.feature", newOFREPClient, (*scenarioState).registerV1Steps)
 }
 
-func TestEvaluationV2Feature(t *testing.T) {
-	runFeature(t, "evaluation_v2.feature", clientOf, (*world).second)
+func TestOpenFeatureSuite_V2OverOFREP(t *testing.T) {
+	runFeature(t, "evaluation_v2.feature", newOFREPClient, (*scenarioState).registerV2Steps)
 }
 
-func TestEvaluationFeatureInProcess(t *testing.T) {
-	runFeature(t, "evaluation.feature", inProcess, (*world).first)
+func TestOpenFeatureSuite_V1InProcess(t *testing.T) {
+	runFeature(t, "evaluation.feature", newInProcessClient, (*scenarioState).registerV1Steps)
 }
 
-func TestEvaluationV2FeatureInProcess(t *testing.T) {
-	runFeature(t, "evaluation_v2.feature", inProcess, (*world).second)
+func TestOpenFeatureSuite_V2InProcess(t *testing.T) {
+	runFeature(t, "evaluation_v2.feature", newInProcessClient, (*scenarioState).registerV2Steps)
 }
 
 // runFeature runs one file and accounts for each of its scenarios.
-func runFeature(t *testing.T, file string, open func(*testing.T, server, string) *openfeature.Client, steps func(*world, *godog.ScenarioContext)) {
-	path := suite(t, file)
-	manifest, flags := importSuite(t, suite(t, "test-flags.json"))
-	running := start(t, manifest)
+func runFeature(t *testing.T, file string, open func(*testing.T, server, string) *openfeature.Client, steps func(*scenarioState, *godog.ScenarioContext)) {
+	path := suiteFilePath(t, file)
+	manifest, flags := importSuite(t, suiteFilePath(t, "test-flags.json"))
+	running := startDevServer(t, manifest)
 	client := open(t, running, t.Name())
 
 	ran := 0
@@ -62,24 +62,24 @@ func runFeature(t *testing.T, file string, open func(*testing.T, server, string)
 		Name: file,
 		ScenarioInitializer: func(s *godog.ScenarioContext) {
 			ran++
-			steps(&world{client: client}, s)
+			steps(&scenarioState{client: client}, s)
 		},
-		Options: &godog.Options{Format: "pretty", NoColors: true, Output: &quietUnlessFailed{t: t}, Strict: true, TestingT: t, Paths: []string{path}},
+		Options: &godog.Options{Format: "pretty", NoColors: true, Output: &failureLogWriter{t: t}, Strict: true, TestingT: t, Paths: []string{path}},
 	}
-	total, skipped := account(t, godogSuite)
-	godogSuite.Options.Tags = filter()
+	total, skipped := countScenarios(t, godogSuite)
+	godogSuite.Options.Tags = exclusionTagFilter()
 	require.Zero(t, godogSuite.Run(), "scenarios failed")
 
-	want := counts(t)
+	want := readSuiteCounts(t)
 	require.Equal(t, want.Flags, flags, "flags imported")
 	require.Equal(t, want.Files[file], total, "scenarios in the file")
 	require.Equal(t, want.Files[file], ran+skipped, "scenarios run and excluded")
 	t.Logf("%s: %d scenarios ran, %d excluded by name", file, ran, skipped)
 }
 
-// account counts the scenarios of the file and those that the filter leaves out. A filter that catches a scenario of
+// countScenarios counts the scenarios of the file and those that the filter leaves out. A filter that catches a scenario of
 // another name fails the test.
-func account(t *testing.T, s godog.TestSuite) (total, skipped int) {
+func countScenarios(t *testing.T, s godog.TestSuite) (total, skipped int) {
 	t.Helper()
 	features, err := s.RetrieveFeatures()
 	require.NoError(t, err)
@@ -92,8 +92,8 @@ func account(t *testing.T, s godog.TestSuite) (total, skipped int) {
 			}
 			out := false
 			for _, e := range exclusions() {
-				if e.catches(tags) {
-					require.True(t, out || named(pickle.Name, tags), "%q would be left out by %v without a reason", pickle.Name, e.tags)
+				if e.matchesTags(tags) {
+					require.True(t, out || isExcludedByName(pickle.Name, tags), "%q would be left out by %v without a reason", pickle.Name, e.tags)
 					out = true
 				}
 			}
@@ -105,7 +105,7 @@ func account(t *testing.T, s godog.TestSuite) (total, skipped int) {
 	return total, skipped
 }
 
-func (e exclusion) catches(tags []string) bool {
+func (e exclusion) matchesTags(tags []string) bool {
 	for _, tag := range e.tags {
 		if !slices.Contains(tags, tag) {
 			return false
@@ -114,13 +114,13 @@ func (e exclusion) catches(tags []string) bool {
 	return true
 }
 
-// named reports whether an exclusion with this scenario's name matches it.
-func named(scenario string, tags []string) bool {
-	return slices.ContainsFunc(exclusions(), func(e exclusion) bool { return e.scenario == scenario && e.catches(tags) })
+// isExcludedByName reports whether an exclusion with this scenario's name matches it.
+func isExcludedByName(scenario string, tags []string) bool {
+	return slices.ContainsFunc(exclusions(), func(e exclusion) bool { return e.scenario == scenario && e.matchesTags(tags) })
 }
 
-// filter returns the exclusions in godog's syntax, where && joins terms and a comma means "or".
-func filter() string {
+// exclusionTagFilter returns the exclusions in godog's syntax, where && joins terms and a comma means "or".
+func exclusionTagFilter() string {
 	var terms []string
 	for _, e := range exclusions() {
 		terms = append(terms, "~"+strings.Join(e.tags, ",~"))
@@ -128,10 +128,10 @@ func filter() string {
 	return strings.Join(terms, " && ")
 }
 
-// clientOf sets the stock provider under a name of its own, so that tests do not share one.
-func clientOf(t *testing.T, s server, domain string) *openfeature.Client {
+// newOFREPClient sets the stock provider under a name of its own, so that tests do not share one.
+func newOFREPClient(t *testing.T, s server, domain string) *openfeature.Client {
 	t.Helper()
-	require.NoError(t, openfeature.SetNamedProviderWithContextAndWait(context.Background(), domain, ofrep.NewProvider(s.url, ofrep.WithBearerToken(s.backend))))
+	require.NoError(t, openfeature.SetNamedProviderWithContextAndWait(context.Background(), domain, ofrep.NewProvider(s.url, ofrep.WithBearerToken(s.serverToken))))
 	return openfeature.NewClient(domain)
 }
 
@@ -140,24 +140,24 @@ type suiteCounts struct {
 	Flags int            `json:"flags"`
 }
 
-func counts(t *testing.T) suiteCounts {
+func readSuiteCounts(t *testing.T) suiteCounts {
 	t.Helper()
-	data, err := os.ReadFile(suite(t, "counts.json"))
+	data, err := os.ReadFile(suiteFilePath(t, "counts.json"))
 	require.NoError(t, err)
 	var c suiteCounts
 	require.NoError(t, json.Unmarshal(data, &c))
 	return c
 }
 
-// quietUnlessFailed keeps the report of hundreds of passing steps out of the output.
-type quietUnlessFailed struct {
+// failureLogWriter keeps the report of hundreds of passing steps out of the output.
+type failureLogWriter struct {
 	t    *testing.T
 	text strings.Builder
 }
 
-func (q *quietUnlessFailed) Write(p []byte) (int, error) { return q.text.Write(p) }
+func (q *failureLogWriter) Write(p []byte) (int, error) { return q.text.Write(p) }
 
-func (q *quietUnlessFailed) Close() error {
+func (q *failureLogWriter) Close() error {
 	if q.t.Failed() {
 		q.t.Log(q.text.String())
 	}

@@ -15,10 +15,10 @@ import (
 	"go.opentelemetry.io/collector/receiver/receivertest"
 )
 
-// collector is the OpenTelemetry Collector's receiver, which accepts traces over HTTP and gRPC.
-func collector(t *testing.T) (sink *consumertest.TracesSink, http, grpc string) {
+// startCollector is the OpenTelemetry Collector's receiver, which accepts traces over HTTP and gRPC.
+func startCollector(t *testing.T) (sink *consumertest.TracesSink, http, grpc string) {
 	t.Helper()
-	at := ports(t, 2)
+	at := freeAddresses(t, 2)
 	factory := otlpreceiver.NewFactory()
 	config := factory.CreateDefaultConfig().(*otlpreceiver.Config)
 	overHTTP, overGRPC := config.Protocols.HTTP.GetOrInsertDefault(), config.Protocols.GRPC.GetOrInsertDefault()
@@ -31,8 +31,8 @@ func collector(t *testing.T) (sink *consumertest.TracesSink, http, grpc string) 
 	return sink, at[0], at[1]
 }
 
-// spans returns the received spans by name.
-func spans(sink *consumertest.TracesSink) map[string]ptrace.Span {
+// spansByName returns the received spans by name.
+func spansByName(sink *consumertest.TracesSink) map[string]ptrace.Span {
 	found := map[string]ptrace.Span{}
 	for _, traces := range sink.AllTraces() {
 		for _, resource := range traces.ResourceSpans().All() {
@@ -49,14 +49,14 @@ func spans(sink *consumertest.TracesSink) map[string]ptrace.Span {
 func TestTraces_ReachCollector(t *testing.T) {
 	for _, protocol := range []string{"http/protobuf", "grpc"} {
 		t.Run(protocol, func(t *testing.T) {
-			sink, overHTTP, overGRPC := collector(t)
+			sink, overHTTP, overGRPC := startCollector(t)
 			t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://"+map[string]string{"http/protobuf": overHTTP, "grpc": overGRPC}[protocol])
 			t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", protocol)
-			running, stop := startUntil(t, "../examples/shop")
-			running.hoist(t, "flag", "kill", "new-checkout", "--reason", "tried")
+			running, stop := startStoppableDevServer(t, "../examples/shop")
+			running.runCLI(t, "flag", "kill", "new-checkout", "--reason", "tried")
 			ask, err := http.NewRequest(http.MethodPost, running.url+"/ofrep/v1/evaluate/flags/buy-button", strings.NewReader(`{"context":{"targetingKey":"ann"}}`))
 			require.NoError(t, err)
-			ask.Header.Set("Authorization", "Bearer "+running.backend)
+			ask.Header.Set("Authorization", "Bearer "+running.serverToken)
 			ask.Header.Set("Content-Type", "application/json")
 			ask.Header.Set("Traceparent", "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
 			response, err := http.DefaultClient.Do(ask)
@@ -65,8 +65,8 @@ func TestTraces_ReachCollector(t *testing.T) {
 			require.Equal(t, http.StatusOK, response.StatusCode)
 			stop() // flushes pending spans
 
-			require.Eventually(t, func() bool { return len(spans(sink)) >= 2 }, time.Minute, 10*time.Millisecond)
-			evaluated, killed := spans(sink)["feature_flag.evaluation"], spans(sink)["flag.kill"]
+			require.Eventually(t, func() bool { return len(spansByName(sink)) >= 2 }, time.Minute, 10*time.Millisecond)
+			evaluated, killed := spansByName(sink)["feature_flag.evaluation"], spansByName(sink)["flag.kill"]
 			require.Equal(t, "0af7651916cd43dd8448eb211c80319c", evaluated.TraceID().String(), "it joins the trace of its client")
 			about := evaluated.Attributes().AsRaw()
 			require.Equal(t, "buy-button", about["feature_flag.key"])

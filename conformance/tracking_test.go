@@ -11,17 +11,17 @@ import (
 )
 
 // The hooks of examples/ofrep-tracking, used as their comments say.
-func TestStockProviders_ReportOutcomes(t *testing.T) {
+func TestOFREPProviders_ReportOutcomes(t *testing.T) {
 	t.Parallel()
-	running := start(t, "../examples/shop")
-	running.hoist(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
-	running.hoist(t, "metric", "put", "sales", "--event", "purchase")
-	running.hoist(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales", "--split-by", "account")
-	running.hoist(t, "experiment", "start", "colour")
+	running := startDevServer(t, "../examples/shop")
+	running.runCLI(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
+	running.runCLI(t, "metric", "put", "sales", "--event", "purchase")
+	running.runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales", "--split-by", "account")
+	running.runCLI(t, "experiment", "start", "colour")
 	send := func(t *testing.T, batch string) string {
 		r, err := http.NewRequest(http.MethodPost, running.url+"/api/v1/events", strings.NewReader(batch))
 		require.NoError(t, err)
-		r.Header = http.Header{"Authorization": {"Bearer " + running.backend}, "Content-Type": {"application/json"}}
+		r.Header = http.Header{"Authorization": {"Bearer " + running.serverToken}, "Content-Type": {"application/json"}}
 		response, err := http.DefaultClient.Do(r)
 		require.NoError(t, err)
 		defer response.Body.Close()
@@ -53,7 +53,7 @@ api.get_client().track("purchase", EvaluationContext("bob"))`},
 			who := `"units":{"account":"` + language + `"}`
 			exposure := `{"flag":"button","label":"experiment/colour",` + who + `,"variant":`
 			require.Contains(t, send(t, `{"exposures":[`+exposure+`"red"},`+exposure+`"blue"}]}`), `"counted"`, "one of them is the assigned variant")
-			program := exec.Command(prepare(t, language).run[0], append(script, running.url, running.backend)...)
+			program := exec.Command(installDriver(t, language).run[0], append(script, running.url, running.serverToken)...)
 			program.Dir = language
 			message, err := program.CombinedOutput()
 			require.NoError(t, err, "%s", message)

@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// quoted returns n JSON strings prefix0…, separated by commas.
-func quoted(prefix string, n int) string {
+// quotedStringList returns n JSON strings prefix0…, separated by commas.
+func quotedStringList(prefix string, n int) string {
 	list := make([]string, n)
 	for i := range list {
 		list[i] = fmt.Sprintf("%q", fmt.Sprintf("%s%d", prefix, i))
@@ -19,44 +19,44 @@ func quoted(prefix string, n int) string {
 	return strings.Join(list, ",")
 }
 
-// shape is a benchmark flag with a context that takes its longest evaluation path.
-type shape struct {
+// benchCase is a benchmark flag with a context that takes its longest evaluation path.
+type benchCase struct {
 	name, flag string
 	more       []string // other flags and segments
 }
 
-const halfSplit = `{"split":{"salt":"s","weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]}}`
+const evenSplitJSON = `{"split":{"salt":"s","weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]}}`
 
-func fiveRules() string {
+func flagWithFiveRules() string {
 	rules := make([]string, 5)
 	for i := range rules {
 		rules[i] = fmt.Sprintf(`{"id":"r%d","if":[{"attribute":"country","operator":"in","values":["c%d","d%d"]}],"then":{"variant":"on"}}`, i, i, i)
 	}
-	return `{"key":"f",` + onOff + `,"rules":[` + strings.Join(rules, ",") + `],"default":{"variant":"off"}}`
+	return `{"key":"f",` + onOffFields + `,"rules":[` + strings.Join(rules, ",") + `],"default":{"variant":"off"}}`
 }
 
-const plainContext = `{"targetingKey":"user-42","country":"c4","plan":"pro","age":31,"email":"Ann@Example.com","version":"2.1.0-rc.1","address":"10.1.2.3","when":"2026-05-01T12:00:00.5+02:00"}`
+const sampleContextJSON = `{"targetingKey":"user-42","country":"c4","plan":"pro","age":31,"email":"Ann@Example.com","version":"2.1.0-rc.1","address":"10.1.2.3","when":"2026-05-01T12:00:00.5+02:00"}`
 
-func coreShapes() []shape {
-	return []shape{
-		{name: "static boolean", flag: `{"key":"f",` + onOff + `,"default":{"variant":"on"}}`},
-		{name: "disabled", flag: strings.Replace(`{"key":"f",`+onOff+`,"default":{"variant":"on"}}`, `"enabled":true,`, "", 1)},
+func coreBenchCases() []benchCase {
+	return []benchCase{
+		{name: "static boolean", flag: `{"key":"f",` + onOffFields + `,"default":{"variant":"on"}}`},
+		{name: "disabled", flag: strings.Replace(`{"key":"f",`+onOffFields+`,"default":{"variant":"on"}}`, `"enabled":true,`, "", 1)},
 		{name: "config", flag: `{"key":"f","kind":"config","type":"string","value":"180s"}`},
 		{name: "object", flag: `{"key":"f","type":"object","enabled":true,"variants":[{"key":"a","value":{"x":[1,2]}}],"default":{"variant":"a"}}`},
-		{name: "five rules, last matches", flag: fiveRules()},
-		{name: "split half", flag: `{"key":"f",` + onOff + `,"default":` + halfSplit + `}`},
-		{name: "list of 10000", flag: ruleFlag("f", `{"attribute":"targetingKey","operator":"in","values":[`+quoted("user-", 10_000)+`]}`)},
-		{name: "segment of 10000", flag: ruleFlag("f", `{"operator":"segment","values":["s"]}`), more: []string{`{"key":"s","include":[` + quoted("user-", 10_000) + `]}`}},
-		{name: "prerequisite", flag: `{"key":"f",` + onOff + `,"prerequisites":[{"flag":"p","variants":["on"]}],"default":{"variant":"on"}}`,
-			more: []string{`{"key":"p",` + onOff + `,"default":{"variant":"on"}}`}},
+		{name: "five rules, last matches", flag: flagWithFiveRules()},
+		{name: "split half", flag: `{"key":"f",` + onOffFields + `,"default":` + evenSplitJSON + `}`},
+		{name: "list of 10000", flag: flagWithRule("f", `{"attribute":"targetingKey","operator":"in","values":[`+quotedStringList("user-", 10_000)+`]}`)},
+		{name: "segment of 10000", flag: flagWithRule("f", `{"operator":"segment","values":["s"]}`), more: []string{`{"key":"s","include":[` + quotedStringList("user-", 10_000) + `]}`}},
+		{name: "prerequisite", flag: `{"key":"f",` + onOffFields + `,"prerequisites":[{"flag":"p","variants":["on"]}],"default":{"variant":"on"}}`,
+			more: []string{`{"key":"p",` + onOffFields + `,"default":{"variant":"on"}}`}},
 	}
 }
 
 // benchSnapshot puts the shape among 1,000 other flags.
-func benchSnapshot(t testing.TB, s shape) *evaluator.Snapshot {
+func benchSnapshot(t testing.TB, s benchCase) *evaluator.Snapshot {
 	texts := append([]string{s.flag}, s.more...)
 	for i := range 1000 {
-		texts = append(texts, fmt.Sprintf(`{"key":"other-%d",%s,"default":{"variant":"on"}}`, i, onOff))
+		texts = append(texts, fmt.Sprintf(`{"key":"other-%d",%s,"default":{"variant":"on"}}`, i, onOffFields))
 	}
 	return snapshotOf(t, texts...)
 }
@@ -70,9 +70,9 @@ func mustNotAllocate(b *testing.B, run func()) {
 }
 
 func BenchmarkEvaluate(b *testing.B) {
-	for _, s := range coreShapes() {
+	for _, s := range coreBenchCases() {
 		b.Run(strings.ReplaceAll(s.name, " ", "-"), func(b *testing.B) {
-			snapshot, c := benchSnapshot(b, s), parseContext(b, plainContext)
+			snapshot, c := benchSnapshot(b, s), parseContext(b, sampleContextJSON)
 			mustNotAllocate(b, func() { snapshot.Evaluate("f", c) })
 			b.ReportAllocs()
 			for b.Loop() {
@@ -83,7 +83,7 @@ func BenchmarkEvaluate(b *testing.B) {
 }
 
 func BenchmarkParseContext(b *testing.B) {
-	data := []byte(plainContext)
+	data := []byte(sampleContextJSON)
 	var c evaluator.Context
 	mustNotAllocate(b, func() { require.NoError(b, evaluator.ParseContext(data, &c)) })
 	b.ReportAllocs()
@@ -128,19 +128,19 @@ func BenchmarkIndex(b *testing.B) {
 	}
 }
 
-// manyFlags returns a snapshot of n simple flags.
-func manyFlags(t testing.TB, n int) *evaluator.Snapshot {
+// snapshotWithFlags returns a snapshot of n simple flags.
+func snapshotWithFlags(t testing.TB, n int) *evaluator.Snapshot {
 	changes := evaluator.Changes{Revision: 1}
 	for i := range n {
-		changes.Flags = append(changes.Flags, compileFlag(t, fmt.Sprintf(`{"key":"service.feature-%d",%s,"default":{"variant":"on"}}`, i, onOff)))
+		changes.Flags = append(changes.Flags, compileFlag(t, fmt.Sprintf(`{"key":"service.feature-%d",%s,"default":{"variant":"on"}}`, i, onOffFields)))
 	}
 	return evaluator.EmptySnapshot("epoch").With(changes)
 }
 
 func BenchmarkChangeOneOf100000(b *testing.B) {
-	s := manyFlags(b, 100_000)
+	s := snapshotWithFlags(b, 100_000)
 	s.Flags()
-	text := []byte(fmt.Sprintf(`{"key":"service.feature-77",%s,"default":{"variant":"off"}}`, onOff))
+	text := []byte(fmt.Sprintf(`{"key":"service.feature-77",%s,"default":{"variant":"off"}}`, onOffFields))
 	b.Run("decode-compile-with", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
@@ -166,7 +166,7 @@ func BenchmarkChangeOneOf100000(b *testing.B) {
 }
 
 func BenchmarkDecodeCompile(b *testing.B) {
-	text := []byte(fmt.Sprintf(`{"key":"service.feature-77",%s,"default":{"variant":"off"}}`, onOff))
+	text := []byte(fmt.Sprintf(`{"key":"service.feature-77",%s,"default":{"variant":"off"}}`, onOffFields))
 	b.Run("decode", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

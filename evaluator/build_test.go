@@ -56,12 +56,12 @@ func parseContext(t testing.TB, text string) *evaluator.Context {
 	return c
 }
 
-// onOff holds the JSON fields of an enabled boolean flag with the variants on and off.
-const onOff = `"type":"boolean","enabled":true,"off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}]`
+// onOffFields holds the JSON fields of an enabled boolean flag with the variants on and off.
+const onOffFields = `"type":"boolean","enabled":true,"off":"off","variants":[{"key":"on","value":true},{"key":"off","value":false}]`
 
-// ruleFlag is a boolean flag with one rule, whose clauses are given.
-func ruleFlag(key, clauses string) string {
-	return `{"key":"` + key + `",` + onOff + `,"rules":[{"id":"r","if":[` + clauses + `],"then":{"variant":"on"}}],"default":{"variant":"off"}}`
+// flagWithRule is a boolean flag with one rule, whose clauses are given.
+func flagWithRule(key, clauses string) string {
+	return `{"key":"` + key + `",` + onOffFields + `,"rules":[{"id":"r","if":[` + clauses + `],"then":{"variant":"on"}}],"default":{"variant":"off"}}`
 }
 
 // requireNoAllocations retries, because a garbage collection may empty the pool of package regexp.

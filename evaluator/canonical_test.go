@@ -23,7 +23,7 @@ func TestCanonical_MatchesGoldenFile(t *testing.T) {
 		"prerequisites":[{"variants":["on"],"flag":"p"}],"off":"a","variants":[{"value":{"b":[1,{"d":null,"c":"\u0001\""}],"a":{}},"key":"a"},{"key":"b"}],
 		"enabled":true,"clientVisible":true,"archived":false,"expires":"2026-12-31","temporary":true,"metadata":{"z":1,"a":"x"},"annotations":{"b":"1","a":"2"},
 		"tags":["z","a","z"],"owner":"o","description":"line\nline","name":"n","type":"object","kind":"flag","key":"f"}`)
-	golden(t, "canonical.json", append(f.Canonical(), '\n'))
+	requireGolden(t, "canonical.json", append(f.Canonical(), '\n'))
 	s, err := evaluator.DecodeSegment([]byte(`{"rules":[{"if":[{"operator":"exists","attribute":"a"}]}],"exclude":["x"],"include":["b","a"],"by":"targetingKey","description":"d","name":"n","key":"s"}`))
 	require.NoError(t, err)
 	require.Equal(t, `{"key":"s","name":"n","description":"d","include":["b","a"],"exclude":["x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`, string(s.Canonical()))
@@ -43,18 +43,18 @@ func TestCanonical_IsStableAcrossRoundTrips(t *testing.T) {
 	}
 }
 
-func drawValue(t *rapid.T, depth int) evaluator.Value {
+func generateValue(t *rapid.T, depth int) evaluator.Value {
 	switch k := rapid.IntRange(0, 5).Draw(t, "kind"); {
 	case k == 4 && depth < 4:
 		var members []evaluator.Attribute
 		for _, name := range rapid.SliceOfN(rapid.String(), 0, 3).Draw(t, "names") {
-			members = append(members, evaluator.Attribute{Name: name, Value: drawValue(t, depth+1)})
+			members = append(members, evaluator.Attribute{Name: name, Value: generateValue(t, depth+1)})
 		}
 		return evaluator.Object(members)
 	case k == 5 && depth < 4:
 		var elems []evaluator.Value
 		for range rapid.IntRange(0, 3).Draw(t, "length") {
-			elems = append(elems, drawValue(t, depth+1))
+			elems = append(elems, generateValue(t, depth+1))
 		}
 		return evaluator.List(elems)
 	case k == 1:
@@ -71,7 +71,7 @@ func drawValue(t *rapid.T, depth int) evaluator.Value {
 // floats, so only strings and smaller numbers are compared with the RFC.
 func TestValue_EncodesCanonicalJSON(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
-		v := drawValue(t, 0)
+		v := generateValue(t, 0)
 		text := v.AppendJSON(nil)
 		require.True(t, jsontext.Value(text).IsValid(), string(text))
 		var back evaluator.Value
@@ -89,10 +89,10 @@ func TestValue_EncodesCanonicalJSON(t *testing.T) {
 	})
 }
 
-func TestSettle_StoresSaltAndRangesOnce(t *testing.T) {
+func TestWithRanges_StoresSaltAndRangesOnce(t *testing.T) {
 	percent := func(key string, on int, more string) *evaluator.Flag {
 		return decodeFlag(t, fmt.Sprintf(`{"key":%q,%s,"rules":[{"id":"r","then":{"split":{%s"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}],"default":{"variant":"off"}}`,
-			key, onOff, more, on, 100_000-on))
+			key, onOffFields, more, on, 100_000-on))
 	}
 	split := func(f *evaluator.Flag) *evaluator.Split { return f.Rules[0].Then.Split }
 	declared := percent("f", 10_000, "")

@@ -47,7 +47,7 @@ func readCases(t testing.TB, path string) (caseFile, *evaluator.Snapshot) {
 	return file, snapshotOf(t, texts...)
 }
 
-func (e expectation) check(t testing.TB, r evaluator.Result) {
+func (e expectation) requireMatches(t testing.TB, r evaluator.Result) {
 	t.Helper()
 	require.Equal(t, e.Reason, string(r.Reason), "reason of %+v", r)
 	require.Equal(t, e.ErrorCode, string(r.ErrorCode), "error code")
@@ -69,13 +69,13 @@ func TestEvaluate_SharedCases(t *testing.T) {
 	require.NotEmpty(t, paths)
 	for _, path := range paths {
 		file, snapshot := readCases(t, path)
-		edge := recompile(t, snapshot)
+		edge := recompileSnapshot(t, snapshot)
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".json"), func(t *testing.T) {
 			for _, c := range file.Cases {
 				t.Run(c.Name, func(t *testing.T) {
 					context := parseContext(t, string(c.Context))
 					result := snapshot.Evaluate(c.Flag, context)
-					c.Expect.check(t, result)
+					c.Expect.requireMatches(t, result)
 					require.Equal(t, result, edge.Evaluate(c.Flag, context), "from records")
 					require.Equal(t, result, snapshot.Explain(c.Flag, context).Result, "explained")
 					requireOutcome(t, snapshot, c.Flag, context, result)
@@ -106,8 +106,8 @@ func requireOutcome(t testing.TB, s *evaluator.Snapshot, key string, c *evaluato
 	require.Equal(t, want, got)
 }
 
-// recompile rebuilds the snapshot from the records that subscribers receive.
-func recompile(t testing.TB, s *evaluator.Snapshot) *evaluator.Snapshot {
+// recompileSnapshot rebuilds the snapshot from the records that subscribers receive.
+func recompileSnapshot(t testing.TB, s *evaluator.Snapshot) *evaluator.Snapshot {
 	changes := evaluator.Changes{Revision: s.Revision()}
 	for _, f := range s.Flags() {
 		again := compileFlag(t, string(f.Record()))

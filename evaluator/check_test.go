@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// problems formats each problem as "field code".
-func problems(p evaluator.Problems) []string {
+// fieldsAndCodes formats each problem as "field code".
+func fieldsAndCodes(p evaluator.Problems) []string {
 	list := []string{}
 	for _, one := range p {
 		list = append(list, one.Field+" "+one.Code)
@@ -20,16 +20,18 @@ func problems(p evaluator.Problems) []string {
 	return list
 }
 
-func clauseFlag(clause string) string { return ruleFlag("f", clause) }
+func flagWithClause(clause string) string { return flagWithRule("f", clause) }
 
-func splitFlag(split string) string {
-	return `{"key":"f",` + onOff + `,"default":{"split":{` + split + `}}}`
+func flagWithSplit(split string) string {
+	return `{"key":"f",` + onOffFields + `,"default":{"split":{` + split + `}}}`
 }
 
 const evenWeights = `"weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]`
 
 func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
-	flag := func(more string) string { return `{"key":"f",` + onOff + `,"default":{"variant":"on"},` + more + `}` }
+	flag := func(more string) string {
+		return `{"key":"f",` + onOffFields + `,"default":{"variant":"on"},` + more + `}`
+	}
 	kind := func(kind, variants string) string {
 		return `{"key":"f","type":"` + kind + `","variants":[` + variants + `],"default":{"variant":"a"}}`
 	}
@@ -57,7 +59,7 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 		{"expires is no date", flag(`"expires":"soon"`), "/expires flag.expires"},
 		{"value of a flag", flag(`"value":true`), "/value flag.value"},
 		{"unknown off variant", strings.Replace(flag(`"owner":"x"`), `"off":"off"`, `"off":"none"`, 1), "/off flag.variant.unknown"},
-		{"no default", `{"key":"f",` + onOff + `}`, "/default flag.default.missing"},
+		{"no default", `{"key":"f",` + onOffFields + `}`, "/default flag.default.missing"},
 		{"no variants", `{"key":"f","type":"string","default":{"variant":"a"}}`, "/variants flag.variants.missing /default/variant flag.variant.unknown"},
 		{"variant twice", kind("string", `{"key":"a"},{"key":"a"}`), "/variants/1/key flag.variants.duplicate"},
 		{"65 variants", kind("string", `{"key":"a"},`+repeat(64, func(i int) string { return fmt.Sprintf(`{"key":"v%d"}`, i) })), "/variants flag.variants.many"},
@@ -70,60 +72,60 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 		{"config without value", `{"key":"f","kind":"config","type":"string"}`, "/value flag.value.missing"},
 		{"config with rules", `{"key":"f","kind":"config","type":"string","value":"x","enabled":true,"off":"a","variants":[{"key":"a"}]}`, "/enabled flag.config /variants flag.config /off flag.config"},
 		{"config of another type", `{"key":"f","kind":"config","type":"number","value":"x"}`, "/value flag.value.type"},
-		{"neither variant nor split", `{"key":"f",` + onOff + `,"default":{}}`, "/default flag.serve.missing"},
-		{"both variant and split", `{"key":"f",` + onOff + `,"default":{"variant":"on","split":{` + evenWeights + `}}}`, "/default flag.serve.both"},
-		{"weights sum", splitFlag(`"weights":[{"variant":"on","weight":50000}]`), "/default/split/weights flag.weights.sum"},
-		{"no weights", splitFlag(`"weights":[]`), "/default/split/weights flag.weights.sum"},
-		{"negative weight", splitFlag(`"weights":[{"variant":"on","weight":-1},{"variant":"off","weight":100001}]`), "/default/split/weights/0/weight flag.weights.range /default/split/weights/1/weight flag.weights.range"},
-		{"weight twice", splitFlag(`"weights":[{"variant":"on","weight":50000},{"variant":"on","weight":50000}]`), "/default/split/weights/1/variant flag.weights.duplicate"},
-		{"weight of an unknown variant", splitFlag(`"weights":[{"variant":"blue","weight":100000}]`), "/default/split/weights/0/variant flag.variant.unknown"},
-		{"unknown hash", splitFlag(`"hash":"crc","` + evenWeights[1:]), "/default/split/hash flag.split.hash"},
-		{"unknown missing variant", splitFlag(`"missing":"blue","` + evenWeights[1:]), "/default/split/missing flag.variant.unknown"},
-		{"ranges with a gap", splitFlag(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483649,"to":4294967296}]`), "/default/split/ranges flag.ranges.cover"},
-		{"ranges that overlap", splitFlag(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483647,"to":4294967296}]`), "/default/split/ranges flag.ranges.cover"},
-		{"ranges that end early", splitFlag(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483648,"to":4294967295}]`), "/default/split/ranges flag.ranges.cover"},
-		{"ranges of other sizes", splitFlag(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":1147483648},{"variant":"off","from":1147483648,"to":4294967296}]`), "/default/split/ranges flag.ranges.size /default/split/ranges flag.ranges.size"},
-		{"range of a variant without weight", splitFlag(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"off","from":0,"to":4294967296}]`), "/default/split/ranges/0/variant flag.ranges.variant"},
-		{"range beyond the space", splitFlag(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"on","from":0,"to":4294967297}]`), "/default/split/ranges/0 flag.ranges.order"},
+		{"neither variant nor split", `{"key":"f",` + onOffFields + `,"default":{}}`, "/default flag.serve.missing"},
+		{"both variant and split", `{"key":"f",` + onOffFields + `,"default":{"variant":"on","split":{` + evenWeights + `}}}`, "/default flag.serve.both"},
+		{"weights sum", flagWithSplit(`"weights":[{"variant":"on","weight":50000}]`), "/default/split/weights flag.weights.sum"},
+		{"no weights", flagWithSplit(`"weights":[]`), "/default/split/weights flag.weights.sum"},
+		{"negative weight", flagWithSplit(`"weights":[{"variant":"on","weight":-1},{"variant":"off","weight":100001}]`), "/default/split/weights/0/weight flag.weights.range /default/split/weights/1/weight flag.weights.range"},
+		{"weight twice", flagWithSplit(`"weights":[{"variant":"on","weight":50000},{"variant":"on","weight":50000}]`), "/default/split/weights/1/variant flag.weights.duplicate"},
+		{"weight of an unknown variant", flagWithSplit(`"weights":[{"variant":"blue","weight":100000}]`), "/default/split/weights/0/variant flag.variant.unknown"},
+		{"unknown hash", flagWithSplit(`"hash":"crc","` + evenWeights[1:]), "/default/split/hash flag.split.hash"},
+		{"unknown missing variant", flagWithSplit(`"missing":"blue","` + evenWeights[1:]), "/default/split/missing flag.variant.unknown"},
+		{"ranges with a gap", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483649,"to":4294967296}]`), "/default/split/ranges flag.ranges.cover"},
+		{"ranges that overlap", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483647,"to":4294967296}]`), "/default/split/ranges flag.ranges.cover"},
+		{"ranges that end early", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":2147483648},{"variant":"off","from":2147483648,"to":4294967295}]`), "/default/split/ranges flag.ranges.cover"},
+		{"ranges of other sizes", flagWithSplit(evenWeights + `,"ranges":[{"variant":"on","from":0,"to":1147483648},{"variant":"off","from":1147483648,"to":4294967296}]`), "/default/split/ranges flag.ranges.size /default/split/ranges flag.ranges.size"},
+		{"range of a variant without weight", flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"off","from":0,"to":4294967296}]`), "/default/split/ranges/0/variant flag.ranges.variant"},
+		{"range beyond the space", flagWithSplit(`"weights":[{"variant":"on","weight":100000}],"ranges":[{"variant":"on","from":0,"to":4294967297}]`), "/default/split/ranges/0 flag.ranges.order"},
 		{"own prerequisite", flag(`"prerequisites":[{"flag":"f","variants":["on"]}]`), "/prerequisites/0/flag flag.prerequisites.self"},
 		{"prerequisite without variants", flag(`"prerequisites":[{"flag":"g","variants":[]}]`), "/prerequisites/0/variants flag.prerequisites.variants"},
 		{"17 prerequisites", flag(`"prerequisites":[` + repeat(17, func(i int) string { return fmt.Sprintf(`{"flag":"g%d","variants":["on"]}`, i) }) + `]`), "/prerequisites flag.prerequisites.many"},
 		{"rule id twice", flag(`"rules":[{"id":"r","then":{"variant":"on"}},{"id":"r","then":{"variant":"on"}}]`), "/rules/1/id flag.rules.duplicate"},
 		{"rule without id", flag(`"rules":[{"id":"","then":{"variant":"on"}}]`), "/rules/0/id flag.key"},
 		{"65 rules", flag(`"rules":[` + repeat(65, func(i int) string { return fmt.Sprintf(`{"id":"r%d","then":{"variant":"on"}}`, i) }) + `]`), "/rules flag.rules.many"},
-		{"33 clauses", clauseFlag(repeat(33, func(int) string { return `{"attribute":"a","operator":"exists"}` })), "/rules/0/if flag.clauses.many"},
-		{"unknown operator", clauseFlag(`{"attribute":"a","operator":"eq","values":[1]}`), "/rules/0/if/0/operator flag.operator"},
-		{"no attribute", clauseFlag(`{"operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute.missing"},
-		{"bad pointer", clauseFlag(`{"attribute":"/a~2","operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute"},
-		{"exists with values", clauseFlag(`{"attribute":"a","operator":"exists","values":[1]}`), "/rules/0/if/0/values flag.clause.field"},
-		{"exists with ifMissing", clauseFlag(`{"attribute":"a","operator":"exists","ifMissing":true}`), "/rules/0/if/0/ifMissing flag.clause.field"},
-		{"segment with an attribute", clauseFlag(`{"attribute":"a","operator":"segment","values":["s"]}`), "/rules/0/if/0/attribute flag.clause.field"},
-		{"ignoreCase of numbers", clauseFlag(`{"attribute":"a","operator":"lt","values":[1],"ignoreCase":true}`), "/rules/0/if/0/ignoreCase flag.clause.field"},
-		{"coerce of a prerequisite", clauseFlag(`{"attribute":"g","operator":"prerequisite","values":["on"],"coerce":true}`), "/rules/0/if/0/coerce flag.clause.field"},
-		{"in with an object", clauseFlag(`{"attribute":"a","operator":"in","values":[{}]}`), "/rules/0/if/0/values/0 flag.value.type"},
-		{"empty prefix", clauseFlag(`{"attribute":"a","operator":"starts-with","values":["x",""]}`), "/rules/0/if/0/values/1 flag.value.type"},
-		{"number as text", clauseFlag(`{"attribute":"a","operator":"lt","values":["1"]}`), "/rules/0/if/0/values/0 flag.value.type"},
-		{"date without zone", clauseFlag(`{"attribute":"a","operator":"before","values":["2026-01-01"]}`), "/rules/0/if/0/values/0 flag.value.date"},
-		{"version with v", clauseFlag(`{"attribute":"a","operator":"semver-eq","values":["v1.0.0"]}`), "/rules/0/if/0/values/0 flag.value.version"},
-		{"version of four parts", clauseFlag(`{"attribute":"a","operator":"semver-eq","values":["1.0.0.0"],"coerce":true}`), "/rules/0/if/0/values/0 flag.value.version"},
-		{"mapped prefix", clauseFlag(`{"attribute":"a","operator":"cidr","values":["::ffff:10.0.0.0/104"]}`), "/rules/0/if/0/values/0 flag.value.cidr"},
-		{"a weight without a variant in a default", `{"key":"f",` + onOff + `,"default":{"split":{"weights":[{"variant":"on","weight":50000},{"weight":50000}]}}}`, "/default/split/weights/1/variant flag.weights.variant"},
-		{"only a weight without a variant", `{"key":"f",` + onOff + `,"rules":[{"id":"r","then":{"split":{"weights":[{"weight":100000}]}}}],"default":{"variant":"off"}}`, "/rules/0/then/split/weights/0/variant flag.weights.variant"},
-		{"share of whom", clauseFlag(`{"attribute":"a","operator":"share","values":["20%"]}`), "/rules/0/if/0/salt flag.salt.missing"},
-		{"salt of a list", clauseFlag(`{"attribute":"a","operator":"in","values":["x"],"salt":"s"}`), "/rules/0/if/0/salt flag.clause.field"},
-		{"prefix too long", clauseFlag(`{"attribute":"a","operator":"cidr","values":["10.0.0.0/33"]}`), "/rules/0/if/0/values/0 flag.value.cidr"},
-		{"look-ahead", clauseFlag(`{"attribute":"a","operator":"matches","values":["a(?=b)"]}`), "/rules/0/if/0/values/0 flag.pattern"},
-		{"back-reference", clauseFlag(`{"attribute":"a","operator":"matches","values":["(a)\\1"]}`), "/rules/0/if/0/values/0 flag.pattern"},
-		{"long pattern", clauseFlag(`{"attribute":"a","operator":"matches","values":["` + strings.Repeat("a", 257) + `"]}`), "/rules/0/if/0/values/0 flag.pattern.long"},
-		{"costly pattern", clauseFlag(`{"attribute":"a","operator":"matches","values":["a{300}"]}`), "/rules/0/if/0/values/0 flag.pattern.cost"},
-		{"five patterns", clauseFlag(`{"attribute":"a","operator":"matches","values":["a","b","c","d","e"]}`), "/rules/0/if/0/values/4 flag.patterns"},
-		{"long value", clauseFlag(`{"attribute":"a","operator":"in","values":["` + strings.Repeat("a", 1025) + `"]}`), "/rules/0/if/0/values/0 flag.value.size"},
-		{"10,001 values", clauseFlag(`{"attribute":"a","operator":"in","values":[` + strings.Repeat("1,", 10_000) + `1]}`), "/rules/0/if/0/values flag.values.many"},
-		{"bad segment key", clauseFlag(`{"operator":"segment","values":["a b"]}`), "/rules/0/if/0/values/0 flag.key"},
+		{"33 clauses", flagWithClause(repeat(33, func(int) string { return `{"attribute":"a","operator":"exists"}` })), "/rules/0/if flag.clauses.many"},
+		{"unknown operator", flagWithClause(`{"attribute":"a","operator":"eq","values":[1]}`), "/rules/0/if/0/operator flag.operator"},
+		{"no attribute", flagWithClause(`{"operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute.missing"},
+		{"bad pointer", flagWithClause(`{"attribute":"/a~2","operator":"in","values":[1]}`), "/rules/0/if/0/attribute flag.attribute"},
+		{"exists with values", flagWithClause(`{"attribute":"a","operator":"exists","values":[1]}`), "/rules/0/if/0/values flag.clause.field"},
+		{"exists with ifMissing", flagWithClause(`{"attribute":"a","operator":"exists","ifMissing":true}`), "/rules/0/if/0/ifMissing flag.clause.field"},
+		{"segment with an attribute", flagWithClause(`{"attribute":"a","operator":"segment","values":["s"]}`), "/rules/0/if/0/attribute flag.clause.field"},
+		{"ignoreCase of numbers", flagWithClause(`{"attribute":"a","operator":"lt","values":[1],"ignoreCase":true}`), "/rules/0/if/0/ignoreCase flag.clause.field"},
+		{"coerce of a prerequisite", flagWithClause(`{"attribute":"g","operator":"prerequisite","values":["on"],"coerce":true}`), "/rules/0/if/0/coerce flag.clause.field"},
+		{"in with an object", flagWithClause(`{"attribute":"a","operator":"in","values":[{}]}`), "/rules/0/if/0/values/0 flag.value.type"},
+		{"empty prefix", flagWithClause(`{"attribute":"a","operator":"starts-with","values":["x",""]}`), "/rules/0/if/0/values/1 flag.value.type"},
+		{"number as text", flagWithClause(`{"attribute":"a","operator":"lt","values":["1"]}`), "/rules/0/if/0/values/0 flag.value.type"},
+		{"date without zone", flagWithClause(`{"attribute":"a","operator":"before","values":["2026-01-01"]}`), "/rules/0/if/0/values/0 flag.value.date"},
+		{"version with v", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["v1.0.0"]}`), "/rules/0/if/0/values/0 flag.value.version"},
+		{"version of four parts", flagWithClause(`{"attribute":"a","operator":"semver-eq","values":["1.0.0.0"],"coerce":true}`), "/rules/0/if/0/values/0 flag.value.version"},
+		{"mapped prefix", flagWithClause(`{"attribute":"a","operator":"cidr","values":["::ffff:10.0.0.0/104"]}`), "/rules/0/if/0/values/0 flag.value.cidr"},
+		{"a weight without a variant in a default", `{"key":"f",` + onOffFields + `,"default":{"split":{"weights":[{"variant":"on","weight":50000},{"weight":50000}]}}}`, "/default/split/weights/1/variant flag.weights.variant"},
+		{"only a weight without a variant", `{"key":"f",` + onOffFields + `,"rules":[{"id":"r","then":{"split":{"weights":[{"weight":100000}]}}}],"default":{"variant":"off"}}`, "/rules/0/then/split/weights/0/variant flag.weights.variant"},
+		{"share of whom", flagWithClause(`{"attribute":"a","operator":"share","values":["20%"]}`), "/rules/0/if/0/salt flag.salt.missing"},
+		{"salt of a list", flagWithClause(`{"attribute":"a","operator":"in","values":["x"],"salt":"s"}`), "/rules/0/if/0/salt flag.clause.field"},
+		{"prefix too long", flagWithClause(`{"attribute":"a","operator":"cidr","values":["10.0.0.0/33"]}`), "/rules/0/if/0/values/0 flag.value.cidr"},
+		{"look-ahead", flagWithClause(`{"attribute":"a","operator":"matches","values":["a(?=b)"]}`), "/rules/0/if/0/values/0 flag.pattern"},
+		{"back-reference", flagWithClause(`{"attribute":"a","operator":"matches","values":["(a)\\1"]}`), "/rules/0/if/0/values/0 flag.pattern"},
+		{"long pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["` + strings.Repeat("a", 257) + `"]}`), "/rules/0/if/0/values/0 flag.pattern.long"},
+		{"costly pattern", flagWithClause(`{"attribute":"a","operator":"matches","values":["a{300}"]}`), "/rules/0/if/0/values/0 flag.pattern.cost"},
+		{"five patterns", flagWithClause(`{"attribute":"a","operator":"matches","values":["a","b","c","d","e"]}`), "/rules/0/if/0/values/4 flag.patterns"},
+		{"long value", flagWithClause(`{"attribute":"a","operator":"in","values":["` + strings.Repeat("a", 1025) + `"]}`), "/rules/0/if/0/values/0 flag.value.size"},
+		{"10,001 values", flagWithClause(`{"attribute":"a","operator":"in","values":[` + strings.Repeat("1,", 10_000) + `1]}`), "/rules/0/if/0/values flag.values.many"},
+		{"bad segment key", flagWithClause(`{"operator":"segment","values":["a b"]}`), "/rules/0/if/0/values/0 flag.key"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := decodeFlag(t, c.text)
-			require.Equal(t, c.want, strings.Join(problems(f.Check()), " "))
+			require.Equal(t, c.want, strings.Join(fieldsAndCodes(f.Check()), " "))
 			_, err := evaluator.Compile(f)
 			require.Equal(t, f.Check(), err, "Compile rejects what Check rejects")
 			require.NotContains(t, err.Error(), "%!", "the message is well formed")
@@ -131,7 +133,7 @@ func TestFlagCheck_ReportsFieldAndCode(t *testing.T) {
 	}
 	require.Empty(t, decodeFlag(t, kind("object", `{"key":"a","value":`+deep+`}`)).Check(), "32 levels")
 	require.Empty(t, decodeFlag(t, flag(`"temporary":true,"expires":"2026-12-31","metadata":{"a":1,"b":"x","c":true}`)).Check())
-	require.Empty(t, decodeFlag(t, clauseFlag(`{"attribute":"a","operator":"in","values":[]}`)).Check(), "no values are allowed")
+	require.Empty(t, decodeFlag(t, flagWithClause(`{"attribute":"a","operator":"in","values":[]}`)).Check(), "no values are allowed")
 }
 
 func TestSegmentCheck_ReportsFieldAndCode(t *testing.T) {
@@ -145,7 +147,7 @@ func TestSegmentCheck_ReportsFieldAndCode(t *testing.T) {
 	} {
 		s, err := evaluator.DecodeSegment([]byte(text))
 		require.NoError(t, err)
-		require.Equal(t, want, strings.Join(problems(s.Check()), " "), text)
+		require.Equal(t, want, strings.Join(fieldsAndCodes(s.Check()), " "), text)
 		_, err = evaluator.CompileSegment(s)
 		require.Equal(t, s.Check(), err)
 	}
@@ -169,7 +171,7 @@ func TestDecodeFlag_ReportsErrorLocation(t *testing.T) {
 		var wrong evaluator.Problems
 		require.ErrorAs(t, err, &wrong, text)
 		require.True(t, wrong.Undecodable())
-		require.Equal(t, want, strings.Join(problems(wrong), " "), "%s: %v", text, err)
+		require.Equal(t, want, strings.Join(fieldsAndCodes(wrong), " "), "%s: %v", text, err)
 	}
 }
 
@@ -196,7 +198,7 @@ func TestFlagCheck_SuggestsOperator(t *testing.T) {
 		"notExists": "use exists with negate: true; ", "isNotOneOf": "use in with negate: true; ", "regex": "use matches; ",
 		"semverLte": "use semver-lte; ", ">=": "use gte; ", "": "use one of in, starts-with, ", "nothing": "use one of in, ",
 	} {
-		message := decodeFlag(t, clauseFlag(`{"attribute":"a","operator":"`+name+`","values":["x"]}`)).Check().Error()
+		message := decodeFlag(t, flagWithClause(`{"attribute":"a","operator":"`+name+`","values":["x"]}`)).Check().Error()
 		require.Contains(t, message, want, name)
 		require.Contains(t, message, "semver-gte, cidr, share, exists, segment, prerequisite", name)
 	}
@@ -205,11 +207,11 @@ func TestFlagCheck_SuggestsOperator(t *testing.T) {
 func TestLint_ReportsWarnings(t *testing.T) {
 	f := decodeFlag(t, `{"key":"f","type":"string","enabled":true,"temporary":true,"expires":"2026-05-01","off":"a","variants":[{"key":"a"},{"key":"b"},{"key":"c"}],
 		"rules":[{"id":"one","then":{"variant":"a"}},{"id":"two","then":{"variant":"b"}}],"default":{"variant":"a"}}`)
-	require.Equal(t, []string{"/rules/0/then lint.off-served", "/rules/1 lint.unreachable", "/variants/2 lint.unserved"}, problems(f.Lint()))
+	require.Equal(t, []string{"/rules/0/then lint.off-served", "/rules/1 lint.unreachable", "/variants/2 lint.unserved"}, fieldsAndCodes(f.Lint()))
 	require.Empty(t, f.LintExpiry(time.Date(2026, 5, 1, 23, 0, 0, 0, time.UTC)))
-	require.Equal(t, []string{"/expires lint.expired"}, problems(f.LintExpiry(time.Date(2026, 5, 2, 0, 0, 0, 0, time.UTC))))
+	require.Equal(t, []string{"/expires lint.expired"}, fieldsAndCodes(f.LintExpiry(time.Date(2026, 5, 2, 0, 0, 0, 0, time.UTC))))
 	segments := []*evaluator.Segment{{Key: "used"}, {Key: "unused"}}
-	user := decodeFlag(t, clauseFlag(`{"operator":"segment","values":["used"]}`))
+	user := decodeFlag(t, flagWithClause(`{"operator":"segment","values":["used"]}`))
 	require.Equal(t, []string{"unused"}, evaluator.UnusedSegments([]*evaluator.Flag{user}, segments))
 }
 
@@ -244,7 +246,7 @@ func TestLint_WarnsAboutUnlikelyClauses(t *testing.T) {
 		`{"attribute":"a","operator":"semver-gte","values":["2.0.0"]},{"attribute":"a","operator":"semver-lt","values":["2.0.0"]}`:                       "/if/1 no single a",
 		`{"attribute":"a","operator":"semver-gte","values":["1.0.0"]},{"attribute":"a","operator":"semver-lt","values":["2.0.0"]}`:                       "",
 	} {
-		f := decodeFlag(t, `{"key":"f",`+onOff+`,"rules":[{"id":"r","if":[`+clauses+`],"then":{"variant":"on"}}],"default":{"variant":"off"}}`)
+		f := decodeFlag(t, `{"key":"f",`+onOffFields+`,"rules":[{"id":"r","if":[`+clauses+`],"then":{"variant":"on"}}],"default":{"variant":"off"}}`)
 		require.Empty(t, f.Check(), clauses)
 		s, err := evaluator.DecodeSegment([]byte(`{"key":"s","rules":[{"if":[` + clauses + `]}]}`))
 		require.NoError(t, err)
@@ -260,13 +262,13 @@ func TestLint_WarnsAboutUnlikelyClauses(t *testing.T) {
 		}
 	}
 	s := &evaluator.Segment{Key: "s", Include: []string{"user-1", "user-2 ", "user-3 "}}
-	require.Equal(t, []string{"/include/1 lint.text"}, problems(s.Lint()))
+	require.Equal(t, []string{"/include/1 lint.text"}, fieldsAndCodes(s.Lint()))
 }
 
 // A copied flag selects the same users as the original unless its salts are removed.
 func TestLint_WarnsAboutCopiedSalt(t *testing.T) {
 	split := func(salt string) string { return `{"split":{"salt":"` + salt + `",` + evenWeights + `}}` }
-	f := decodeFlag(t, `{"key":"copy",`+onOff+`,"rules":[{"id":"beta","then":`+split("origin/beta")+`},{"id":"own","then":`+split("copy/own")+`}],"default":`+split("origin/default")+`}`)
-	require.Equal(t, []string{"/rules/0/then/split/salt lint.salt", "/default/split/salt lint.salt"}, problems(f.Lint()))
-	require.Empty(t, decodeFlag(t, `{"key":"copy",`+onOff+`,"default":`+split("shared by two on purpose")+`}`).Lint())
+	f := decodeFlag(t, `{"key":"copy",`+onOffFields+`,"rules":[{"id":"beta","then":`+split("origin/beta")+`},{"id":"own","then":`+split("copy/own")+`}],"default":`+split("origin/default")+`}`)
+	require.Equal(t, []string{"/rules/0/then/split/salt lint.salt", "/default/split/salt lint.salt"}, fieldsAndCodes(f.Lint()))
+	require.Empty(t, decodeFlag(t, `{"key":"copy",`+onOffFields+`,"default":`+split("shared by two on purpose")+`}`).Lint())
 }

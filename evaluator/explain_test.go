@@ -13,13 +13,13 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-var update = flag.Bool("update", false, "rewrite golden files")
+var updateGolden = flag.Bool("update", false, "rewrite golden files")
 
-// golden compares got with a file of testdata, or writes it with -update.
-func golden(t *testing.T, name string, got []byte) {
+// requireGolden compares got with a file of testdata, or writes it with -update.
+func requireGolden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
-	if *update {
+	if *updateGolden {
 		require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 		require.NoError(t, os.WriteFile(path, got, 0o644))
 	}
@@ -39,11 +39,11 @@ func TestExplain_MatchesGoldenFile(t *testing.T) {
 		   {"id":"beta","if":[{"operator":"segment","values":["beta"]}],"then":{"split":{"salt":"checkout/beta","weights":[{"variant":"new","weight":25000},{"variant":"old","weight":75000}]}}},
 		   {"id":"never","then":{"variant":"old"}}],
 		  "default":{"variant":"old"}}`,
-		`{"key":"payments",`+onOff+`,"default":{"variant":"on"}}`,
+		`{"key":"payments",`+onOffFields+`,"default":{"variant":"on"}}`,
 		`{"key":"dark","type":"string","variants":[{"key":"a","value":"A"}],"off":"a","default":{"variant":"a"}}`,
-		`{"key":"blocked",`+onOff+`,"prerequisites":[{"flag":"dark","variants":["a"]},{"flag":"payments","variants":["on"]}],"rules":[{"id":"r","then":{"variant":"on"}}],"default":{"variant":"on"}}`,
-		`{"key":"keyless",`+onOff+`,"default":{"split":{"by":"company","salt":"c",`+evenWeights+`}}}`,
-		`{"key":"fallback",`+onOff+`,"default":{"split":{"missing":"on","salt":"c",`+evenWeights+`}}}`,
+		`{"key":"blocked",`+onOffFields+`,"prerequisites":[{"flag":"dark","variants":["a"]},{"flag":"payments","variants":["on"]}],"rules":[{"id":"r","then":{"variant":"on"}}],"default":{"variant":"on"}}`,
+		`{"key":"keyless",`+onOffFields+`,"default":{"split":{"by":"company","salt":"c",`+evenWeights+`}}}`,
+		`{"key":"fallback",`+onOffFields+`,"default":{"split":{"missing":"on","salt":"c",`+evenWeights+`}}}`,
 		`{"key":"config","kind":"config","type":"number","value":3}`,
 		`{"key":"beta","include":["user-1"]}`)
 	c := parseContext(t, `{"targetingKey":"user-1","email":"ann@example.org","version":"v9"}`)
@@ -56,20 +56,20 @@ func TestExplain_MatchesGoldenFile(t *testing.T) {
 	all = append(all, s.Explain("fallback", evaluator.NewContext("")))
 	text, err := json.MarshalIndent(all, "", " ")
 	require.NoError(t, err)
-	golden(t, "explain.json", append(text, '\n'))
+	requireGolden(t, "explain.json", append(text, '\n'))
 }
 
 // During an outage, the explanation must name the kill instead of claiming that the flag has no rules.
 func TestExplain_NamesKill(t *testing.T) {
-	s := snapshotOf(t, `{"key":"killed",`+onOff+`,"default":{"variant":"off","label":"kill"}}`,
-		`{"key":"behind",`+onOff+`,"prerequisites":[{"flag":"killed","variants":["on"]}],"default":{"variant":"on"}}`)
+	s := snapshotOf(t, `{"key":"killed",`+onOffFields+`,"default":{"variant":"off","label":"kill"}}`,
+		`{"key":"behind",`+onOffFields+`,"prerequisites":[{"flag":"killed","variants":["on"]}],"default":{"variant":"on"}}`)
 	c := evaluator.NewContext("u")
 	require.Equal(t, "the flag is killed; this flag serves its off variant off", s.Explain("killed", c).Steps[0].Why)
 	require.Contains(t, s.Explain("behind", c).Steps[0].Why, "the flag is killed; ")
 }
 
 func TestExplain_TruncatesLongValueLists(t *testing.T) {
-	s := snapshotOf(t, ruleFlag("f", `{"attribute":"plan","operator":"in","negate":true,"values":[`+quoted("p", 12)+`]}`))
+	s := snapshotOf(t, flagWithRule("f", `{"attribute":"plan","operator":"in","negate":true,"values":[`+quotedStringList("p", 12)+`]}`))
 	clause := s.Explain("f", evaluator.NewContext("u")).Steps[0].Clauses[0]
 	require.Equal(t, `["p0","p1","p2","p3","p4"] and 7 more`, clause.Asked)
 	require.True(t, clause.Negate)
@@ -103,7 +103,7 @@ func TestExplain_DiagnosesCause(t *testing.T) {
 		{`{"attribute":"account.plan","operator":"exists"}`, `{"account":{"plan":"pro"}}`, `write /account/plan`},
 		{`{"attribute":"nothing","operator":"in","values":["pro"]}`, `{"account":{"plan":"pro"}}`, `nothing in is false: the attribute or prerequisite result is missing`},
 	} {
-		s := snapshotOf(t, ruleFlag("f", c.clause), staff)
+		s := snapshotOf(t, flagWithRule("f", c.clause), staff)
 		why := s.Explain("f", parseContext(t, c.context)).Steps[0].Why
 		require.Contains(t, why, c.want, c.clause)
 		if strings.HasSuffix(c.want, "false") || strings.HasSuffix(c.want, "missing") {

@@ -40,8 +40,8 @@ func TestSnapshot_OwnerChangeKeepsFlagRevision(t *testing.T) {
 	}
 }
 
-// records returns the records of a snapshot by name.
-func records(s *evaluator.Snapshot) map[string]string {
+// recordsByName returns the records of a snapshot by name.
+func recordsByName(s *evaluator.Snapshot) map[string]string {
 	all := map[string]string{}
 	for _, f := range s.Flags() {
 		all[f.Key()] = string(f.Record())
@@ -52,8 +52,8 @@ func records(s *evaluator.Snapshot) map[string]string {
 	return all
 }
 
-// ownedClosure returns the records of an owner's flags and of their dependencies.
-func ownedClosure(s *evaluator.Snapshot, owner string) map[string]string {
+// ownedRecordsWithDependencies returns the records of an owner's flags and of their dependencies.
+func ownedRecordsWithDependencies(s *evaluator.Snapshot, owner string) map[string]string {
 	all := map[string]string{}
 	var follow func(evaluator.References)
 	add := func(f *evaluator.Compiled) {
@@ -128,18 +128,18 @@ func TestLiveFilter_HoldsSelectedFlagsAndDependencies(t *testing.T) {
 			if all.Publish(s); random.IntN(3) == 0 {
 				continue
 			}
-			want, now, last := ownedClosure(s, "x"), filtered.Snapshot(), seen[len(seen)-1]
-			require.Equal(t, want, records(now), "seed %d, revision %d", seed, revision)
+			want, now, last := ownedRecordsWithDependencies(s, "x"), filtered.Snapshot(), seen[len(seen)-1]
+			require.Equal(t, want, recordsByName(now), "seed %d, revision %d", seed, revision)
 			require.Equal(t, s.Revision(), now.Revision())
 			if _, err := filtered.Wait(ended, last); err != nil {
-				require.Equal(t, want, records(last), "seed %d: Wait missed revision %d", seed, revision)
+				require.Equal(t, want, recordsByName(last), "seed %d: Wait missed revision %d", seed, revision)
 			}
 
 			earlier := seen[random.IntN(len(seen))]
 			d, ok := now.Since(earlier.Revision())
 			require.True(t, ok)
 			resumed := earlier.With(evaluator.Changes{Revision: d.To, Flags: d.Flags, Segments: d.Segments, RemovedFlags: d.RemovedFlags, RemovedSegments: d.RemovedSegments})
-			require.True(t, maps.Equal(want, records(resumed)), "seed %d: difference from %d to %d", seed, d.From, d.To)
+			require.True(t, maps.Equal(want, recordsByName(resumed)), "seed %d: difference from %d to %d", seed, d.From, d.To)
 			seen = append(seen, now)
 		}
 	}

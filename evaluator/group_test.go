@@ -25,7 +25,7 @@ func TestFlagCheck_RejectsInvalidClauseOptions(t *testing.T) {
 		{`{"attribute":"a","operator":"share","values":["1%"],"salt":"s","hash":"goff/0"}`, "/hash"},
 		{`{"attribute":"a","operator":"share","values":["1%"],"salt":"s","hash":"flagsmith/5"}`, "/hash"},
 	} {
-		f, err := evaluator.DecodeFlag([]byte(ruleFlag("f", c[0])))
+		f, err := evaluator.DecodeFlag([]byte(flagWithRule("f", c[0])))
 		require.NoError(t, err)
 		problems := f.Check()
 		require.Len(t, problems, 1, c[0])
@@ -33,7 +33,7 @@ func TestFlagCheck_RejectsInvalidClauseOptions(t *testing.T) {
 	}
 }
 
-func TestForm_RequiresNewerVersionForDialects(t *testing.T) {
+func TestSchemaVersion_IsNewerForDialects(t *testing.T) {
 	for _, name := range []string{"dialects", "profiles"} {
 		_, snapshot := readCases(t, "testdata/cases/"+name+".json")
 		for _, f := range snapshot.Flags() {

@@ -14,12 +14,12 @@ import (
 
 func TestEvaluate_StopsCyclesAtDepthLimit(t *testing.T) {
 	needs := func(key, other string) string {
-		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[{"flag":%q,"variants":["on"]}],"default":{"variant":"on"}}`, key, onOff, other)
+		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[{"flag":%q,"variants":["on"]}],"default":{"variant":"on"}}`, key, onOffFields, other)
 	}
 	s := snapshotOf(t, needs("a", "b"), needs("b", "a"),
-		ruleFlag("asks", `{"operator":"segment","values":["x"]}`),
+		flagWithRule("asks", `{"operator":"segment","values":["x"]}`),
 		`{"key":"x","rules":[{"if":[{"operator":"segment","values":["y"]}]}]}`, `{"key":"y","rules":[{"if":[{"operator":"segment","values":["x"]}]}]}`,
-		ruleFlag("through", `{"operator":"segment","values":["z"]}`), `{"key":"z","rules":[{"if":[{"attribute":"through","operator":"prerequisite","values":["on"]}]}]}`)
+		flagWithRule("through", `{"operator":"segment","values":["z"]}`), `{"key":"z","rules":[{"if":[{"attribute":"through","operator":"prerequisite","values":["on"]}]}]}`)
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("a", c).Reason)
 	require.Equal(t, "off", s.Evaluate("asks", c).Variant)
@@ -35,14 +35,14 @@ func TestEvaluate_SupportsMaximumDepth(t *testing.T) {
 		if i > 0 {
 			needs = fmt.Sprintf(`"prerequisites":[{"flag":"f%d","variants":["on"]}],`, i-1)
 		}
-		texts = append(texts, fmt.Sprintf(`{"key":"f%d",%s,%s"default":{"variant":"on"}}`, i, onOff, needs))
+		texts = append(texts, fmt.Sprintf(`{"key":"f%d",%s,%s"default":{"variant":"on"}}`, i, onOffFields, needs))
 	}
 	for i := range 6 {
 		text := `{"key":"s0","include":["u"]}`
 		if i > 0 {
 			text = fmt.Sprintf(`{"key":"s%d","rules":[{"if":[{"operator":"segment","values":["s%d"]}]}]}`, i, i-1)
 		}
-		texts = append(texts, text, ruleFlag(fmt.Sprintf("in-s%d", i), fmt.Sprintf(`{"operator":"segment","values":["s%d"]}`, i)))
+		texts = append(texts, text, flagWithRule(fmt.Sprintf("in-s%d", i), fmt.Sprintf(`{"operator":"segment","values":["s%d"]}`, i)))
 	}
 	s, c := snapshotOf(t, texts...), evaluator.NewContext("u")
 	require.Equal(t, "on", s.Evaluate("f8", c).Variant, "eight flags below it")
@@ -62,7 +62,7 @@ func TestEvaluate_TerminatesOnPrerequisiteLattice(t *testing.T) {
 					needs = append(needs, fmt.Sprintf(`{"flag":"l%d-%d","variants":["on"]}`, level-1, j))
 				}
 			}
-			texts = append(texts, fmt.Sprintf(`{"key":"l%d-%d",%s,"prerequisites":[%s],"default":{"variant":"on"}}`, level, i, onOff, strings.Join(needs, ",")))
+			texts = append(texts, fmt.Sprintf(`{"key":"l%d-%d",%s,"prerequisites":[%s],"default":{"variant":"on"}}`, level, i, onOffFields, strings.Join(needs, ",")))
 		}
 	}
 	s, c := snapshotOf(t, texts...), evaluator.NewContext("u")
@@ -72,12 +72,12 @@ func TestEvaluate_TerminatesOnPrerequisiteLattice(t *testing.T) {
 }
 
 func TestEvaluate_ResolvesReferencesLate(t *testing.T) {
-	s := snapshotOf(t, `{"key":"f",`+onOff+`,"prerequisites":[{"flag":"later","variants":["on"]}],"default":{"variant":"on"}}`,
-		ruleFlag("g", `{"operator":"segment","values":["later"],"negate":true}`))
+	s := snapshotOf(t, `{"key":"f",`+onOffFields+`,"prerequisites":[{"flag":"later","variants":["on"]}],"default":{"variant":"on"}}`,
+		flagWithRule("g", `{"operator":"segment","values":["later"],"negate":true}`))
 	c := evaluator.NewContext("u")
 	require.Equal(t, evaluator.ReasonPrerequisiteFailed, s.Evaluate("f", c).Reason)
 	require.Equal(t, "on", s.Evaluate("g", c).Variant)
-	s = s.With(evaluator.Changes{Revision: 8, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"later",`+onOff+`,"default":{"variant":"on"}}`)},
+	s = s.With(evaluator.Changes{Revision: 8, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"later",`+onOffFields+`,"default":{"variant":"on"}}`)},
 		Segments: []*evaluator.CompiledSegment{compileSegment(t, `{"key":"later","include":["u"]}`)}})
 	require.Equal(t, "on", s.Evaluate("f", c).Variant)
 	require.Equal(t, "off", s.Evaluate("g", c).Variant)
@@ -98,7 +98,7 @@ func TestEvaluate_NeverAllocates(t *testing.T) {
 		`{"attribute":"/o/p","operator":"in","values":["x"]}`,
 		`{"operator":"segment","values":["s"]}`,
 	} {
-		s := snapshotOf(t, ruleFlag("f", clause), `{"key":"s","by":"a","include":["1","x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`)
+		s := snapshotOf(t, flagWithRule("f", clause), `{"key":"s","by":"a","include":["1","x"],"rules":[{"if":[{"attribute":"a","operator":"exists"}]}]}`)
 		for _, value := range []string{`"` + long + `"`, `"ABCD"`, `1.5`, `12345678901`, `1e300`, `"1e999"`, `"2026-01-01T00:00:00+05:30"`, `"yesterday"`, `"1.2.3-rc.1"`, `"1.x"`,
 			`"10.1.2.3:80"`, `"::ffff:10.0.0.1"`, `"10.0.0"`, `["x",1,null,{}]`, `true`, `null`, `{}`} {
 			c := parseContext(t, `{"targetingKey":"u","a":`+value+`,"o":{"p":`+value+`}}`)

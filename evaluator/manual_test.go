@@ -11,9 +11,9 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// row matches one operator in the table of docs/reference/flag-format.md: its name, input type, values, an attribute that matches,
+// operatorTableRow matches one operator in the table of docs/reference/flag-format.md: its name, input type, values, an attribute that matches,
 // and one that matches only with coerce.
-var row = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| .* \\| (?:`(.+)`|–) \\| (?:`(.+)`|–) \\| (?:`(.+)`|–) \\|$")
+var operatorTableRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| .* \\| (?:`(.+)`|–) \\| (?:`(.+)`|–) \\| (?:`(.+)`|–) \\|$")
 
 func TestOperators_ManualExamplesMatch(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/flag-format.md")
@@ -23,10 +23,10 @@ func TestOperators_ManualExamplesMatch(t *testing.T) {
 			more += `,"salt":"early-adopters"`
 		}
 		clause := `{"attribute":"a","operator":"` + operator + `","values":` + cmp.Or(values, "[]") + more + `}`
-		return snapshotOf(t, ruleFlag("f", clause)).Evaluate("f", parseContext(t, `{"a":`+attribute+`}`)).Variant == "on"
+		return snapshotOf(t, flagWithRule("f", clause)).Evaluate("f", parseContext(t, `{"a":`+attribute+`}`)).Variant == "on"
 	}
 	var named []string
-	for _, cells := range row.FindAllStringSubmatch(string(page), -1) {
+	for _, cells := range operatorTableRow.FindAllStringSubmatch(string(page), -1) {
 		operator, values, plain, coerced := cells[1], cells[2], cells[3], cells[4]
 		named = append(named, operator)
 		if plain != "" {

@@ -11,12 +11,12 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-func TestShare_ValidatesPercentageSyntax(t *testing.T) {
+func TestShareOperator_ValidatesPercentageSyntax(t *testing.T) {
 	for text, good := range map[string]bool{
 		"20%": true, "0.001%": true, "100%": true, "0-100%": true, "12.5-37.125%": true, "0%": false, "20-20%": false, "40-20%": false,
 		"100.001%": false, "0-101%": false, "20": false, "20 %": false, "20%-40%": false, "-20%": false, "1e1%": false, "0.0005%": false, "5.%": false, ".5%": false, "%": false, "": false, "٢%": false,
 	} {
-		problems := decodeFlag(t, ruleFlag("f", fmt.Sprintf(`{"attribute":"a","operator":"share","values":[%q],"salt":"s"}`, text))).Check()
+		problems := decodeFlag(t, flagWithRule("f", fmt.Sprintf(`{"attribute":"a","operator":"share","values":[%q],"salt":"s"}`, text))).Check()
 		require.Equal(t, good, len(problems) == 0, "%q: %v", text, problems)
 		if !good {
 			require.Contains(t, problems.Error(), `/rules/0/if/0/values/0: invalid percentage: expected a value such as "20%"`)
@@ -25,16 +25,16 @@ func TestShare_ValidatesPercentageSyntax(t *testing.T) {
 }
 
 // A share clause matches exactly the users whose bucket is in its ranges, and a new split with the same salt starts with the same users.
-func TestShare_UsesSameBucketsAsSplit(t *testing.T) {
+func TestShareOperator_UsesSameBucketsAsSplit(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		salt := rapid.StringMatching(`[a-z/]{1,9}`).Draw(rt, "salt")
 		from := rapid.IntRange(0, 99_999).Draw(rt, "from")
 		to := rapid.IntRange(from+1, 100_000).Draw(rt, "to")
 		percent := func(units int) string { return fmt.Sprintf("%d.%03d", units/1000, units%1000) }
 		s := snapshotOf(t,
-			ruleFlag("share", fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s-%s%%"],"salt":%q}`, percent(from), percent(to), salt)),
-			ruleFlag("first", fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s%%"],"salt":%q}`, percent(to), salt)),
-			fmt.Sprintf(`{"key":"split",%s,"default":{"split":{"salt":%q,"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}`, onOff, salt, to, 100_000-to))
+			flagWithRule("share", fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s-%s%%"],"salt":%q}`, percent(from), percent(to), salt)),
+			flagWithRule("first", fmt.Sprintf(`{"attribute":"targetingKey","operator":"share","values":["%s%%"],"salt":%q}`, percent(to), salt)),
+			fmt.Sprintf(`{"key":"split",%s,"default":{"split":{"salt":%q,"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}`, onOffFields, salt, to, 100_000-to))
 		for i := range 50 {
 			key := fmt.Sprint("user-", i)
 			unit := evaluator.Unit(evaluator.Bucket(salt, key))
@@ -46,7 +46,7 @@ func TestShare_UsesSameBucketsAsSplit(t *testing.T) {
 }
 
 // Every server enforces policies with SelectedFraction, so it must be exact.
-func TestDrawn_EqualsSharePercentage(t *testing.T) {
+func TestSelectedFraction_EqualsSharePercentage(t *testing.T) {
 	text := func(units int) string { return fmt.Sprintf("%d.%03d", units/1000, units%1000) }
 	for from := 0; from < 100_000; from += 373 {
 		for to := from + 1; to <= 100_000; to += 997 {

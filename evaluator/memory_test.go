@@ -18,7 +18,7 @@ func BenchmarkMemory(b *testing.B) {
 	}
 	b.Run("simple-flag", func(b *testing.B) {
 		before := heap()
-		s := manyFlags(b, 100_000)
+		s := snapshotWithFlags(b, 100_000)
 		size := heap() - before
 		for b.Loop() {
 			runtime.KeepAlive(s)
@@ -26,9 +26,9 @@ func BenchmarkMemory(b *testing.B) {
 		b.ReportMetric(float64(size)/100_000, "B/flag")
 	})
 	b.Run("segment-member", func(b *testing.B) {
-		text := []byte(`{"key":"s","include":[` + quoted("user-0000-0000-", 100_000) + `]}`)
+		text := []byte(`{"key":"s","include":[` + quotedStringList("user-0000-0000-", 100_000) + `]}`)
 		before := heap()
-		c := compiledSegment(b, text)
+		c := compileSegmentOnly(b, text)
 		size := heap() - before
 		for b.Loop() {
 			runtime.KeepAlive(c)
@@ -38,8 +38,8 @@ func BenchmarkMemory(b *testing.B) {
 	})
 }
 
-// compiledSegment compiles text and keeps nothing else of it.
-func compiledSegment(b *testing.B, text []byte) *evaluator.CompiledSegment {
+// compileSegmentOnly compiles text and keeps nothing else of it.
+func compileSegmentOnly(b *testing.B, text []byte) *evaluator.CompiledSegment {
 	b.Helper()
 	decoded, err := evaluator.DecodeSegment(text)
 	if err != nil {

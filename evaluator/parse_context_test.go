@@ -14,14 +14,14 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-func parse(text string) (*evaluator.Context, error) {
+func tryParseContext(text string) (*evaluator.Context, error) {
 	c := new(evaluator.Context)
 	err := evaluator.ParseContext([]byte(text), c)
 	return c, err
 }
 
 func TestParseContext_SortsAndTypesAttributes(t *testing.T) {
-	c, err := parse(` {"z":[1,"a",null,[true]],"targetingKey":"u\u00e9","b":{"y":1,"x":"\"\n"},"a":-1.50e1,"n":null,"t":true,"big":9007199254740993} `)
+	c, err := tryParseContext(` {"z":[1,"a",null,[true]],"targetingKey":"u\u00e9","b":{"y":1,"x":"\"\n"},"a":-1.50e1,"n":null,"t":true,"big":9007199254740993} `)
 	require.NoError(t, err)
 	require.Equal(t, "ué", c.TargetingKey)
 	var names []string
@@ -43,7 +43,7 @@ func TestParseContext_ResetsReusedContext(t *testing.T) {
 
 func TestParseContext_DistinguishesAbsentAndEmptyKey(t *testing.T) {
 	for text, canonical := range map[string]string{`{}`: `{}`, `{"targetingKey":null}`: `{}`, `{"targetingKey":""}`: `{"targetingKey":""}`} {
-		c, err := parse(text)
+		c, err := tryParseContext(text)
 		require.NoError(t, err)
 		require.Empty(t, c.TargetingKey)
 		require.Equal(t, canonical, string(c.AppendCanonical(nil)))
@@ -53,7 +53,7 @@ func TestParseContext_DistinguishesAbsentAndEmptyKey(t *testing.T) {
 func TestNewContext_EqualsParsedContext(t *testing.T) {
 	c := evaluator.NewContext("u", evaluator.Attribute{Name: "b", Value: evaluator.Number(1)},
 		evaluator.Attribute{Name: "targetingKey", Value: evaluator.String("other")}, evaluator.Attribute{Name: "a", Value: evaluator.Bool(true)})
-	parsed, err := parse(`{"targetingKey":"u","b":1,"a":true}`)
+	parsed, err := tryParseContext(`{"targetingKey":"u","b":1,"a":true}`)
 	require.NoError(t, err)
 	require.Equal(t, parsed, c)
 }
@@ -94,16 +94,16 @@ func TestParseContext_ReportsErrorDetails(t *testing.T) {
 		{"too long together", "{" + strings.Join(large, ",") + "}", "INVALID_CONTEXT", "65536"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := parse(c.text)
+			_, err := tryParseContext(c.text)
 			var wrong *evaluator.ContextError
 			require.ErrorAs(t, err, &wrong)
 			require.Equal(t, c.code, string(wrong.Code))
 			require.Contains(t, wrong.Detail, c.detail)
 		})
 	}
-	_, err := parse(strings.Repeat(`{"a":`, 32) + "1" + strings.Repeat("}", 32))
+	_, err := tryParseContext(strings.Repeat(`{"a":`, 32) + "1" + strings.Repeat("}", 32))
 	require.NoError(t, err, "32 levels")
-	_, err = parse("{" + strings.Join(many[:200], ",") + "}")
+	_, err = tryParseContext("{" + strings.Join(many[:200], ",") + "}")
 	require.NoError(t, err, "200 attributes")
 }
 
@@ -138,7 +138,7 @@ func FuzzParseContext(f *testing.F) {
 		var c evaluator.Context
 		err := evaluator.ParseContext(data, &c)
 		var reference map[string]any
-		strict := stricter.Unmarshal(data, &reference, stricter.WithUnmarshalers(stricter.UnmarshalFromFunc(rawNumbers)))
+		strict := stricter.Unmarshal(data, &reference, stricter.WithUnmarshalers(stricter.UnmarshalFromFunc(decodeNumberLosslessly)))
 		valid := jsontext.Value(data).IsValid()
 		var wrong *evaluator.ContextError
 		errors.As(err, &wrong)
@@ -160,7 +160,7 @@ func FuzzParseContext(f *testing.F) {
 		}
 		var back map[string]any
 		canonical := c.AppendCanonical(nil)
-		require.NoError(t, stricter.Unmarshal(canonical, &back, stricter.WithUnmarshalers(stricter.UnmarshalFromFunc(rawNumbers))), string(canonical))
+		require.NoError(t, stricter.Unmarshal(canonical, &back, stricter.WithUnmarshalers(stricter.UnmarshalFromFunc(decodeNumberLosslessly))), string(canonical))
 		require.Equal(t, reference, back)
 		var again evaluator.Context
 		require.NoError(t, evaluator.ParseContext(canonical, &again))
@@ -168,8 +168,8 @@ func FuzzParseContext(f *testing.F) {
 	})
 }
 
-// rawNumbers decodes numbers as float64, or as strings if float64 cannot hold them.
-func rawNumbers(dec *jsontext.Decoder, v *any) error {
+// decodeNumberLosslessly decodes numbers as float64, or as strings if float64 cannot hold them.
+func decodeNumberLosslessly(dec *jsontext.Decoder, v *any) error {
 	if dec.PeekKind() != '0' {
 		return errors.ErrUnsupported
 	}
@@ -192,9 +192,9 @@ func rawNumbers(dec *jsontext.Decoder, v *any) error {
 
 // A float beyond 2^53 survives encoding and decoding a context, and a large integer never turns into a float.
 func TestContext_LargeNumbersSurviveRoundTrip(t *testing.T) {
-	c, err := parse(`{"float":1e20,"integer":100000000000000000000}`)
+	c, err := tryParseContext(`{"float":1e20,"integer":100000000000000000000}`)
 	require.NoError(t, err)
-	again, err := parse(string(c.AppendCanonical(nil)))
+	again, err := tryParseContext(string(c.AppendCanonical(nil)))
 	require.NoError(t, err)
 	for _, context := range []*evaluator.Context{c, again} {
 		require.True(t, context.Attributes[0].Value.Equal(evaluator.Number(1e20)))

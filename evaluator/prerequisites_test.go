@@ -11,15 +11,15 @@ import (
 
 func TestVisitPrerequisites_VisitsOnlyEvaluatedFlags(t *testing.T) {
 	serves := func(key, variant, prerequisites string) string {
-		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[%s],"default":{"variant":%q}}`, key, onOff, prerequisites, variant)
+		return fmt.Sprintf(`{"key":%q,%s,"prerequisites":[%s],"default":{"variant":%q}}`, key, onOffFields, prerequisites, variant)
 	}
 	needs := func(key string) string { return fmt.Sprintf(`{"flag":%q,"variants":["on"]}`, key) }
 	const clause = `{"attribute":"yes","operator":"prerequisite","values":["on"]}`
 	s := snapshotOf(t, serves("yes", "on", ""), serves("no", "off", ""),
 		serves("direct", "on", needs("yes")), serves("indirect", "on", needs("direct")), serves("stops", "on", needs("no")+","+needs("yes")),
-		ruleFlag("clause", clause), ruleFlag("group", `{"operator":"any","clauses":[`+clause+`]}`),
-		ruleFlag("unreached", `{"attribute":"plan","operator":"exists"},`+clause),
-		ruleFlag("segments", `{"operator":"segment","values":["outer"]}`),
+		flagWithRule("clause", clause), flagWithRule("group", `{"operator":"any","clauses":[`+clause+`]}`),
+		flagWithRule("unreached", `{"attribute":"plan","operator":"exists"},`+clause),
+		flagWithRule("segments", `{"operator":"segment","values":["outer"]}`),
 		`{"key":"outer","rules":[{"if":[{"operator":"segment","values":["inner"]}]}]}`, `{"key":"inner","rules":[{"if":[`+clause+`]}]}`)
 	c := evaluator.NewContext("ann")
 	for key, want := range map[string][]string{

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// caseFlags returns the canonical JSON of all definitions in the shared cases, which use every field.
-func caseFlags(t testing.TB) (flags, segments [][]byte) {
+// sharedCaseDefinitions returns the canonical JSON of all definitions in the shared cases, which use every field.
+func sharedCaseDefinitions(t testing.TB) (flags, segments [][]byte) {
 	paths, err := filepath.Glob("testdata/cases/*.json")
 	require.NoError(t, err)
 	for _, path := range paths {
@@ -50,7 +50,7 @@ func caseFlags(t testing.TB) (flags, segments [][]byte) {
 
 // The hand-written reader accepts every canonical definition and agrees with the JSON library.
 func TestReader_DecodesCanonicalDefinitions(t *testing.T) {
-	flags, segments := caseFlags(t)
+	flags, segments := sharedCaseDefinitions(t)
 	require.Greater(t, len(flags), 50)
 	for _, data := range flags {
 		want, err := decodeFlag(data)
@@ -71,8 +71,8 @@ func TestReader_DecodesCanonicalDefinitions(t *testing.T) {
 	}
 }
 
-// sameAsLibrary checks that the hand-written reader, if it accepts data, agrees with the JSON library.
-func sameAsLibrary(t require.TestingT, data []byte) {
+// requireReaderMatchesLibrary checks that the hand-written reader, if it accepts data, agrees with the JSON library.
+func requireReaderMatchesLibrary(t require.TestingT, data []byte) {
 	for _, own := range []bool{true, false} {
 		if got, rest, ok := readFlag(data, own); ok && len(rest) == 0 {
 			want, err := decodeFlag(data)
@@ -89,7 +89,7 @@ func sameAsLibrary(t require.TestingT, data []byte) {
 
 // For almost canonical input, the hand-written reader either falls back or agrees with the library.
 func TestReader_AgreesWithLibraryOnNearlyCanonicalInput(t *testing.T) {
-	flags, segments := caseFlags(t)
+	flags, segments := sharedCaseDefinitions(t)
 	all := append(flags, segments...)
 	scraps := []string{"", "\"", ",", "{", "}", "[", "]", ":", "\\", "\\u00e9", "\\ud800", "null", "true", "false", "0", "-1", "1e3", "007", " ", "\n", "\x00", "\xff", "é",
 		`"key":"x"`, `,"key":"x"`, `"on"`, `"values":[]`, `,"enabled":false`, `{}`, "99999999999999999999"}
@@ -100,20 +100,20 @@ func TestReader_AgreesWithLibraryOnNearlyCanonicalInput(t *testing.T) {
 			end := min(len(data), at+rapid.IntRange(0, 6).Draw(t, "away"))
 			data = append(data[:at:at], append([]byte(rapid.SampledFrom(scraps).Draw(t, "scrap")), data[end:]...)...)
 		}
-		sameAsLibrary(t, data)
+		requireReaderMatchesLibrary(t, data)
 	})
 }
 
 func FuzzDefinition(f *testing.F) {
-	flags, segments := caseFlags(f)
+	flags, segments := sharedCaseDefinitions(f)
 	for _, data := range append(flags, segments...) {
 		f.Add(data)
 	}
-	f.Fuzz(func(t *testing.T, data []byte) { sameAsLibrary(t, data) })
+	f.Fuzz(func(t *testing.T, data []byte) { requireReaderMatchesLibrary(t, data) })
 }
 
-// twice returns variations of a definition in which one field is duplicated, either adjacently or at the end of its object.
-func twice(t *testing.T, data []byte) (all [][]byte) {
+// withDuplicatedFields returns variations of a definition in which one field is duplicated, either adjacently or at the end of its object.
+func withDuplicatedFields(t *testing.T, data []byte) (all [][]byte) {
 	d := jsontext.NewDecoder(bytes.NewReader(data))
 	insert := func(at int, m [2]int) {
 		out := append(slices.Clone(data[:at]), ',')
@@ -157,7 +157,7 @@ func TestReader_RejectsDuplicateFields(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long, and no two goroutines in it")
 	}
-	flags, segments := caseFlags(t)
+	flags, segments := sharedCaseDefinitions(t)
 	rejected := func(data []byte, err error) {
 		var problems Problems
 		require.ErrorAs(t, err, &problems, string(data))
@@ -165,7 +165,7 @@ func TestReader_RejectsDuplicateFields(t *testing.T) {
 	}
 	count := 0
 	for _, definition := range flags {
-		for _, data := range twice(t, definition) {
+		for _, data := range withDuplicatedFields(t, definition) {
 			count++
 			for _, own := range []bool{true, false} {
 				_, rest, ok := readFlag(data, own)
@@ -178,7 +178,7 @@ func TestReader_RejectsDuplicateFields(t *testing.T) {
 		}
 	}
 	for _, definition := range segments {
-		for _, data := range twice(t, definition) {
+		for _, data := range withDuplicatedFields(t, definition) {
 			count++
 			for _, own := range []bool{true, false} {
 				_, rest, ok := readSegment(data, own)

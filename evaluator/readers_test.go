@@ -17,7 +17,7 @@ import (
 // The parsers tested here replace those of the standard library and Masterminds/semver, which allocate. Each is compared with the parser
 // that it replaces.
 
-func drawFrom(alphabets ...string) *rapid.Generator[string] {
+func stringsMatchingAny(alphabets ...string) *rapid.Generator[string] {
 	generators := make([]*rapid.Generator[string], len(alphabets))
 	for i, a := range alphabets {
 		generators[i] = rapid.StringMatching(a)
@@ -26,7 +26,7 @@ func drawFrom(alphabets ...string) *rapid.Generator[string] {
 }
 
 func TestParseAddress_AgreesWithNetip(t *testing.T) {
-	address := drawFrom(`[0-9]{1,3}(\.[0-9]{1,3}){3}`, `[0-9.]{0,16}`, `[0-9a-fA-F:]{0,40}`, `[0-9a-f]{0,4}(:[0-9a-f]{0,4}){1,8}`,
+	address := stringsMatchingAny(`[0-9]{1,3}(\.[0-9]{1,3}){3}`, `[0-9.]{0,16}`, `[0-9a-fA-F:]{0,40}`, `[0-9a-f]{0,4}(:[0-9a-f]{0,4}){1,8}`,
 		`([0-9a-f]{1,4}:){6}[0-9]{1,3}(\.[0-9]{1,3}){3}`, `::(ffff:)?[0-9]{1,2}(\.[0-9]{1,2}){3}`, `[0-9a-f:.]{0,24}`)
 	text := rapid.OneOf(address, rapid.Custom(func(t *rapid.T) string {
 		a := address.Draw(t, "host")
@@ -54,7 +54,7 @@ func TestParseAddress_AgreesWithNetip(t *testing.T) {
 }
 
 func TestParseVersion_AgreesWithMasterminds(t *testing.T) {
-	text := drawFrom(`[vV ]{0,2}[0-9]{1,2}(\.[0-9]{1,2}){0,3}(-[0-9a-zA-Z.-]{0,8})?(\+[0-9a-z.-]{0,5})?`,
+	text := stringsMatchingAny(`[vV ]{0,2}[0-9]{1,2}(\.[0-9]{1,2}){0,3}(-[0-9a-zA-Z.-]{0,8})?(\+[0-9a-z.-]{0,5})?`,
 		`(0|[1-9]{1,2})(\.(0|[1-9][0-9]?)){0,2}(-[0-9ab]{1,3}(\.[0-9ab]{1,3}){0,3})?(\+b)?`, `[0-9]{1,22}\.0\.0(-[0-9]{18,22})?`, `.{0,6}`,
 		`1(\.0)?-a{245,260}`)
 	masterminds := func(s string, loose bool) *semver.Version {
@@ -83,17 +83,17 @@ func TestParseVersion_AgreesWithMasterminds(t *testing.T) {
 	})
 }
 
-// strictInstant is the RFC 3339 grammar that hoist accepts. time.Parse also accepts a comma before the fraction and a one-digit hour.
-var strictInstant = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
+// strictRFC3339 is the RFC 3339 grammar that hoist accepts. time.Parse also accepts a comma before the fraction and a one-digit hour.
+var strictRFC3339 = regexp.MustCompile(`^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 
 func TestParseInstant_AgreesWithTimeParse(t *testing.T) {
-	text := drawFrom(`[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-6][0-9]:[0-6][0-9](\.[0-9]{1,12})?(Z|[+-][0-2][0-9]:[0-6][0-9])`,
+	text := stringsMatchingAny(`[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-6][0-9]:[0-6][0-9](\.[0-9]{1,12})?(Z|[+-][0-2][0-9]:[0-6][0-9])`,
 		`(2000|1900|2024|0000|9999)-(02|12|01)-(28|29|30|31)T23:59:59(Z|[+-]23:59)`, `20[0-9T:.,zZ+-]{15,25}`)
 	proptest.Check(t, func(t *rapid.T) {
 		s := text.Draw(t, "text")
 		want, err := time.Parse(time.RFC3339, s)
 		got, ok := parseInstant(s)
-		require.Equal(t, err == nil && strictInstant.MatchString(s), ok, s)
+		require.Equal(t, err == nil && strictRFC3339.MatchString(s), ok, s)
 		if ok {
 			require.Equal(t, instant{want.Unix(), int32(want.Nanosecond())}, got, s)
 		}
@@ -115,7 +115,7 @@ func TestAppendLower_AgreesWithToLower(t *testing.T) {
 
 func TestNumberLiteral_AgreesWithJSON(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
-		s := drawFrom(`-?[0-9]{1,18}(\.[0-9]{0,5})?([eE][+-]?[0-9]{0,4})?`, `[-+0-9.eE ]{0,8}`).Draw(t, "text")
+		s := stringsMatchingAny(`-?[0-9]{1,18}(\.[0-9]{0,5})?([eE][+-]?[0-9]{0,4})?`, `[-+0-9.eE ]{0,8}`).Draw(t, "text")
 		raw, integer, ok := numberLiteral(s)
 		var v Value
 		err := v.UnmarshalJSON([]byte(s))

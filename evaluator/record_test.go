@@ -26,7 +26,7 @@ func TestCompileOf_ReusesRecord(t *testing.T) {
 		{"a split without places", `"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"on","weight":100000}]}}}],`, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := decodeFlag(t, `{"key":"k",`+onOff+`,`+c.members+`"default":{"variant":"off"}}`)
+			f := decodeFlag(t, `{"key":"k",`+onOffFields+`,`+c.members+`"default":{"variant":"off"}}`)
 			kept := f.Canonical()
 			compiled, err := evaluator.CompileOf(f, kept)
 			require.NoError(t, err)
@@ -40,7 +40,7 @@ func TestCompileOf_ReusesRecord(t *testing.T) {
 
 // Check runs on every write, and for every flag at startup.
 func TestFlagCheck_DoesNotAllocateForValidFlag(t *testing.T) {
-	f := decodeFlag(t, `{"key":"k",`+onOff+`,"prerequisites":[{"flag":"p","variants":["on"]}],
+	f := decodeFlag(t, `{"key":"k",`+onOffFields+`,"prerequisites":[{"flag":"p","variants":["on"]}],
 		"rules":[{"id":"r","if":[{"attribute":"plan","operator":"in","values":["pro","team"]}],"then":{"variant":"on"}}],"default":{"variant":"off"}}`)
 	requireNoAllocations(t, func() { f.Check() })
 }

@@ -37,7 +37,7 @@ func TestEditRecord_MatchesEditingTheList(t *testing.T) {
 	}
 }
 
-func TestPlan_NamesEachKeyOnceInRequestOrder(t *testing.T) {
+func TestSegmentPlan_ListsEachKeyOnceInRequestOrder(t *testing.T) {
 	random := rand.New(rand.NewPCG(2, 0))
 	for range 500 {
 		listed, keys := append(randomKeys(random), "stays"), randomKeys(random)

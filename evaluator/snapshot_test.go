@@ -91,16 +91,18 @@ func TestIndex_IterationStopsEarly(t *testing.T) {
 	require.Equal(t, 1, n)
 }
 
-// world is a simple reference model of an environment, against which snapshots are checked.
-type world struct {
+// referenceModel is a simple reference model of an environment, against which snapshots are checked.
+type referenceModel struct {
 	flags    map[string]string // key to record
 	segments map[string]string
 }
 
-func (w world) clone() world { return world{maps.Clone(w.flags), maps.Clone(w.segments)} }
+func (w referenceModel) clone() referenceModel {
+	return referenceModel{maps.Clone(w.flags), maps.Clone(w.segments)}
+}
 
-func worldOf(s *evaluator.Snapshot) world {
-	w := world{map[string]string{}, map[string]string{}}
+func referenceModelOf(s *evaluator.Snapshot) referenceModel {
+	w := referenceModel{map[string]string{}, map[string]string{}}
 	for _, f := range s.Flags() {
 		w.flags[f.Key()] = string(f.Record())
 	}
@@ -110,7 +112,7 @@ func worldOf(s *evaluator.Snapshot) world {
 	return w
 }
 
-func (w world) apply(d evaluator.Difference) world {
+func (w referenceModel) apply(d evaluator.Difference) referenceModel {
 	next := w.clone()
 	for _, f := range d.Flags {
 		next.flags[f.Key()] = string(f.Record())
@@ -127,7 +129,7 @@ func (w world) apply(d evaluator.Difference) world {
 	return next
 }
 
-func drawChanges(t *rapid.T, revision uint64) evaluator.Changes {
+func generateChanges(t *rapid.T, revision uint64) evaluator.Changes {
 	c := evaluator.Changes{Revision: revision, At: int64(revision) * 1000}
 	for _, i := range rapid.SliceOfNDistinct(rapid.IntRange(0, 7), 0, 4, rapid.ID).Draw(t, "touched") {
 		key := fmt.Sprintf("k%d", i)
@@ -139,7 +141,7 @@ func drawChanges(t *rapid.T, revision uint64) evaluator.Changes {
 		case 2:
 			c.Segments = append(c.Segments, compileSegment(&testing.T{}, fmt.Sprintf(`{"key":%q,"include":["u%d"]}`, key, rapid.IntRange(0, 2).Draw(t, "member"))))
 		default:
-			text := fmt.Sprintf(`{"key":%q,%s,"clientVisible":%v,"prerequisites":[%s],"default":{"variant":%q}}`, key, onOff, rapid.Bool().Draw(t, "visible"),
+			text := fmt.Sprintf(`{"key":%q,%s,"clientVisible":%v,"prerequisites":[%s],"default":{"variant":%q}}`, key, onOffFields, rapid.Bool().Draw(t, "visible"),
 				rapid.SampledFrom([]string{``, `{"flag":"k7","variants":["on"]}`, `{"flag":"k6","variants":["on"]}`}).Draw(t, "needs"),
 				rapid.SampledFrom([]string{"on", "off"}).Draw(t, "variant"))
 			if strings.Contains(text, `"flag":"`+key+`"`) {
@@ -160,7 +162,7 @@ func TestSince_ReturnsExactDifference(t *testing.T) {
 			if rapid.Bool().Draw(t, "look") {
 				history[i].Flags()
 			}
-			next := history[i].With(drawChanges(t, uint64(10+i)))
+			next := history[i].With(generateChanges(t, uint64(10+i)))
 			if rapid.IntRange(0, 5).Draw(t, "restore") == 0 {
 				next = evaluator.RestoreSnapshot(next.Parts())
 			}
@@ -170,7 +172,7 @@ func TestSince_ReturnsExactDifference(t *testing.T) {
 		for _, s := range history {
 			d, ok := last.Since(s.Revision())
 			require.True(t, ok)
-			require.Equal(t, worldOf(last), worldOf(s).apply(d))
+			require.Equal(t, referenceModelOf(last), referenceModelOf(s).apply(d))
 			require.True(t, slices.IsSortedFunc(d.Flags, func(a, b *evaluator.Compiled) int { return strings.Compare(a.Key(), b.Key()) }))
 			require.True(t, slices.IsSorted(d.RemovedFlags))
 		}
@@ -188,7 +190,7 @@ func TestSince_ReturnsExactDifference(t *testing.T) {
 
 func TestSnapshotFlags_IncludesTwoChangesOfOneRevision(t *testing.T) {
 	flag := func(key string) []*evaluator.Compiled {
-		return []*evaluator.Compiled{compileFlag(t, fmt.Sprintf(`{"key":%q,%s,"default":{"variant":"on"}}`, key, onOff))}
+		return []*evaluator.Compiled{compileFlag(t, fmt.Sprintf(`{"key":%q,%s,"default":{"variant":"on"}}`, key, onOffFields))}
 	}
 	s := evaluator.EmptySnapshot("e").With(evaluator.Changes{Revision: 3, Flags: flag("b")})
 	require.Len(t, s.Flags(), 1)
@@ -198,7 +200,7 @@ func TestSnapshotFlags_IncludesTwoChangesOfOneRevision(t *testing.T) {
 }
 
 func TestSince_IsEmptyForFutureRevision(t *testing.T) {
-	s := snapshotOf(t, `{"key":"f",`+onOff+`,"default":{"variant":"on"}}`)
+	s := snapshotOf(t, `{"key":"f",`+onOffFields+`,"default":{"variant":"on"}}`)
 	d, ok := s.Since(900)
 	require.True(t, ok)
 	require.True(t, d.Empty())
@@ -206,7 +208,7 @@ func TestSince_IsEmptyForFutureRevision(t *testing.T) {
 }
 
 func TestSnapshotWith_IgnoresUnchangedRecords(t *testing.T) {
-	const text = `{"key":"f",` + onOff + `,"default":{"variant":"on"}}`
+	const text = `{"key":"f",` + onOffFields + `,"default":{"variant":"on"}}`
 	s := snapshotOf(t, text)
 	prose := compileFlag(t, strings.Replace(text, `"key":"f"`, `"key":"f","description":"other words"`, 1))
 	require.Same(t, s, s.With(evaluator.Changes{Revision: 8, Flags: []*evaluator.Compiled{prose}, RemovedFlags: []string{"nobody"}}))
@@ -220,7 +222,7 @@ func TestSince_FailsAfterTombstonesArePruned(t *testing.T) {
 	for i := range 10_600 {
 		key := fmt.Sprintf("f%d", i)
 		keys = append(keys, key)
-		changes.Flags = append(changes.Flags, compileFlag(t, fmt.Sprintf(`{"key":%q,%s,"default":{"variant":"on"}}`, key, onOff)))
+		changes.Flags = append(changes.Flags, compileFlag(t, fmt.Sprintf(`{"key":%q,%s,"default":{"variant":"on"}}`, key, onOffFields)))
 	}
 	s := evaluator.EmptySnapshot("e").With(changes)
 	for i, key := range keys[:10_500] { // one per second
@@ -239,7 +241,7 @@ func TestSince_FailsAfterTombstonesArePruned(t *testing.T) {
 	require.False(t, ok, "the floor survives a restore")
 }
 
-func put(s *evaluator.Snapshot, t *testing.T, texts ...string) *evaluator.Snapshot {
+func snapshotAfterPut(s *evaluator.Snapshot, t *testing.T, texts ...string) *evaluator.Snapshot {
 	changes := evaluator.Changes{Revision: s.Revision() + 1}
 	for _, text := range texts {
 		changes.Flags = append(changes.Flags, compileFlag(t, text))
@@ -249,11 +251,11 @@ func put(s *evaluator.Snapshot, t *testing.T, texts ...string) *evaluator.Snapsh
 
 func TestScopeRevision_AdvancesOnlyForAffectedScopes(t *testing.T) {
 	flag := func(key, more, variant string) string {
-		return fmt.Sprintf(`{"key":%q,%s%s,"default":{"variant":%q}}`, key, onOff, more, variant)
+		return fmt.Sprintf(`{"key":%q,%s%s,"default":{"variant":%q}}`, key, onOffFields, more, variant)
 	}
 	const visible, archived = `,"clientVisible":true`, `,"archived":true`
 	needs := func(key string) string { return fmt.Sprintf(`,"prerequisites":[{"flag":%q,"variants":["on"]}]`, key) }
-	s := put(evaluator.EmptySnapshot("e"), t, flag("base", "", "on"), flag("middle", needs("base"), "on"), flag("alone", "", "on"),
+	s := snapshotAfterPut(evaluator.EmptySnapshot("e"), t, flag("base", "", "on"), flag("middle", needs("base"), "on"), flag("alone", "", "on"),
 		flag("shown", visible+needs("middle"), "on"), flag("old", archived, "on"))
 	check := func(what string, next *evaluator.Snapshot, all, client bool) {
 		t.Helper()
@@ -263,29 +265,29 @@ func TestScopeRevision_AdvancesOnlyForAffectedScopes(t *testing.T) {
 		require.Equal(t, next.ScopeRevision(false), again.ScopeRevision(false))
 		require.Equal(t, next.ScopeRevision(true), again.ScopeRevision(true))
 	}
-	check("a hidden flag alone", put(s, t, flag("alone", "", "off")), true, false)
-	check("a hidden flag under a hidden one under a visible one", put(s, t, flag("base", "", "off")), true, true)
-	check("a visible flag", put(s, t, flag("shown", visible, "off")), true, true)
-	check("a visible flag becomes hidden", put(s, t, flag("shown", needs("middle"), "on")), true, true)
-	check("an archived flag", put(s, t, flag("old", archived, "off")), false, false)
+	check("a hidden flag alone", snapshotAfterPut(s, t, flag("alone", "", "off")), true, false)
+	check("a hidden flag under a hidden one under a visible one", snapshotAfterPut(s, t, flag("base", "", "off")), true, true)
+	check("a visible flag", snapshotAfterPut(s, t, flag("shown", visible, "off")), true, true)
+	check("a visible flag becomes hidden", snapshotAfterPut(s, t, flag("shown", needs("middle"), "on")), true, true)
+	check("an archived flag", snapshotAfterPut(s, t, flag("old", archived, "off")), false, false)
 	check("an archived flag is removed", s.With(evaluator.Changes{Revision: 9, RemovedFlags: []string{"old"}}), false, false)
 	check("a flag is removed", s.With(evaluator.Changes{Revision: 9, RemovedFlags: []string{"alone"}}), true, false)
 	check("any segment", s.With(evaluator.Changes{Revision: 9, Segments: []*evaluator.CompiledSegment{compileSegment(t, `{"key":"g"}`)}}), true, true)
-	released := put(s, t, flag("shown", visible, "on"))
-	check("no longer referred to", put(released, t, flag("base", "", "off")), true, false)
+	released := snapshotAfterPut(s, t, flag("shown", visible, "on"))
+	check("no longer referred to", snapshotAfterPut(released, t, flag("base", "", "off")), true, false)
 	restored := evaluator.RestoreSnapshot(s.Parts())
-	check("references survive a restore", put(restored, t, flag("base", "", "off")), true, true)
+	check("references survive a restore", snapshotAfterPut(restored, t, flag("base", "", "off")), true, true)
 }
 
 func TestClosureRevision_FollowsDependencies(t *testing.T) {
-	s := put(evaluator.EmptySnapshot("e"), t,
-		`{"key":"base",`+onOff+`,"default":{"variant":"on"}}`,
-		`{"key":"top",`+onOff+`,"prerequisites":[{"flag":"base","variants":["on"]}],"default":{"variant":"on"}}`,
-		ruleFlag("member", `{"operator":"segment","values":["g"]}`),
-		ruleFlag("alone", `{"attribute":"a","operator":"exists"}`))
+	s := snapshotAfterPut(evaluator.EmptySnapshot("e"), t,
+		`{"key":"base",`+onOffFields+`,"default":{"variant":"on"}}`,
+		`{"key":"top",`+onOffFields+`,"prerequisites":[{"flag":"base","variants":["on"]}],"default":{"variant":"on"}}`,
+		flagWithRule("member", `{"operator":"segment","values":["g"]}`),
+		flagWithRule("alone", `{"attribute":"a","operator":"exists"}`))
 	s = s.With(evaluator.Changes{Revision: 5, Segments: []*evaluator.CompiledSegment{
 		compileSegment(t, `{"key":"g","rules":[{"if":[{"attribute":"base","operator":"prerequisite","values":["on"]}]}]}`)}})
-	s = s.With(evaluator.Changes{Revision: 7, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"base",`+onOff+`,"default":{"variant":"off"}}`)}})
+	s = s.With(evaluator.Changes{Revision: 7, Flags: []*evaluator.Compiled{compileFlag(t, `{"key":"base",`+onOffFields+`,"default":{"variant":"off"}}`)}})
 	for key, revision := range map[string]uint64{"base": 7, "top": 7, "member": 7, "alone": 1, "unknown": 7} {
 		require.Equal(t, revision, s.ClosureRevision(key), key)
 	}
@@ -297,11 +299,11 @@ func TestClosureRevision_FollowsDependencies(t *testing.T) {
 // Readers of a snapshot see one consistent state regardless of concurrent publishes. Run with -race.
 func TestSnapshot_IsImmutableUnderConcurrentWrites(t *testing.T) {
 	flag := func(variant string, n int) string {
-		return fmt.Sprintf(`{"key":"f%d",%s,"default":{"variant":%q}}`, n, onOff, variant)
+		return fmt.Sprintf(`{"key":"f%d",%s,"default":{"variant":%q}}`, n, onOffFields, variant)
 	}
 	start := evaluator.EmptySnapshot("e")
 	for i := range 300 {
-		start = put(start, t, flag("on", i))
+		start = snapshotAfterPut(start, t, flag("on", i))
 	}
 	live := evaluator.NewLive(start)
 	done := make(chan struct{})

@@ -12,8 +12,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// applied returns a typical apply batch: flags with two rules each.
-func applied(flags int) fsm.Batch {
+// typicalApplyBatch returns a typical apply batch: flags with two rules each.
+func typicalApplyBatch(flags int) fsm.Batch {
 	yes, no := evaluator.Bool(true), evaluator.Bool(false)
 	in := func(attribute string, values ...string) []evaluator.Clause {
 		c := evaluator.Clause{Attribute: attribute, Operator: evaluator.OpIn}
@@ -38,7 +38,7 @@ func applied(flags int) fsm.Batch {
 // apply.
 func BenchmarkApplyMany(b *testing.B) {
 	const size = 2002
-	batch := applied(size)
+	batch := typicalApplyBatch(size)
 	perFlag := func(b *testing.B) {
 		b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N*size), "µs/flag")
 	}
@@ -64,7 +64,7 @@ func BenchmarkApplyMany(b *testing.B) {
 		proposals[i].At = n.now
 		entries[i] = fsm.Entry{Index: n.store.State().Index() + 1 + uint64(i), Term: 1, Data: proposals[i].Encode()}
 	}
-	saved := n.save()
+	saved := n.saveSnapshot()
 	b.Run("admit", func(b *testing.B) {
 		b.ReportAllocs()
 		for range b.N {

@@ -38,31 +38,31 @@ func TestLeaderEstablished_OnlyFirstSetsClusterIdentity(t *testing.T) {
 }
 
 func TestApply_RejectsWritesBeforeFirstLeader(t *testing.T) {
-	n := &node{t: t, store: fsm.NewStore(), now: start, term: 1}
-	n.reject(model.KindNoQuorum, put(t, boolean("checkout", "")))
+	n := &node{t: t, store: fsm.NewStore(), now: startMillis, term: 1}
+	n.requireRejected(model.KindNoQuorum, putFlagCommand(t, flagServingOn("checkout", "")))
 }
 
 // A flag without the enabled field serves its off value.
 func TestPutFlag_DisabledByDefault(t *testing.T) {
 	n := newNode(t)
-	n.put(`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`)
-	r := n.eval("checkout")
+	n.putFlags(`{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`)
+	r := n.evaluate("checkout")
 	require.Equal(t, evaluator.ReasonDisabled, r.Reason)
 	require.Equal(t, "off", r.Variant)
 	require.False(t, r.Value.AsBool())
 
-	receipt := n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
+	receipt := n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
 	require.True(t, receipt.Changed)
-	require.True(t, n.eval("checkout").Value.AsBool())
-	require.Equal(t, n.store.State().Index(), n.eval("checkout").Revision)
+	require.True(t, n.evaluate("checkout").Value.AsBool())
+	require.Equal(t, n.store.State().Index(), n.evaluate("checkout").Revision)
 }
 
 func TestSetEnabled_DisabledFlagSkipsTargeting(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
-	require.Equal(t, evaluator.ReasonTargetingMatch, n.eval("checkout").Reason)
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout"})
-	r := n.eval("checkout")
+	n.putFlags(flagServingOn("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
+	require.Equal(t, evaluator.ReasonTargetingMatch, n.evaluate("checkout").Reason)
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	r := n.evaluate("checkout")
 	require.Equal(t, evaluator.ReasonDisabled, r.Reason)
 	require.Equal(t, "off", r.Variant)
 }
@@ -70,8 +70,8 @@ func TestSetEnabled_DisabledFlagSkipsTargeting(t *testing.T) {
 // A variant without a value selects the caller's default value.
 func TestPutFlag_KeepsVariantWithoutValue(t *testing.T) {
 	n := newNode(t)
-	n.put(`{"key":"title","type":"string","enabled":true,"variants":[{"key":"in-code"}],"default":{"variant":"in-code"}}`)
-	r := n.eval("title")
+	n.putFlags(`{"key":"title","type":"string","enabled":true,"variants":[{"key":"in-code"}],"default":{"variant":"in-code"}}`)
+	r := n.evaluate("title")
 	require.False(t, r.HasValue)
 	require.Equal(t, "in-code", r.Variant)
 	require.Empty(t, r.ErrorCode)
@@ -79,21 +79,21 @@ func TestPutFlag_KeepsVariantWithoutValue(t *testing.T) {
 
 func TestSetArchived_KeepsFlagButStopsServing(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	n.do(fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true})
-	require.Equal(t, evaluator.ErrorFlagNotFound, n.eval("checkout").ErrorCode)
+	n.putFlags(flagServingOn("checkout", ""))
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true})
+	require.Equal(t, evaluator.ErrorFlagNotFound, n.evaluate("checkout").ErrorCode)
 	require.Len(t, n.env().Flags(), 1)
 	require.True(t, n.env().Content().Flags[0].Archived)
-	n.do(fsm.SetArchived{Scope: dev, Key: "checkout"})
-	require.True(t, n.eval("checkout").Value.AsBool())
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "checkout"})
+	require.True(t, n.evaluate("checkout").Value.AsBool())
 }
 
 func TestApply_IdenticalWriteIsNoOp(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	first := n.store.State()
 	for _, c := range []fsm.Command{
-		put(t, boolean("checkout", "")),
+		putFlagCommand(t, flagServingOn("checkout", "")),
 		fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true},
 		fsm.SetArchived{Scope: dev, Key: "checkout"},
 		fsm.Unkill{Scope: dev, Key: "checkout"},
@@ -102,11 +102,11 @@ func TestApply_IdenticalWriteIsNoOp(t *testing.T) {
 		fsm.Batch{Scope: dev, Commands: []fsm.Command{
 			fsm.SetEnabled{Scope: dev, Key: "checkout"}, fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}}},
 	} {
-		receipt := n.do(c)
+		receipt := n.mustApply(c)
 		require.False(t, receipt.Changed, c.Verb())
 		require.Equal(t, n.store.State().Index(), receipt.Revision)
 	}
-	require.Equal(t, first.Index(), n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}).Object)
+	require.Equal(t, first.Index(), n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}).Object)
 	require.Equal(t, first.DomainHash(), n.store.State().DomainHash())
 	seq, _ := n.store.State().AuditHead()
 	require.EqualValues(t, 1, seq)
@@ -116,8 +116,8 @@ func TestApply_IdenticalWriteIsNoOp(t *testing.T) {
 
 func TestPutFlag_RejectsTypeOrKindChange(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	e := n.reject(model.KindInvalid, put(t, `{"key":"checkout","kind":"config","type":"string","value":"x"}`))
+	n.putFlags(flagServingOn("checkout", ""))
+	e := n.requireRejected(model.KindInvalid, putFlagCommand(t, `{"key":"checkout","kind":"config","type":"string","value":"x"}`))
 	require.Len(t, e.Problems, 2)
 	require.Equal(t, "/type", e.Problems[0].Field)
 	require.Equal(t, "/kind", e.Problems[1].Field)
@@ -125,22 +125,22 @@ func TestPutFlag_RejectsTypeOrKindChange(t *testing.T) {
 
 func TestPutFlag_RejectsCaseCollision(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	e := n.reject(model.KindInvalid, put(t, boolean("Checkout", "")))
+	n.putFlags(flagServingOn("checkout", ""))
+	e := n.requireRejected(model.KindInvalid, putFlagCommand(t, flagServingOn("Checkout", "")))
 	require.Equal(t, "flag.key.case", e.Problems[0].Code)
-	n.reject(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{put(t, boolean("a", "")), put(t, boolean("A", ""))}})
+	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("a", "")), putFlagCommand(t, flagServingOn("A", ""))}})
 	_, ok := n.env().Flag("Checkout")
 	require.False(t, ok)
-	n.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "checkout"}, put(t, boolean("Checkout", ""))}})
+	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putFlagCommand(t, flagServingOn("Checkout", ""))}})
 	_, ok = n.env().Flag("Checkout")
 	require.True(t, ok, "a rename within one batch")
-	n.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "Checkout"}, put(t, boolean("checkout", ""))}})
+	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "Checkout"}, putFlagCommand(t, flagServingOn("checkout", ""))}})
 	require.Equal(t, 1, n.env().Snapshot().Len())
 }
 
 func TestPutFlag_InvalidDefinitionReportsFields(t *testing.T) {
 	n := newNode(t)
-	e := n.reject(model.KindInvalid, put(t, boolean("checkout",
+	e := n.requireRejected(model.KindInvalid, putFlagCommand(t, flagServingOn("checkout",
 		`,"rules":[{"id":"beta","then":{"split":{"weights":[{"variant":"on","weight":1},{"variant":"off","weight":2}]}}}]`)))
 	require.NotEmpty(t, e.Problems)
 	require.Contains(t, e.Problems[0].Field, "/rules/0/then/split")
@@ -157,74 +157,74 @@ func TestApply_UnknownObjectsAreNotFound(t *testing.T) {
 		fsm.SetEnabled{Scope: elsewhere, Key: "checkout"},
 		fsm.CreateEnvironment{Tenant: "nobody", Environment: "dev"},
 	} {
-		n.reject(model.KindNotFound, c)
+		n.requireRejected(model.KindNotFound, c)
 	}
 }
 
 func TestCreate_TenantsAndEnvironments(t *testing.T) {
 	n := newNode(t)
-	n.do(fsm.CreateTenant{Tenant: "acme", Name: "Acme"})
-	n.do(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa", Name: "Quality"})
+	n.mustApply(fsm.CreateTenant{Tenant: "acme", Name: "Acme"})
+	n.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa", Name: "Quality"})
 	require.Equal(t, []string{"acme", "default"}, n.store.State().Tenants())
 	envs := n.store.State().Environments("acme")
 	require.Len(t, envs, 4)
 	require.Equal(t, "Quality", envs[3].Name())
 	live, ok := n.store.Live("acme", "qa")
 	require.True(t, ok)
-	n.do(fsm.PutFlag{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Flag: decodeFlag(t, boolean("checkout", ""))})
+	n.mustApply(fsm.PutFlag{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Flag: decodeFlag(t, flagServingOn("checkout", ""))})
 	require.Equal(t, 1, live.Snapshot().Len(), "the pointer handed out before follows")
 	require.Zero(t, n.env().Snapshot().Len())
-	n.reject(model.KindExists, fsm.CreateTenant{Tenant: "acme", Name: "Other"})
-	n.reject(model.KindInvalid, fsm.CreateEnvironment{Tenant: "acme", Environment: "no good"})
+	n.requireRejected(model.KindExists, fsm.CreateTenant{Tenant: "acme", Name: "Other"})
+	n.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: "acme", Environment: "no good"})
 }
 
 func TestExpectedRevision_RejectsSecondWriter(t *testing.T) {
 	n := newNode(t)
 	none, created := uint64(0), uint64(3)
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.ExpectedRevision = &none
 	require.NoError(t, n.apply(p).Err)
 
-	again := n.proposal(put(t, boolean("checkout", `,"name":"other"`)))
+	again := n.proposal(putFlagCommand(t, flagServingOn("checkout", `,"name":"other"`)))
 	again.ExpectedRevision = &none
-	require.Equal(t, created, n.rejectProposal(model.KindExists, again).Revision)
+	require.Equal(t, created, n.requireProposalRejected(model.KindExists, again).Revision)
 
-	first, second := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"}), n.proposal(put(t, boolean("checkout", `,"name":"late"`)))
+	first, second := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"}), n.proposal(putFlagCommand(t, flagServingOn("checkout", `,"name":"late"`)))
 	first.ExpectedRevision, second.ExpectedRevision = &created, &created
 	require.NoError(t, n.apply(first).Err)
-	e := n.rejectProposal(model.KindConflict, second)
+	e := n.requireProposalRejected(model.KindConflict, second)
 	require.EqualValues(t, 5, e.Revision)
 
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
-	gone := n.proposal(put(t, boolean("checkout", "")))
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
+	gone := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	gone.ExpectedRevision = &created
-	n.rejectProposal(model.KindConflict, gone)
+	n.requireProposalRejected(model.KindConflict, gone)
 }
 
 func TestBatch_IsAtomicAtOneRevision(t *testing.T) {
 	n := newNode(t)
-	receipt := n.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{
-		put(t, needs("checkout", "payments")), put(t, boolean("payments", ""))}})
+	receipt := n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{
+		putFlagCommand(t, flagWithPrerequisites("checkout", "payments")), putFlagCommand(t, flagServingOn("payments", ""))}})
 	require.True(t, receipt.Changed)
 	for _, r := range n.env().Flags() {
 		require.Equal(t, receipt.Revision, r.Revision)
 	}
 	require.Len(t, n.store.State().Audit(0, 10), 2)
-	n.reject(model.KindNotFound, fsm.Batch{Scope: dev, Commands: []fsm.Command{
+	n.requireRejected(model.KindNotFound, fsm.Batch{Scope: dev, Commands: []fsm.Command{
 		fsm.SetEnabled{Scope: dev, Key: "checkout"}, fsm.DeleteFlag{Scope: dev, Key: "nothing"}}})
-	require.True(t, n.eval("checkout").Value.AsBool())
-	n.reject(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.CreateTenant{Tenant: "x"}}})
+	require.True(t, n.evaluate("checkout").Value.AsBool())
+	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.CreateTenant{Tenant: "x"}}})
 	elsewhere := model.Scope{Tenant: "default", Environment: "production"}
-	n.reject(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.Kill{Scope: elsewhere, Key: "checkout"}}})
+	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.Kill{Scope: elsewhere, Key: "checkout"}}})
 }
 
 func TestApply_FencesControllerOfEarlierTerm(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	n.term = 4
 	p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	p.ControllerTerm = 2
-	n.rejectProposal(model.KindFenced, p)
+	n.requireProposalRejected(model.KindFenced, p)
 	_, stored := n.store.State().StoredOutcome(p)
 	require.False(t, stored)
 	p.ControllerTerm = 4
@@ -234,9 +234,9 @@ func TestApply_FencesControllerOfEarlierTerm(t *testing.T) {
 func TestApply_SystemCommandsNeedSystemActor(t *testing.T) {
 	n := newNode(t)
 	for _, c := range []fsm.Command{fsm.RaiseVersion{Version: 1}, fsm.Checksum{}, fsm.LeaderEstablished{}} {
-		n.reject(model.KindDenied, c)
+		n.requireRejected(model.KindDenied, c)
 		require.Error(t, n.store.State().Admit(n.proposal(c)))
-		n.reject(model.KindDenied, fsm.Batch{Scope: dev, Commands: []fsm.Command{c}}) // each nested command is authorized
+		n.requireRejected(model.KindDenied, fsm.Batch{Scope: dev, Commands: []fsm.Command{c}}) // each nested command is authorized
 	}
 	require.NoError(t, n.store.State().Admit(n.proposal(fsm.CreateTenant{Tenant: "acme"})))
 }
@@ -244,10 +244,10 @@ func TestApply_SystemCommandsNeedSystemActor(t *testing.T) {
 func TestApply_TimeIsMonotonic(t *testing.T) {
 	n := newNode(t)
 	n.now += 1000
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	now := n.store.State().Now()
 	n.now -= 900
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	require.Equal(t, now, n.store.State().Now())
 	r, _ := n.env().Flag("checkout")
 	require.Equal(t, now, r.UpdatedAt)
@@ -255,7 +255,7 @@ func TestApply_TimeIsMonotonic(t *testing.T) {
 
 func TestApply_IgnoresAlreadyAppliedEntries(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	hash := n.store.State().FullHash()
 	for _, out := range n.store.Apply(n.log) {
 		require.Zero(t, out)
@@ -273,16 +273,16 @@ func TestApply_ConfigurationEntryOnlyAdvancesIndex(t *testing.T) {
 
 func TestTry_ReturnsOutcomeWithoutChanges(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""), boolean("a", ""), boolean("b", "")) // three audit events leave spare capacity for a fourth
+	n.putFlags(flagServingOn("checkout", ""), flagServingOn("a", ""), flagServingOn("b", "")) // three audit events leave spare capacity for a fourth
 	state, full := n.store.State(), n.store.State().FullHash()
 	receipt, err := state.Try(n.proposal(fsm.DeleteFlag{Scope: dev, Key: "checkout"}))
 	require.NoError(t, err)
 	require.True(t, receipt.Changed)
-	_, err = state.Try(n.proposal(put(t, needs("cart", "nothing"))))
+	_, err = state.Try(n.proposal(putFlagCommand(t, flagWithPrerequisites("cart", "nothing"))))
 	require.ErrorContains(t, err, "does not exist")
 	require.Equal(t, full, n.store.State().FullHash())
 	require.NoError(t, model.VerifyAudit("", n.store.State().Audit(0, 10)))
-	n.put(boolean("cart", ""))
+	n.putFlags(flagServingOn("cart", ""))
 	_, err = state.Try(n.proposal(fsm.DeleteFlag{Scope: dev, Key: "checkout"})) // on an outdated state
 	require.NoError(t, err)
 	rows := n.store.State().Audit(0, 10)
@@ -301,7 +301,7 @@ func TestApply_NamesInvalidFieldOfCommand(t *testing.T) {
 		{fsm.OpenPromotion{Scope: dev, Source: "qa", Type: fsm.PromotionPattern, KeyPatterns: []string{"a*", "[ab]?"}}, "/keyPatterns/1", "promotion.key"},
 		{fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "s", Revision: 1, Record: "{"}, "/record", "command.record"},
 	} {
-		problems := newNode(t).reject(model.KindInvalid, c.command).Problems
+		problems := newNode(t).requireRejected(model.KindInvalid, c.command).Problems
 		require.NotEmpty(t, problems, "%T", c.command)
 		require.Equal(t, c.field, problems[0].Field)
 		require.Equal(t, c.code, problems[0].Code)

@@ -14,16 +14,16 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// fleet returns a node with the given number of simple flags in one environment.
-func fleet(b testing.TB, flags int) *node {
+// nodeWithFlags returns a node with the given number of simple flags in one environment.
+func nodeWithFlags(b testing.TB, flags int) *node {
 	n := newNode(b)
 	for at := 0; at < flags; at += 500 {
 		commands := make([]fsm.Command, 0, 500)
 		for i := at; i < min(at+500, flags); i++ {
-			commands = append(commands, put(b, boolean(fmt.Sprintf("service.feature-%06d", i), `,"owner":"payments"`)))
+			commands = append(commands, putFlagCommand(b, flagServingOn(fmt.Sprintf("service.feature-%06d", i), `,"owner":"payments"`)))
 		}
 		c := fsm.Batch{Scope: dev, Commands: commands}
-		n.do(c)
+		n.mustApply(c)
 	}
 	n.log = nil
 	return n
@@ -31,14 +31,14 @@ func fleet(b testing.TB, flags int) *node {
 
 func BenchmarkApplyOneFlag(b *testing.B) {
 	for _, size := range []int{100, 10_000, 100_000} {
-		n := fleet(b, size)
+		n := nodeWithFlags(b, size)
 		live, _ := n.store.Live("default", "dev")
 		for name, command := range map[string]func(i int) fsm.Command{
 			"enable": func(i int) fsm.Command {
 				return fsm.SetEnabled{Scope: dev, Key: fmt.Sprintf("service.feature-%06d", i%size), Enabled: i/size%2 == 1}
 			},
 			"put": func(i int) fsm.Command {
-				return put(b, boolean(fmt.Sprintf("service.feature-%06d", i%size), fmt.Sprintf(`,"metadata":{"n":%d}`, i)))
+				return putFlagCommand(b, flagServingOn(fmt.Sprintf("service.feature-%06d", i%size), fmt.Sprintf(`,"metadata":{"n":%d}`, i)))
 			},
 		} {
 			b.Run(fmt.Sprintf("%s/flags=%d", name, size), func(b *testing.B) {
@@ -68,7 +68,7 @@ func BenchmarkApplyOneFlag(b *testing.B) {
 // BenchmarkApplyBatch measures the cost per write when 32 small writes to different flags are applied together.
 func BenchmarkApplyBatch(b *testing.B) {
 	const together, flags = 32, 64
-	n := fleet(b, flags)
+	n := nodeWithFlags(b, flags)
 	entries := make([]fsm.Entry, b.N)
 	base := n.store.State().Index()
 	for i := range entries {
@@ -87,7 +87,7 @@ func BenchmarkApplyBatch(b *testing.B) {
 
 // Capturing a snapshot reads one pointer.
 func BenchmarkCaptureSnapshot(b *testing.B) {
-	n := fleet(b, 100_000)
+	n := nodeWithFlags(b, 100_000)
 	b.ResetTimer()
 	for range b.N {
 		runtime.KeepAlive(n.store.State())
@@ -97,7 +97,7 @@ func BenchmarkCaptureSnapshot(b *testing.B) {
 func BenchmarkLoad(b *testing.B) {
 	for _, size := range []int{10_000, 100_000} {
 		b.Run(fmt.Sprintf("flags=%d", size), func(b *testing.B) {
-			saved := fleet(b, size).save()
+			saved := nodeWithFlags(b, size).saveSnapshot()
 			b.ReportAllocs()
 			b.ResetTimer()
 			b.ReportMetric(float64(len(saved))/float64(size), "bytes/flag-saved")
@@ -109,7 +109,7 @@ func BenchmarkLoad(b *testing.B) {
 }
 
 func BenchmarkSave(b *testing.B) {
-	n := fleet(b, 100_000)
+	n := nodeWithFlags(b, 100_000)
 	b.ResetTimer()
 	for range b.N {
 		require.NoError(b, n.store.State().Save(io.Discard))
@@ -119,7 +119,7 @@ func BenchmarkSave(b *testing.B) {
 // BenchmarkResident reports how much memory one simple flag keeps after a load of 100,000.
 func BenchmarkResident(b *testing.B) {
 	const size = 100_000
-	saved := fleet(b, size).save()
+	saved := nodeWithFlags(b, size).saveSnapshot()
 	for range b.N {
 		var before, after runtime.MemStats
 		runtime.GC()
@@ -138,7 +138,7 @@ func BenchmarkCommit(b *testing.B) {
 	const size = 10_000
 	commands := make([]fsm.Command, 0, size)
 	for i := range size {
-		commands = append(commands, put(b, boolean(fmt.Sprintf("service.feature-%06d", i), `,"owner":"payments"`)))
+		commands = append(commands, putFlagCommand(b, flagServingOn(fmt.Sprintf("service.feature-%06d", i), `,"owner":"payments"`)))
 	}
 	parts, err := fsm.Split(fsm.Batch{Scope: dev, Commands: commands}, "bulk")
 	require.NoError(b, err)
@@ -182,7 +182,7 @@ func BenchmarkLargeSegment(b *testing.B) {
 
 // BenchmarkRequestRows measures a small write while the request table is full.
 func BenchmarkRequestRows(b *testing.B) {
-	n := fleet(b, 100)
+	n := nodeWithFlags(b, 100)
 	n.log = nil
 	for i := 0; i < 262_200; i++ {
 		p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "service.feature-000001", Enabled: i%2 == 0})

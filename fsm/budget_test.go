@@ -9,11 +9,11 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func budget() *model.Budget {
+func errorBudget() *model.Budget {
 	return &model.Budget{Objective: 0.999, Address: "http://p:9090", Bad: "bad[{{window}}]", Total: "total[{{window}}]"}
 }
 
-func (n *node) burn(of uint64, b model.Burn) fsm.Outcome {
+func (n *node) reportBurn(of uint64, b model.Burn) fsm.Outcome {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"}, ControllerTerm: n.term,
 		Command: n.encode(fsm.BudgetMeasured{Scope: dev, Of: of, Burn: b})})
 }
@@ -21,49 +21,49 @@ func (n *node) burn(of uint64, b model.Burn) fsm.Outcome {
 // An exhausted budget freezes the environment, and its recovery ends the freeze.
 func TestBudget_ExhaustionFreezesEnvironment(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
+	n.putFlags(flagServingOff("f"))
 	domain := n.store.State().DomainHash()
-	of := n.do(fsm.PutBudget{Scope: dev, Budget: budget()}).Revision
-	require.False(t, n.do(fsm.PutBudget{Scope: dev, Budget: budget()}).Changed, "the same budget keeps how it does")
+	of := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
+	require.False(t, n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Changed, "the same budget keeps how it does")
 
-	require.NoError(t, n.burn(of, model.Burn{Tier: model.BurnPage, Numbers: "80%"}).Err)
+	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnPage, Numbers: "80%"}).Err)
 	require.Nil(t, n.env().Frozen(), "a paging alert does not freeze operators, but the controller does not advance")
-	require.NoError(t, n.burn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "101%"}).Err)
-	e := n.reject(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: steps(t, `[{"setWeight":50},{"hold":{}}]`)})
+	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "101%"}).Err)
+	e := n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)})
 	require.Contains(t, e.Detail, "error budget is spent: 101%")
 	require.Contains(t, e.Detail, "is frozen by hoist until its error budget recovers")
 
-	n.do(fsm.Unfreeze{Scope: dev})
+	n.mustApply(fsm.Unfreeze{Scope: dev})
 	require.NotNil(t, n.env().Frozen(), "operators lift manual freezes")
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident", For: 1000})
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident", For: 1000})
 	require.Len(t, n.env().Freezes(), 2)
-	n.do(fsm.Unfreeze{Scope: dev})
+	n.mustApply(fsm.Unfreeze{Scope: dev})
 
-	require.NoError(t, n.burn(of, model.Burn{Failing: "connection refused"}).Err)
+	require.NoError(t, n.reportBurn(of, model.Burn{Failing: "connection refused"}).Err)
 	_, burn, _ := n.env().Budget()
 	require.Equal(t, model.BurnExhausted, burn.Tier, "not knowing changes nothing")
 	require.NotNil(t, n.env().Frozen())
-	sameFull(t, n)
+	requireSameStateAfterReload(t, n)
 
-	require.NoError(t, n.burn(of, model.Burn{Numbers: "99%"}).Err)
+	require.NoError(t, n.reportBurn(of, model.Burn{Numbers: "99%"}).Err)
 	require.Nil(t, n.env().Frozen())
 	require.Equal(t, domain, n.store.State().DomainHash())
-	require.NoError(t, n.burn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "102%"}).Err)
-	n.do(fsm.PutBudget{Scope: dev})
+	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "102%"}).Err)
+	n.mustApply(fsm.PutBudget{Scope: dev})
 	require.Empty(t, n.env().Freezes(), "without a budget nothing is spent")
 }
 
 func TestBudgetMeasured_DropsStaleAndUnauthorizedMeasurements(t *testing.T) {
 	n := newNode(t)
-	old := n.do(fsm.PutBudget{Scope: dev, Budget: budget()}).Revision
-	other := budget()
+	old := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
+	other := errorBudget()
 	other.Objective = 0.9
-	n.do(fsm.PutBudget{Scope: dev, Budget: other})
-	require.False(t, n.burn(old, model.Burn{Tier: model.BurnExhausted}).Receipt.Changed)
+	n.mustApply(fsm.PutBudget{Scope: dev, Budget: other})
+	require.False(t, n.reportBurn(old, model.Burn{Tier: model.BurnExhausted}).Receipt.Changed)
 	require.Nil(t, n.env().Frozen())
-	n.reject(model.KindDenied, fsm.BudgetMeasured{Scope: dev, Of: old})
+	n.requireRejected(model.KindDenied, fsm.BudgetMeasured{Scope: dev, Of: old})
 	n.term = 2
-	require.Equal(t, model.KindFenced, kindOf(n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1,
+	require.Equal(t, model.KindFenced, errorKind(n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 1,
 		Command: n.encode(fsm.BudgetMeasured{Scope: dev, Of: old})}).Err))
 }
 
@@ -76,7 +76,7 @@ func TestPutBudget_Validation(t *testing.T) {
 		"/bad":       func(b *model.Budget) { b.Bad = "errors" },
 		"/total":     func(b *model.Budget) { b.Total = "" },
 	} {
-		b := budget()
+		b := errorBudget()
 		spoil(b)
 		problems := b.Check()
 		require.NotEmpty(t, problems, field)
@@ -86,9 +86,9 @@ func TestPutBudget_Validation(t *testing.T) {
 
 func TestBudgetMeasured_DropsMeasurementOfRemovedBudget(t *testing.T) {
 	n := newNode(t)
-	removed := n.do(fsm.PutBudget{Scope: dev, Budget: budget()}).Revision
-	n.do(fsm.PutBudget{Scope: dev})
-	out := n.burn(removed, model.Burn{Tier: model.BurnExhausted})
+	removed := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
+	n.mustApply(fsm.PutBudget{Scope: dev})
+	out := n.reportBurn(removed, model.Burn{Tier: model.BurnExhausted})
 	require.NoError(t, out.Err)
 	require.False(t, out.Receipt.Changed)
 	require.Nil(t, n.env().Frozen())

@@ -27,25 +27,25 @@ func TestScheduledChange_WaitsForFreeze(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.put(boolean("a", ""), needs("dependent", "a"), boolean("other", ""))
-			id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{c.command}})
-			n.as("ann", fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 60_000})
+			n.putFlags(flagServingOn("a", ""), flagWithPrerequisites("dependent", "a"), flagServingOn("other", ""))
+			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{c.command}})
+			n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 60_000})
 			if c.freeze.Scope, c.freeze.Reason = dev, "incident"; c.freeze.Of == model.OfTenant {
 				c.freeze.Environment = ""
 			}
-			n.do(c.freeze)
-			assert.Equal(t, c.held, len(n.store.State().Blockers(n.env(), n.change(dev, id), user("ann"))) > 0)
+			n.mustApply(c.freeze)
+			assert.Equal(t, c.held, len(n.store.State().Blockers(n.env(), n.change(dev, id), userActor("ann"))) > 0)
 
 			n.now += 60_000
 			if c.held {
 				_, due := n.env().NextChange()
 				assert.False(t, due)
-				require.ErrorContains(t, n.due(dev, id).Err, "frozen")
-				require.Equal(t, "on", n.eval("a").Variant)
-				n.do(fsm.Unfreeze{Scope: c.freeze.Scope, Of: c.freeze.Of, Flag: c.freeze.Flag})
+				require.ErrorContains(t, n.runDueChange(dev, id).Err, "frozen")
+				require.Equal(t, "on", n.evaluate("a").Variant)
+				n.mustApply(fsm.Unfreeze{Scope: c.freeze.Scope, Of: c.freeze.Of, Flag: c.freeze.Flag})
 			}
-			require.NoError(t, n.due(dev, id).Err)
-			assert.Equal(t, "off", n.eval("a").Variant)
+			require.NoError(t, n.runDueChange(dev, id).Err)
+			assert.Equal(t, "off", n.evaluate("a").Variant)
 		})
 	}
 }

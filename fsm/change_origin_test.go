@@ -10,10 +10,10 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// commented applies a command with the comment of a write.
-func (n *node) commented(name, comment string, c fsm.Command) fsm.Receipt {
+// applyWithComment applies a command with the comment of a write.
+func (n *node) applyWithComment(name, comment string, c fsm.Command) fsm.Receipt {
 	n.t.Helper()
-	p := n.by(user(name), c)
+	p := n.proposalFrom(userActor(name), c)
 	p.Comment = comment
 	out := n.apply(p)
 	require.NoError(n.t, out.Err)
@@ -22,22 +22,22 @@ func (n *node) commented(name, comment string, c fsm.Command) fsm.Receipt {
 
 func TestChangeOrigin_NamesAuthorsApproversAndReason(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("f", ""), boolean("deleted", ""))
-	n.do(fsm.Kill{Scope: dev, Key: "f"})
-	commands := []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "deleted"}, putSegment(t, segmentOf("s")), fsm.Unkill{Scope: dev, Key: "f"}}
-	revision := n.commented("ann", "ticket 4711", requestOf(commands[0])).Revision
+	n.putFlags(flagServingOn("f", ""), flagServingOn("deleted", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+	commands := []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "deleted"}, putSegmentCommand(t, segmentJSON("s")), fsm.Unkill{Scope: dev, Key: "f"}}
+	revision := n.applyWithComment("ann", "ticket 4711", changeRequestCommand(commands[0])).Revision
 	opened, _ := n.env().Opened(revision)
-	n.commented("pat", "also the segment", fsm.EditChange{Scope: dev, ID: opened.ID, Commands: commands})
+	n.applyWithComment("pat", "also the segment", fsm.EditChange{Scope: dev, ID: opened.ID, Commands: commands})
 	require.Equal(t, "ticket 4711\nalso the segment", n.change(dev, opened.ID).Notes)
-	n.as("bob", moved(dev, opened.ID, fsm.ChangeActionApprove))
-	n.as("bob", moved(dev, opened.ID, fsm.ChangeActionApply))
+	n.mustApplyAsUser("bob", changeTransition(dev, opened.ID, fsm.ChangeActionApprove))
+	n.mustApplyAsUser("bob", changeTransition(dev, opened.ID, fsm.ChangeActionApply))
 
 	check := func(o *fsm.ChangeOrigin) {
 		t.Helper()
 		require.NotNil(t, o)
 		require.Equal(t, []string{opened.ID, "t", "ticket 4711\nalso the segment"}, []string{o.ChangeID, o.Title, o.Reason})
-		require.Equal(t, []model.Actor{user("ann"), user("pat")}, o.Authors)
-		require.Equal(t, []model.Actor{user("bob")}, o.Approvers)
+		require.Equal(t, []model.Actor{userActor("ann"), userActor("pat")}, o.Authors)
+		require.Equal(t, []model.Actor{userActor("bob")}, o.Approvers)
 	}
 	events := n.store.State().NewEvents()
 	require.Len(t, events, 4)
@@ -48,10 +48,10 @@ func TestChangeOrigin_NamesAuthorsApproversAndReason(t *testing.T) {
 			check(o)
 		}
 	}
-	n.do(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"x"}})
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"x"}})
 
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 	env, _ := loaded.State().Environment(dev.Tenant, dev.Environment)
 	check(env.History(model.ObjectFlag, "deleted")[0].Origin)
 	check(env.History(model.ObjectSegment, "s")[1].Origin)
@@ -60,20 +60,20 @@ func TestChangeOrigin_NamesAuthorsApproversAndReason(t *testing.T) {
 
 func TestChangeOrigin_OfPromotion(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("f", ""))
-	id := n.carry(promote(dev, staging, fsm.PromotionFull))
-	require.Equal(t, id, n.at(staging).History(model.ObjectFlag, "f")[0].Origin.ChangeID)
-	n.as("ann", moved(staging, id, fsm.ChangeActionRollback))
-	require.Nil(t, n.at(staging).History(model.ObjectFlag, "f")[0].Origin, "the approvers did not approve the rollback")
+	n.putFlags(flagServingOn("f", ""))
+	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	require.Equal(t, id, n.envAt(staging).History(model.ObjectFlag, "f")[0].Origin.ChangeID)
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback))
+	require.Nil(t, n.envAt(staging).History(model.ObjectFlag, "f")[0].Origin, "the approvers did not approve the rollback")
 }
 
 func TestChangeOrigin_IsNotStoredBeforeStateVersion5(t *testing.T) {
-	n := oldNode(t)
-	n.raise(4)
-	revision := n.commented("ann", "ticket 4711", requestOf(put(t, boolean("f", "")))).Revision
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(4)
+	revision := n.applyWithComment("ann", "ticket 4711", changeRequestCommand(putFlagCommand(t, flagServingOn("f", "")))).Revision
 	opened, _ := n.env().Opened(revision)
 	require.Empty(t, opened.Notes)
-	applied := n.as("bob", moved(dev, opened.ID, fsm.ChangeActionApply)).Revision
+	applied := n.mustApplyAsUser("bob", changeTransition(dev, opened.ID, fsm.ChangeActionApply)).Revision
 	require.Nil(t, n.env().History(model.ObjectFlag, "f")[0].Origin)
-	require.Equal(t, []model.Actor{user("ann")}, n.env().AppliedAt(applied).Authors)
+	require.Equal(t, []model.Actor{userActor("ann")}, n.env().AppliedAt(applied).Authors)
 }

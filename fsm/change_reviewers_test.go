@@ -10,16 +10,16 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func (p *people) requestReview(names ...string) fsm.RequestReview {
+func (p *pendingPromotion) requestReviewCommand(names ...string) fsm.RequestReview {
 	return fsm.RequestReview{Scope: staging, ID: p.id, Reviewers: names}
 }
 
 func TestRequestReview_ReplacesReviewersAndKeepsApprovals(t *testing.T) {
-	p := prepared(t)
-	first := p.did(p.ann, p.requestReview("cid", "Cid ", "release managers"))
-	require.False(t, p.did(p.ann, p.requestReview("cid", "release managers")).Changed)
-	p.did(p.bob, p.move(fsm.ChangeActionApprove)) // bob was not requested
-	p.did(p.ann, p.requestReview("dan"))
+	p := newPendingPromotion(t)
+	first := p.mustApplyBy(p.ann, p.requestReviewCommand("cid", "Cid ", "release managers"))
+	require.False(t, p.mustApplyBy(p.ann, p.requestReviewCommand("cid", "release managers")).Changed)
+	p.mustApplyBy(p.bob, p.transitionCommand(fsm.ChangeActionApprove)) // bob was not requested
+	p.mustApplyBy(p.ann, p.requestReviewCommand("dan"))
 
 	c := p.change(staging, p.id)
 	require.Equal(t, []string{"dan"}, c.Reviewers)
@@ -30,21 +30,21 @@ func TestRequestReview_ReplacesReviewersAndKeepsApprovals(t *testing.T) {
 	then, _ = c.AsOf(first.Revision - 1)
 	require.Empty(t, then.Reviewers)
 
-	p.did(p.ann, p.move(fsm.ChangeActionApply))
-	p.rejectProposal(model.KindState, p.by(p.ann, p.requestReview("eve")))
+	p.mustApplyBy(p.ann, p.transitionCommand(fsm.ChangeActionApply))
+	p.requireProposalRejected(model.KindState, p.proposalFrom(p.ann, p.requestReviewCommand("eve")))
 }
 
 func TestRequestReview_RejectsInvalidRequests(t *testing.T) {
-	p := prepared(t)
-	p.rejectProposal(model.KindDenied, p.by(p.grantToken("vera", model.Grant{Role: model.RoleViewer}), p.requestReview("bob")))
+	p := newPendingPromotion(t)
+	p.requireProposalRejected(model.KindDenied, p.proposalFrom(p.createToken("vera", model.Grant{Role: model.RoleViewer}), p.requestReviewCommand("bob")))
 	for _, names := range [][]string{{" "}, {"a\x00"}, slices.Repeat([]string{"bob"}, 21)} {
-		p.rejectProposal(model.KindInvalid, p.by(p.ann, p.requestReview(names...)))
+		p.requireProposalRejected(model.KindInvalid, p.proposalFrom(p.ann, p.requestReviewCommand(names...)))
 	}
 }
 
-func sampleReviewers(n *node) {
-	id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "reviewed", Commands: []fsm.Command{put(n.t, boolean("reviewed", ""))}})
+func addSampleReviewers(n *node) {
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "reviewed", Commands: []fsm.Command{putFlagCommand(n.t, flagServingOn("reviewed", ""))}})
 	for _, name := range []string{"bob", "cid"} {
-		n.as("ann", fsm.RequestReview{Scope: dev, ID: id, Reviewers: []string{name}})
+		n.mustApplyAsUser("ann", fsm.RequestReview{Scope: dev, ID: id, Reviewers: []string{name}})
 	}
 }

@@ -20,15 +20,15 @@ func TestOpenChange_SegmentWritesMayExceedTheUsualSize(t *testing.T) {
 	open := func(n *node, commands ...fsm.Command) error {
 		return n.apply(n.proposal(fsm.OpenChange{Scope: dev, Title: "customers", Commands: commands})).Err
 	}
-	old := oldNode(t)
-	old.raise(3)
+	old := nodeAtOldestVersion(t)
+	old.raiseStateVersion(3)
 	require.ErrorContains(t, open(old, put), "a change request holds at most 8 MiB of commands")
 
 	n := newNode(t)
-	n.put(boolean("a", ""))
+	n.putFlags(flagServingOn("a", ""))
 	require.ErrorContains(t, open(n, put, fsm.DeleteFlag{Scope: dev, Key: "a"}), "at most 8 MiB")
 	require.NoError(t, open(n, put))
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), loaded.State())
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), loaded.State())
 }

@@ -96,8 +96,8 @@ func declaredCommands(t *testing.T) (names []string) {
 	return names
 }
 
-// byLibrary encodes a command with nested commands using only the JSON library.
-func byLibrary(t require.TestingT, c Command, inside []Command) (string, error) {
+// encodeWithLibrary encodes a command with nested commands using only the JSON library.
+func encodeWithLibrary(t require.TestingT, c Command, inside []Command) (string, error) {
 	options := json.JoinOptions(json.Deterministic(true), json.WithMarshalers(
 		json.MarshalToFunc(func(e *jsontext.Encoder, f *evaluator.Flag) error { return e.WriteValue(f.Canonical()) })))
 	if inside == nil {
@@ -109,7 +109,7 @@ func byLibrary(t require.TestingT, c Command, inside []Command) (string, error) 
 		if scopeOf(inner) == scopeOf(c) {
 			inner = withScope(inner, model.Scope{})
 		}
-		b, err := byLibrary(t, inner, nil)
+		b, err := encodeWithLibrary(t, inner, nil)
 		if err != nil {
 			return "", err
 		}
@@ -145,23 +145,23 @@ func TestEncodeCommand_MatchesJSONLibrary(t *testing.T) {
 			Batch{Scope: scope, Since: rapid.Uint64Range(0, 2).Draw(t, "since"), Files: rapid.Bool().Draw(t, "files"), Commands: commands},
 			Stage{Scope: scope, Change: text.Draw(t, "change"), Part: rapid.IntRange(0, 2).Draw(t, "part"), Commands: commands}} {
 			inside := nestedCommands(nil, c)
-			long, wrong := byLibrary(t, c, inside)
+			long, wrong := encodeWithLibrary(t, c, inside)
 			short, err := encodeBody(c)
 			require.Equal(t, wrong == nil, err == nil, "%v, %v", wrong, err)
 			if err != nil {
 				continue
 			}
 			require.Equal(t, long, string(short))
-			sameDecoded(t, short)
+			requireDecodersAgree(t, short)
 			at := rapid.IntRange(0, len(short)-1).Draw(t, "at")
 			scrap := rapid.SampledFrom([]string{"", " ", ",", "}", "0", `"`, `"flag":{}`, "\u0041"}).Draw(t, "scrap")
-			sameDecoded(t, append(append(append([]byte(nil), short[:at]...), scrap...), short[min(len(short), at+rapid.IntRange(0, 2).Draw(t, "away")):]...))
+			requireDecodersAgree(t, append(append(append([]byte(nil), short[:at]...), scrap...), short[min(len(short), at+rapid.IntRange(0, 2).Draw(t, "away")):]...))
 		}
 	})
 }
 
-// sameDecoded checks that the fast and slow decoders agree.
-func sameDecoded(t require.TestingT, body []byte) {
+// requireDecodersAgree checks that the fast and slow decoders agree.
+func requireDecodersAgree(t require.TestingT, body []byte) {
 	for _, way := range []struct{ short, long func([]byte) (Command, error) }{
 		{decodePutFlag, decodePutFlagSlow},
 		{decodeBatch, func(b []byte) (Command, error) {
@@ -178,12 +178,12 @@ func sameDecoded(t require.TestingT, body []byte) {
 	}
 }
 
-func FuzzDecodeShort(f *testing.F) {
+func FuzzDecodeFastPath(f *testing.F) {
 	for _, body := range []string{`{"flag":{"key":"a","type":"boolean"}}`, `{"tenant":"t","environment":"e","flag":{"key":"a"}}`, `{"flag":{"key":"a"},"flag":{}}`,
 		`{"flag":{"key":"a"},"x":1}`, `{"tenant":"t","tenant":"u","flag":{}}`, `{"environment":"e","flag":{}}}`, `{"flag":{}} `, `{,"flag":{}}`, `{"tenant":"t" "flag":{}}`,
 		`{"commands":[{"type":6,"body":{"flag":{"key":"a","type":"boolean"}}}]}`, `{"tenant":"t","since":7,"commands":[{"type":6,"body":{"flag":{}}},{"type":6,"body":{"flag":{}}}]}`,
 		`{"environment":"e","change":"c","part":0,"last":false,"commands":[{"type":6,"body":{"flag":{"key":"a"}}}]}`, `{"change":"c","part":07,"last":false,"commands":[{"type":6,"body":{"flag":{}}}]}`} {
 		f.Add([]byte(body))
 	}
-	f.Fuzz(func(t *testing.T, body []byte) { sameDecoded(t, body) })
+	f.Fuzz(func(t *testing.T, body []byte) { requireDecodersAgree(t, body) })
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-const committedFlags = 1500
+const largeBatchFlagCount = 1500
 
-// manyFlags returns an apply that changes the flag "killed", leaves "same" as it is, and adds a segment and many flags.
-func manyFlags(t *testing.T, more ...fsm.Command) fsm.Batch {
-	commands := []fsm.Command{putStaff([]string{"ann"}), put(t, boolean("killed", `,"owner":"payments"`)), put(t, boolean("same", ""))}
-	for i := range committedFlags {
-		commands = append(commands, put(t, boolean(fmt.Sprintf("Feature-%04d", i), "")))
+// largeApplyBatch returns an apply that changes the flag "killed", leaves "same" as it is, and adds a segment and many flags.
+func largeApplyBatch(t *testing.T, more ...fsm.Command) fsm.Batch {
+	commands := []fsm.Command{putStaffCommand([]string{"ann"}), putFlagCommand(t, flagServingOn("killed", `,"owner":"payments"`)), putFlagCommand(t, flagServingOn("same", ""))}
+	for i := range largeBatchFlagCount {
+		commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("Feature-%04d", i), "")))
 	}
 	return fsm.Batch{Scope: dev, Files: true, Commands: append(commands, more...)}
 }
 
-func allocatedBy(f func()) uint64 {
+func bytesAllocatedBy(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()
@@ -41,11 +41,11 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 		"kill of another flag":      {overtaking: []fsm.Command{kill("other")}, reused: true},
 		"unkill of a changed flag":  {overtaking: []fsm.Command{fsm.Unkill{Scope: dev, Key: "killed"}}, reused: true},
 		"disable":                   {overtaking: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "same"}}},
-		"segment write":             {overtaking: []fsm.Command{putStaff([]string{"bob"})}},
-		"key in another case":       {overtaking: []fsm.Command{put(t, boolean("feature-0007", ""))}, rejected: true},
+		"segment write":             {overtaking: []fsm.Command{putStaffCommand([]string{"bob"})}},
+		"key in another case":       {overtaking: []fsm.Command{putFlagCommand(t, flagServingOn("feature-0007", ""))}, rejected: true},
 		"deletion inside":           {inside: []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "other"}}},
 		"kill inside":               {inside: []fsm.Command{kill("same")}, overtaking: []fsm.Command{kill("other")}},
-		"collision inside":          {inside: []fsm.Command{put(t, boolean("feature-0007", ""))}, rejected: true},
+		"collision inside":          {inside: []fsm.Command{putFlagCommand(t, flagServingOn("feature-0007", ""))}, rejected: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plain, n := newNode(t), newNode(t)
@@ -53,10 +53,10 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 				require.NoError(t, plain.apply(p).Err)
 				require.NoError(t, n.apply(p).Err)
 			}
-			for _, first := range []fsm.Command{put(t, boolean("killed", "")), put(t, boolean("same", "")), put(t, boolean("other", "")), kill("killed")} {
+			for _, first := range []fsm.Command{putFlagCommand(t, flagServingOn("killed", "")), putFlagCommand(t, flagServingOn("same", "")), putFlagCommand(t, flagServingOn("other", "")), kill("killed")} {
 				both(n.proposal(first))
 			}
-			parts := n.proposalsOf(manyFlags(t, c.inside...))
+			parts := n.proposalsOf(largeApplyBatch(t, c.inside...))
 			commit := parts[len(parts)-1]
 			for _, p := range parts[:len(parts)-1] {
 				require.Zero(t, n.store.State().CommitMemory(p.Command))
@@ -69,13 +69,13 @@ func TestPrecompute_CommitOfFlagsMatchesPlainApply(t *testing.T) {
 			}
 
 			var want, got fsm.Outcome
-			plainBytes := allocatedBy(func() { want = plain.apply(commit) })
-			bytes := allocatedBy(func() { got = n.apply(commit) })
+			plainBytes := bytesAllocatedBy(func() { want = plain.apply(commit) })
+			bytes := bytesAllocatedBy(func() { got = n.apply(commit) })
 			require.Equal(t, want, got)
 			require.Equal(t, c.rejected, got.Err != nil, got.Err)
 			require.Equal(t, plain.store.State().FullHash(), n.store.State().FullHash())
 			for _, key := range []string{"killed", "same", "other", "Feature-0007"} {
-				require.Equal(t, plain.eval(key), n.eval(key), key)
+				require.Equal(t, plain.evaluate(key), n.evaluate(key), key)
 			}
 			if c.reused {
 				require.Less(t, bytes, plainBytes*9/10)

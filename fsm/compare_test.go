@@ -17,9 +17,9 @@ func TestCompare_DetectsValuesThatResembleRanges(t *testing.T) {
 		return fmt.Sprintf(`{"key":"map","type":"object","enabled":true,"off":"a","variants":[{"key":"a","value":{"ranges":[%s]}},{"key":"b","value":{}}],
 			"default":{"split":{"weights":[{"variant":%q,"weight":50000},{"variant":%q,"weight":50000}]}}}`, ranges, first, second)
 	}
-	n.put(layout("1", "a", "b"))
-	n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, layout("2", "a", "b"))})
-	require.Len(t, fsm.Compare(n.at(dev), n.at(staging)).Entries, 1)
+	n.putFlags(layout("1", "a", "b"))
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, layout("2", "a", "b"))})
+	require.Len(t, fsm.Compare(n.envAt(dev), n.envAt(staging)).Entries, 1)
 }
 
 // The target keeps its ranges for an existing rule, and gets fresh ones for a new rule.
@@ -32,14 +32,14 @@ func TestPromotion_NewRuleGetsFreshRanges(t *testing.T) {
 	rule := func(a, b, c int) string {
 		return fmt.Sprintf(`"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"a","weight":%d},{"variant":"b","weight":%d},{"variant":"c","weight":%d}]}}}],`, a, b, c)
 	}
-	n.put(flag("theme", rule(20_000, 70_000, 10_000)))
-	n.put(flag("theme", rule(60_000, 10_000, 30_000))) // reassigns few users, so the ranges differ from a fresh layout
-	n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flag("theme", ""))})
-	n.carry(promote(dev, staging, fsm.PromotionFull))
+	n.putFlags(flag("theme", rule(20_000, 70_000, 10_000)))
+	n.putFlags(flag("theme", rule(60_000, 10_000, 30_000))) // reassigns few users, so the ranges differ from a fresh layout
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flag("theme", ""))})
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 
-	n.put(flag("fresh", rule(60_000, 10_000, 30_000)))
+	n.putFlags(flag("fresh", rule(60_000, 10_000, 30_000)))
 	places := func(scope model.Scope, key string) any {
-		r, ok := n.at(scope).Flag(key)
+		r, ok := n.envAt(scope).Flag(key)
 		require.True(t, ok)
 		return r.Flag().Rules[0].Then.Split.Ranges
 	}

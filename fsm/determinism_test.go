@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// sameState compares everything that a reader could see.
-func sameState(t require.TestingT, want, got *fsm.State) {
+// requireSameState compares everything that a reader could see.
+func requireSameState(t require.TestingT, want, got *fsm.State) {
 	require.Equal(t, want.Index(), got.Index())
 	require.Equal(t, want.DomainHash(), got.DomainHash())
 	require.Equal(t, want.FullHash(), got.FullHash())
@@ -29,7 +29,7 @@ func sameState(t require.TestingT, want, got *fsm.State) {
 	for _, tenant := range want.Tenants() {
 		theirs := got.Environments(tenant)
 		for i, a := range want.Environments(tenant) {
-			sameEnvironment(t, a, theirs[i])
+			requireSameEnvironment(t, a, theirs[i])
 		}
 	}
 	var a, b bytes.Buffer
@@ -38,7 +38,7 @@ func sameState(t require.TestingT, want, got *fsm.State) {
 	require.True(t, bytes.Equal(a.Bytes(), b.Bytes()), "saved bytes differ")
 }
 
-func sameEnvironment(t require.TestingT, a, b *fsm.Environment) {
+func requireSameEnvironment(t require.TestingT, a, b *fsm.Environment) {
 	require.Equal(t, a.Key(), b.Key())
 	require.Equal(t, a.Revision(), b.Revision())
 	require.Equal(t, a.DeclaredHash(), b.DeclaredHash())
@@ -60,11 +60,11 @@ func sameEnvironment(t require.TestingT, a, b *fsm.Environment) {
 		mine, ok := a.Snapshot().Since(revision)
 		theirs, okToo := b.Snapshot().Since(revision)
 		require.Equal(t, ok, okToo)
-		require.Equal(t, keysOf(mine), keysOf(theirs))
+		require.Equal(t, differenceText(mine), differenceText(theirs))
 	}
 }
 
-func keysOf(d evaluator.Difference) string {
+func differenceText(d evaluator.Difference) string {
 	parts := [][]byte{fmt.Append(nil, d.From, d.To, d.RemovedFlags, d.RemovedSegments)}
 	for _, f := range d.Flags {
 		parts = append(parts, f.Record())
@@ -81,7 +81,7 @@ func TestApply_BatchingDoesNotAffectState(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		runtime.GOMAXPROCS(old)
 		n := newNode(t)
-		drawLog(rt, n, 40)
+		applyRandomLog(rt, n, 40)
 		runtime.GOMAXPROCS(1)
 		other := fsm.NewStore()
 		for log := n.log; len(log) > 0; { // in batches of another size
@@ -92,7 +92,7 @@ func TestApply_BatchingDoesNotAffectState(t *testing.T) {
 			}
 			log = log[size:]
 		}
-		sameState(rt, n.store.State(), other.State())
+		requireSameState(rt, n.store.State(), other.State())
 	})
 }
 
@@ -100,36 +100,36 @@ func TestApply_BatchingDoesNotAffectState(t *testing.T) {
 func TestLoad_RestoredStateContinuesIdentically(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		n := newNode(t)
-		drawLog(rt, n, 30)
+		applyRandomLog(rt, n, 30)
 		restored := fsm.NewStore()
-		require.NoError(rt, restored.Load(bytes.NewReader(n.save())))
-		sameState(rt, n.store.State(), restored.State())
+		require.NoError(rt, restored.Load(bytes.NewReader(n.saveSnapshot())))
+		requireSameState(rt, n.store.State(), restored.State())
 		before := len(n.log)
-		drawLog(rt, n, 20)
+		applyRandomLog(rt, n, 20)
 		restored.Apply(n.log[before:])
-		sameState(rt, n.store.State(), restored.State())
+		requireSameState(rt, n.store.State(), restored.State())
 	})
 }
 
 // The incremental Declared and Domain hashes depend only on content, so a reverted change leaves no trace.
 func TestHashes_DependOnContentOnly(t *testing.T) {
 	a, b := newNode(t), newNode(t)
-	a.put(boolean("x", ""), boolean("y", ""))
-	b.put(boolean("y", `,"name":"first"`), boolean("z", ""), boolean("x", ""), boolean("y", ""))
-	b.do(fsm.DeleteFlag{Scope: dev, Key: "z"})
+	a.putFlags(flagServingOn("x", ""), flagServingOn("y", ""))
+	b.putFlags(flagServingOn("y", `,"name":"first"`), flagServingOn("z", ""), flagServingOn("x", ""), flagServingOn("y", ""))
+	b.mustApply(fsm.DeleteFlag{Scope: dev, Key: "z"})
 	require.Equal(t, a.env().DeclaredHash(), b.env().DeclaredHash())
 	require.Equal(t, a.store.State().DomainHash(), b.store.State().DomainHash())
 	require.NotEqual(t, a.store.State().FullHash(), b.store.State().FullHash())
 	staging := model.Scope{Tenant: "default", Environment: "staging"}
-	a.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, boolean("x", ""))})
-	a.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, boolean("y", ""))})
+	a.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("x", ""))})
+	a.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("y", ""))})
 	e, _ := a.store.State().Environment("default", "staging")
 	require.Equal(t, a.env().DeclaredHash(), e.DeclaredHash(), "the same content in another environment")
 }
 
 func TestChecksum_DetectsDivergence(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	hash := n.store.State().FullHash()
 	n.store.Apply([]fsm.Entry{{Index: 4095, Term: 1}})
 	index, _ := n.store.State().Checkpoint()
@@ -154,17 +154,17 @@ func TestChecksum_DetectsDivergence(t *testing.T) {
 func TestRaiseVersion_UnknownVersionIsFatal(t *testing.T) {
 	n := newNode(t)
 	ignorable, fatal := []byte{1, 99, 128, '{', '}'}, []byte{1, 99, 0, '{', '}'}
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.Command = ignorable
 	require.NoError(t, n.apply(p).Err)
 
 	unknownField := append(n.encode(fsm.DeleteFlag{Scope: dev, Key: "x"})[:3:3], `{"key":"x","force":true}`...)
 	for _, data := range [][]byte{fatal, unknownField, {7}, {}} {
 		at, hash := n.store.State().Index(), n.store.State().FullHash()
-		p := n.proposal(put(t, boolean("checkout", "")))
+		p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 		p.Command = data
 		next := *p
-		out := n.store.Apply([]fsm.Entry{{Index: at + 1, Term: 1, Data: next.Encode()}, {Index: at + 2, Term: 1, Data: n.proposal(put(t, boolean("x", ""))).Encode()}})
+		out := n.store.Apply([]fsm.Entry{{Index: at + 1, Term: 1, Data: next.Encode()}, {Index: at + 2, Term: 1, Data: n.proposal(putFlagCommand(t, flagServingOn("x", ""))).Encode()}})
 		for _, o := range out {
 			var stop *model.UnsupportedEntryError
 			require.ErrorAs(t, o.Err, &stop)

@@ -13,7 +13,7 @@ import (
 
 func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 	files := func(reversed bool) fsm.Content {
-		content := filed(t, "v1 v1")
+		content := flagFileContent(t, "v1 v1")
 		weights := []evaluator.Weight{{Variant: "v1", Weight: 90_000}, {Variant: "v2", Weight: 10_000}}
 		if reversed {
 			slices.Reverse(weights)
@@ -24,12 +24,12 @@ func TestMerge_ReorderedSplitCountsAsUnchanged(t *testing.T) {
 	}
 	n := newNode(t)
 	n.applyFiles(files(false), false)
-	n.until(10, "f", n.schedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: at(10), Land: true}))
+	n.advanceScheduleAt(10, "f", n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "v3", Start: instantAfterMinutes(10), Land: true}))
 	require.Equal(t, "kept default", n.applyFiles(files(true), false))
-	require.Equal(t, "v3", n.eval("f").Variant)
+	require.Equal(t, "v3", n.evaluate("f").Variant)
 
 	// An edit that the files contain too, in another order, is neither overwritten nor reported.
-	n.do(fsm.PutFlag{Scope: dev, Flag: files(false).Flags[0]})
+	n.mustApply(fsm.PutFlag{Scope: dev, Flag: files(false).Flags[0]})
 	require.Len(t, n.env().Adopt(dev, files(true)), 1)
 	require.Empty(t, n.applyFiles(files(true), false))
 }

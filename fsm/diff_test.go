@@ -16,8 +16,8 @@ import (
 func TestDiff_ApplyingItYieldsTarget(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		source, target := newNode(t), newNode(t)
-		drawLog(rt, source, 25)
-		drawLog(rt, target, 25)
+		applyRandomLog(rt, source, 25)
+		applyRandomLog(rt, target, 25)
 		target.endRolloutsAndExperiments()
 		to := source.env().Content()
 		if commands := fsm.Diff(dev, target.env(), to, true); len(commands) > 0 {
@@ -32,27 +32,27 @@ func TestDiff_ApplyingItYieldsTarget(t *testing.T) {
 
 // endRolloutsAndExperiments releases the defaults and rules that rollouts and experiments control, so that they can be edited.
 func (n *node) endRolloutsAndExperiments() {
-	n.do(fsm.KillRollouts{Scope: dev})
+	n.mustApply(fsm.KillRollouts{Scope: dev})
 	for _, experiment := range n.env().Experiments() {
 		if experiment.State.Live() {
-			n.do(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Move: model.ExperimentKeep})
+			n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: experiment.Key, Move: model.ExperimentKeep})
 		}
 	}
 }
 
 func TestDiff_AppliesOnlyAfterExperimentEnds(t *testing.T) {
 	source := newNode(t)
-	source.put(strings.Replace(coloured("button"), `{"variant":"red"}`, `{"variant":"green"}`, 1))
+	source.putFlags(strings.Replace(flagServingRed("button"), `{"variant":"red"}`, `{"variant":"green"}`, 1))
 	to := source.env().Content()
 	for _, actions := range [][]model.ExperimentAction{{model.ExperimentStart}, {model.ExperimentStart, model.ExperimentPause}} {
-		target := draftOf(t)
+		target := nodeWithDraftExperiment(t)
 		for _, action := range actions {
-			target.do(moveTo(action))
+			target.mustApply(experimentTransition(action))
 		}
 		batch := fsm.Batch{Scope: dev, Commands: fsm.Diff(dev, target.env(), to, true)}
 		require.ErrorContains(t, target.apply(target.proposal(batch)).Err, `experiment "colours" controls the default of flag "button"`)
 		target.endRolloutsAndExperiments()
-		target.do(batch)
+		target.mustApply(batch)
 		require.Empty(t, fsm.Diff(dev, target.env(), to, true))
 	}
 }
@@ -61,7 +61,7 @@ func TestDiff_AppliesOnlyAfterExperimentEnds(t *testing.T) {
 func TestDiff_CommandsApplyOneByOne(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		source, target := newNode(t), newNode(t)
-		drawLog(rt, source, 25)
+		applyRandomLog(rt, source, 25)
 		for _, c := range fsm.Diff(dev, nil, source.env().Content(), false) {
 			require.NoError(rt, target.apply(target.proposal(c)).Err)
 		}
@@ -77,7 +77,7 @@ func TestDiff_IgnoresOmittedSaltsAndRanges(t *testing.T) {
 	n := newNode(t)
 	open := `{"key":"checkout","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"default":{"split":{"weights":[{"variant":"on","weight":20000},{"variant":"off","weight":80000}]}}}`
-	n.put(open)
+	n.putFlags(open)
 	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{Flags: n.env().Content().Flags}, true))
 	to := fsm.Content{}
 	to.Flags = append(to.Flags, decodeFlag(t, open))
@@ -88,30 +88,30 @@ func TestDiff_IgnoresOmittedSaltsAndRanges(t *testing.T) {
 
 func TestDiff_OrdersReferrersBeforeRemovals(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("api", ""), needs("checkout", "api")) // by key alone the order would be wrong
+	n.putFlags(flagServingOn("api", ""), flagWithPrerequisites("checkout", "api")) // by key alone the order would be wrong
 	to := fsm.Content{}
-	to.Flags = append(to.Flags, decodeFlag(t, boolean("api", `,"archived":true`)), decodeFlag(t, boolean("checkout", "")))
+	to.Flags = append(to.Flags, decodeFlag(t, flagServingOn("api", `,"archived":true`)), decodeFlag(t, flagServingOn("checkout", "")))
 	for _, c := range fsm.Diff(dev, n.env(), to, true) {
-		n.do(c)
+		n.mustApply(c)
 	}
 	require.Empty(t, fsm.Diff(dev, n.env(), to, true))
 
-	n.do(fsm.SetArchived{Scope: dev, Key: "api"})
-	n.put(needs("checkout", "api"))
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "api"})
+	n.putFlags(flagWithPrerequisites("checkout", "api"))
 	for _, c := range fsm.Diff(dev, n.env(), fsm.Content{}, true) { // referrers are deleted first
-		n.do(c)
+		n.mustApply(c)
 	}
-	n.put(boolean("cart", ""))
+	n.putFlags(flagServingOn("cart", ""))
 	to.Flags = nil
-	to.Flags = append(to.Flags, decodeFlag(t, boolean("Cart", "")))
+	to.Flags = append(to.Flags, decodeFlag(t, flagServingOn("Cart", "")))
 	for _, c := range fsm.Diff(dev, n.env(), to, true) {
-		n.do(c)
+		n.mustApply(c)
 	}
 	require.Empty(t, fsm.Diff(dev, n.env(), to, true))
 }
 
 func TestDiff_WithoutPruneDeletesNothing(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{}, false))
 }

@@ -14,7 +14,7 @@ import (
 
 func TestEncodeCommand_RoundTrip(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
-		c := drawCommand(rt, 1)
+		c := generateCommand(rt, 1)
 		b, err := fsm.EncodeCommand(c)
 		require.NoError(rt, err)
 		back, err := fsm.DecodeCommand(b)
@@ -70,8 +70,8 @@ func TestEncodeCommand_SmallCommandsStaySmall(t *testing.T) {
 		fsm.Kill{Scope: model.Scope{Tenant: "default", Environment: "production"}, Key: "checkout-with-a-long-name"},
 	} {
 		p := n.proposal(c)
-		p.RequestID = uuid7(start, 1)
-		p.At = start
+		p.RequestID = uuid7(startMillis, 1)
+		p.At = startMillis
 		require.LessOrEqual(t, len(p.Encode()), 200)
 	}
 }
@@ -109,7 +109,7 @@ func TestAdmit_RejectsMalformedCommands(t *testing.T) {
 
 func FuzzDecodeCommand(f *testing.F) {
 	n := newNode(f)
-	f.Add(n.encode(put(f, boolean("checkout", ""))))
+	f.Add(n.encode(putFlagCommand(f, flagServingOn("checkout", ""))))
 	f.Add(n.encode(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.Unkill{Scope: dev, Key: "a"}}}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := fsm.DecodeCommand(data)

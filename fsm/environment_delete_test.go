@@ -14,42 +14,42 @@ import (
 )
 
 var (
-	branch     = model.Scope{Tenant: fsm.DefaultTenant, Environment: "branch"}
-	dropBranch = fsm.DeleteEnvironment{Tenant: branch.Tenant, Environment: branch.Environment}
+	branchEnv       = model.Scope{Tenant: fsm.DefaultTenant, Environment: "branch"}
+	deleteBranchEnv = fsm.DeleteEnvironment{Tenant: branchEnv.Tenant, Environment: branchEnv.Environment}
 )
 
 func TestDeleteEnvironment_KeepsOnlyAuditEvents(t *testing.T) {
 	n := newNode(t)
 	domain := n.store.State().DomainHash()
-	n.do(fsm.CreateEnvironment{Tenant: branch.Tenant, Environment: branch.Environment})
-	n.do(fsm.PutFlag{Scope: branch, Flag: decodeFlag(t, boolean("checkout", ""))})
-	n.do(fsm.Kill{Scope: branch, Key: "checkout"})
-	n.do(fsm.Unkill{Scope: branch, Key: "checkout"})
-	live, ok := n.store.Live(branch.Tenant, branch.Environment)
+	n.mustApply(fsm.CreateEnvironment{Tenant: branchEnv.Tenant, Environment: branchEnv.Environment})
+	n.mustApply(fsm.PutFlag{Scope: branchEnv, Flag: decodeFlag(t, flagServingOn("checkout", ""))})
+	n.mustApply(fsm.Kill{Scope: branchEnv, Key: "checkout"})
+	n.mustApply(fsm.Unkill{Scope: branchEnv, Key: "checkout"})
+	live, ok := n.store.Live(branchEnv.Tenant, branchEnv.Environment)
 	require.True(t, ok)
-	n.do(dropBranch)
+	n.mustApply(deleteBranchEnv)
 	require.Equal(t, domain, n.store.State().DomainHash())
-	_, ok = n.store.State().Environment(branch.Tenant, branch.Environment)
+	_, ok = n.store.State().Environment(branchEnv.Tenant, branchEnv.Environment)
 	require.False(t, ok)
-	_, ok = n.store.Live(branch.Tenant, branch.Environment)
+	_, ok = n.store.Live(branchEnv.Tenant, branchEnv.Environment)
 	require.False(t, ok)
 	require.Zero(t, live.Snapshot().Len(), "who still holds it is served nothing")
 	rows := n.store.State().Audit(0, 100)
 	require.Equal(t, "environment.delete", rows[len(rows)-1].Verb)
 	require.Equal(t, "flag.put", rows[1].Verb)
-	n.reject(model.KindNotFound, dropBranch)
+	n.requireRejected(model.KindNotFound, deleteBranchEnv)
 
 	// Subscribers of the old environment may hold a revision. They must not treat the new environment as its continuation.
 	at := live.Snapshot().Revision()
-	n.do(fsm.CreateEnvironment{Tenant: branch.Tenant, Environment: branch.Environment})
-	again, ok := n.store.Live(branch.Tenant, branch.Environment)
+	n.mustApply(fsm.CreateEnvironment{Tenant: branchEnv.Tenant, Environment: branchEnv.Environment})
+	again, ok := n.store.Live(branchEnv.Tenant, branchEnv.Environment)
 	require.True(t, ok)
 	require.Same(t, live, again)
 	_, ok = again.Snapshot().Since(at)
 	require.False(t, ok, "only a whole snapshot says what is there now")
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 }
 
 func TestDeleteEnvironment_RejectsWhileInUse(t *testing.T) {
@@ -58,54 +58,54 @@ func TestDeleteEnvironment_RejectsWhileInUse(t *testing.T) {
 		says  string
 		frees fsm.Command
 	}{
-		"protected": {fsm.SetPolicy{Scope: branch, Policy: model.Policy{Protected: new(true)}}, "hoist env policy branch --protected=false",
-			fsm.SetPolicy{Scope: branch, Policy: model.Policy{Protected: new(false)}}},
+		"protected": {fsm.SetPolicy{Scope: branchEnv, Policy: model.Policy{Protected: new(true)}}, "hoist env policy branch --protected=false",
+			fsm.SetPolicy{Scope: branchEnv, Policy: model.Policy{Protected: new(false)}}},
 		"promoted from": {fsm.SetPolicy{Scope: dev, Policy: model.Policy{AllowFrom: &[]string{"branch"}}}, "it is the promotion source of dev",
 			fsm.SetPolicy{Scope: dev, Reset: true}},
-		"a rollout": {fsm.StartRollout{Scope: branch, Plan: plan(t, `{"name":"p","flag":"checkout","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)}, "rollouts that have not ended", fsm.KillRollouts{Scope: branch}},
-		"a token": {fsm.CreateToken{ID: tokenID("web"), Digest: tokenDigest("web"), Grant: model.Grant{Tenant: branch.Tenant, Kind: model.TokenServer, Owner: "ann", Environments: []string{"branch"}}},
-			"tokens are scoped to it: " + tokenID("web") + "; revoke them", fsm.RevokeToken{Tenant: branch.Tenant, ID: tokenID("web")}},
+		"a rollout": {fsm.StartRollout{Scope: branchEnv, Plan: decodePlan(t, `{"name":"p","flag":"checkout","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)}, "rollouts that have not ended", fsm.KillRollouts{Scope: branchEnv}},
+		"a token": {fsm.CreateToken{ID: tokenID("web"), Digest: tokenDigest("web"), Grant: model.Grant{Tenant: branchEnv.Tenant, Kind: model.TokenServer, Owner: "ann", Environments: []string{"branch"}}},
+			"tokens are scoped to it: " + tokenID("web") + "; revoke them", fsm.RevokeToken{Tenant: branchEnv.Tenant, ID: tokenID("web")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.do(fsm.CreateEnvironment{Tenant: branch.Tenant, Environment: branch.Environment})
-			n.do(fsm.PutFlag{Scope: branch, Flag: decodeFlag(t, dark("checkout"))})
-			n.do(c.needs)
-			require.Contains(t, n.reject(model.KindConflict, dropBranch).Detail, c.says)
-			n.do(c.frees)
-			n.do(dropBranch)
+			n.mustApply(fsm.CreateEnvironment{Tenant: branchEnv.Tenant, Environment: branchEnv.Environment})
+			n.mustApply(fsm.PutFlag{Scope: branchEnv, Flag: decodeFlag(t, flagServingOff("checkout"))})
+			n.mustApply(c.needs)
+			require.Contains(t, n.requireRejected(model.KindConflict, deleteBranchEnv).Detail, c.says)
+			n.mustApply(c.frees)
+			n.mustApply(deleteBranchEnv)
 		})
 	}
 }
 
 func TestDeleteEnvironment_RejectsLastEnvironment(t *testing.T) {
 	n := newNode(t)
-	n.do(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{Protected: new(false)}})
+	n.mustApply(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{Protected: new(false)}})
 	for _, key := range []string{"production", "staging"} {
-		n.do(fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: key})
+		n.mustApply(fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: key})
 	}
-	require.Contains(t, n.reject(model.KindConflict, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "dev"}).Detail, "only environment")
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "dev"}).Detail, "only environment")
 }
 
 func TestCreateEnvironment_SupportsThousands(t *testing.T) {
 	n := newNode(t)
 	for i := range 200 {
-		n.do(fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: fmt.Sprint("branch-", i)})
+		n.mustApply(fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: fmt.Sprint("branch-", i)})
 	}
-	old := oldNode(t)
+	old := nodeAtOldestVersion(t)
 	for i := range 61 {
-		old.do(fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: fmt.Sprint("branch-", i)})
+		old.mustApply(fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: fmt.Sprint("branch-", i)})
 	}
-	require.Contains(t, old.reject(model.KindInvalid, fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "one-more"}).Detail, "64")
+	require.Contains(t, old.requireRejected(model.KindInvalid, fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "one-more"}).Detail, "64")
 }
 
 // After a deletion, the incremental hash must equal the hash of the remaining records.
 func TestDeleteEnvironment_RemovesAllHashLeaves(t *testing.T) {
 	proptest.Check(t, func(r *rapid.T) {
 		n := newNode(t)
-		n.do(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
-		drawLog(r, n, 30)
-		n.do(fsm.KillRollouts{Scope: dev})
+		n.mustApply(fsm.SetPolicy{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}, Policy: model.Policy{AllowFrom: &[]string{"staging"}}})
+		applyRandomLog(r, n, 30)
+		n.mustApply(fsm.KillRollouts{Scope: dev})
 		for _, x := range n.env().Experiments() {
 			n.apply(n.proposal(fsm.TransitionExperiment{Scope: dev, Key: x.Key, Move: model.ExperimentArchive}))
 		}
@@ -114,7 +114,7 @@ func TestDeleteEnvironment_RemovesAllHashLeaves(t *testing.T) {
 			r.Skip(out.Err)
 		}
 		restored := fsm.NewStore()
-		require.NoError(r, restored.Load(bytes.NewReader(n.save())))
+		require.NoError(r, restored.Load(bytes.NewReader(n.saveSnapshot())))
 		require.Equal(r, n.store.State().FullHash(), restored.State().FullHash())
 	})
 }

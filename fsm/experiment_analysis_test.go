@@ -12,8 +12,8 @@ import (
 )
 
 func TestCheckSupported_AnalysisOptionsNeedVersion4(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
 	record := func(b model.OutcomeBlock) fsm.Command { return fsm.RecordOutcomes{Blocks: []model.OutcomeBlock{b}} }
 	for _, c := range []fsm.Command{
 		fsm.PutMetric{Metric: &model.OutcomeMetric{Cap: 1}},
@@ -31,20 +31,20 @@ func TestCheckSupported_AnalysisOptionsNeedVersion4(t *testing.T) {
 }
 
 func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
-	n, _ := compared(t)
-	n.put(dark("analysed"))
+	n, _ := nodeWithOutcomeRollout(t)
+	n.putFlags(flagServingOff("analysed"))
 	plan := model.ExperimentPlan{Key: "analysed", Flag: "analysed", Metric: "scraped", PlannedUsers: 100, PlannedEnd: true, Covariate: "spend", Breakdown: []string{"city"},
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}
-	n.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "scraped", Kind: model.OutcomeRate, Good: model.GoodUp,
+	n.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "scraped", Kind: model.OutcomeRate, Good: model.GoodUp,
 		Prometheus: model.Counters{Address: "http://prometheus:9090", Events: "sum by (v) (a)", Total: "sum by (v) (b)"}}})
-	require.ErrorContains(t, n.asSystem(fsm.PutExperiment{Scope: dev, Plan: &plan}), "Prometheus counters have no user attributes")
+	require.ErrorContains(t, n.applyAsSystem(fsm.PutExperiment{Scope: dev, Plan: &plan}), "Prometheus counters have no user attributes")
 	plan.Metric = "errors"
-	n.do(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	n.do(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
+	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
 
 	one := []model.OutcomeCount{{People: 1, Covariate: model.CovariateSums{Users: 1, Sum: 0.1}}, {People: 1}}
 	record := func(seq uint64, arms []model.OutcomeCount) error {
-		return n.asSystem(fsm.RecordOutcomes{Scope: dev, Experiment: plan.Key, Round: 1, Blocks: []model.OutcomeBlock{{Metric: "errors", Seq: seq, Arms: one, Final: seq >= 5,
+		return n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Experiment: plan.Key, Round: 1, Blocks: []model.OutcomeBlock{{Metric: "errors", Seq: seq, Arms: one, Final: seq >= 5,
 			Breakdown: []model.BreakdownGroup{{BreakdownKey: model.BreakdownKey{Attribute: "city", Value: fmt.Sprint(seq)}, Arms: arms}}}}})
 	}
 	require.ErrorContains(t, record(1, one[:1]), "expected a count for each variant")
@@ -52,8 +52,8 @@ func TestRecordOutcomes_BoundsAndSavesTheBreakdown(t *testing.T) {
 		require.NoError(t, record(seq+1, one))
 	}
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 	env, _ := restored.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment(plan.Key)
 	m := x.Metrics[0]

@@ -9,13 +9,13 @@ import (
 )
 
 func TestMinDuration_IsBoundedAndNeedsStateVersion5(t *testing.T) {
-	plan := colours()
+	plan := colorExperimentPlan()
 	plan.MinDuration = 999
 	require.ErrorContains(t, plan.Check(), "expected 1s to 365d")
 	plan.MinDuration = 1000
 	put := fsm.PutExperiment{Scope: dev, Plan: plan}
-	draftOf(t).do(put)
+	nodeWithDraftExperiment(t).mustApply(put)
 
-	n := founded(t, []fsm.Command{fsm.BootstrapCommands("a", clusterID, epoch)[0], fsm.RaiseVersion{Version: 4}})
+	n := bootstrapNode(t, []fsm.Command{fsm.BootstrapCommands("a", clusterID, epoch)[0], fsm.RaiseVersion{Version: 4}})
 	require.Error(t, n.store.State().CheckSupported(put))
 }

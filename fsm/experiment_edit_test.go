@@ -12,10 +12,10 @@ import (
 
 func TestExperiment_RejectsEditOfComparedValue(t *testing.T) {
 	edit := func(pairs ...string) fsm.Command {
-		return put(t, strings.NewReplacer(pairs...).Replace(coloured("button")))
+		return putFlagCommand(t, strings.NewReplacer(pairs...).Replace(flagServingRed("button")))
 	}
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
 	for _, then := range []model.ExperimentAction{model.ExperimentPause, model.ExperimentKeep} {
 		for name, c := range map[string]fsm.Command{
 			"a treatment": edit(`"b"`, `"navy"`),
@@ -23,30 +23,30 @@ func TestExperiment_RejectsEditOfComparedValue(t *testing.T) {
 			"a swap":      edit(`"r"`, `"b"`, `"b"`, `"r"`),
 			"a removal":   edit(`,{"key":"green","value":"g"}`, ""),
 		} {
-			require.Contains(t, n.reject(model.KindConflict, c).Detail, `experiment "colours"`, name)
+			require.Contains(t, n.requireRejected(model.KindConflict, c).Detail, `experiment "colours"`, name)
 		}
-		n.do(edit(`"g"}`, `"g"},{"key":"other","value":"`+string(then)+`"}`))
-		n.do(moveTo(then))
+		n.mustApply(edit(`"g"}`, `"g"},{"key":"other","value":"`+string(then)+`"}`))
+		n.mustApply(experimentTransition(then))
 	}
-	n.do(edit(`"b"`, `"navy"`))
+	n.mustApply(edit(`"b"`, `"navy"`))
 }
 
 func TestExperiment_EditsBeforeVersion4ReplayUnchanged(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
-	n.put(coloured("button"))
-	for _, c := range []fsm.Command{outcomeMetric("sales"), outcomeMetric("errors"), fsm.PutExperiment{Scope: dev, Plan: colours()}, moveTo(model.ExperimentStart)} {
-		n.do(c)
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
+	n.putFlags(flagServingRed("button"))
+	for _, c := range []fsm.Command{putMetricCommand("sales"), putMetricCommand("errors"), fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()}, experimentTransition(model.ExperimentStart)} {
+		n.mustApply(c)
 	}
-	n.put(strings.NewReplacer(`"b"`, `"navy"`, `"default"`, `"rules":[{"id":"all","if":[],"then":{"variant":"red"}}],"default"`).Replace(coloured("button")))
-	require.Zero(t, n.colours().AudienceEdits)
+	n.putFlags(strings.NewReplacer(`"b"`, `"navy"`, `"default"`, `"rules":[{"id":"all","if":[],"then":{"variant":"red"}}],"default"`).Replace(flagServingRed("button")))
+	require.Zero(t, n.colorExperiment().AudienceEdits)
 }
 
 func TestExperiment_RecordsAudienceEdits(t *testing.T) {
-	segment := func(key, body string) fsm.Command { return putSegment(t, `{"key":"`+key+`",`+body+`}`) }
+	segment := func(key, body string) fsm.Command { return putSegmentCommand(t, `{"key":"`+key+`",`+body+`}`) }
 	inSegment := func(key string) string { return `[{"operator":"segment","values":["` + key + `"]}]` }
 	button := func(pairs ...string) fsm.Command {
-		return put(t, strings.NewReplacer(pairs...).Replace(strings.Replace(coloured("button"), `"default"`, `"prerequisites":[{"flag":"gate","variants":["red"]}],"rules":[
+		return putFlagCommand(t, strings.NewReplacer(pairs...).Replace(strings.Replace(flagServingRed("button"), `"default"`, `"prerequisites":[{"flag":"gate","variants":["red"]}],"rules":[
 			{"id":"staff","if":`+inSegment("staff")+`,"then":{"variant":"green"}},
 			{"id":"beta","if":`+inSegment("beta")+`,"then":{"variant":"red"}},
 			{"id":"later","if":`+inSegment("later")+`,"then":{"variant":"red"}}],"default"`, 1)))
@@ -59,25 +59,25 @@ func TestExperiment_RecordsAudienceEdits(t *testing.T) {
 		"clauses of an earlier rule":   {button(`["staff"]`, `["later"]`), "flag/button"},
 		"a segment of the rule":        {segment("beta", `"include":["bob"]`), "segment/beta"},
 		"a nested segment":             {segment("inner", `"include":["bob"]`), "segment/inner"},
-		"targeting of a prerequisite":  {put(t, strings.Replace(coloured("gate"), `"enabled":true`, `"enabled":false`, 1)), "flag/gate"},
-		"a value of a prerequisite":    {put(t, strings.Replace(coloured("gate"), `"b"`, `"navy"`, 1)), ""},
+		"targeting of a prerequisite":  {putFlagCommand(t, strings.Replace(flagServingRed("gate"), `"enabled":true`, `"enabled":false`, 1)), "flag/gate"},
+		"a value of a prerequisite":    {putFlagCommand(t, strings.Replace(flagServingRed("gate"), `"b"`, `"navy"`, 1)), ""},
 		"variant of an earlier rule":   {button(`{"variant":"green"}`, `{"variant":"blue"}`), ""},
 		"clauses of a later rule":      {button(`["later"]`, `["staff"]`), ""},
 		"a segment of a later rule":    {segment("later", `"include":["bob"]`), ""},
-		"a pause, which edits nothing": {moveTo(model.ExperimentPause), ""},
+		"a pause, which edits nothing": {experimentTransition(model.ExperimentPause), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, plan := draftOf(t), colours()
+			n, plan := nodeWithDraftExperiment(t), colorExperimentPlan()
 			plan.Controls = "rule:beta"
-			for _, setup := range []fsm.Command{put(t, coloured("gate")), segment("staff", `"include":["ann"]`), segment("later", `"include":["ann"]`), segment("inner", `"include":["ann"]`),
-				segment("beta", `"rules":[{"if":`+inSegment("inner")+`}]`), button(), fsm.PutExperiment{Scope: dev, Plan: plan}, moveTo(model.ExperimentStart), c.edit} {
-				n.do(setup)
+			for _, setup := range []fsm.Command{putFlagCommand(t, flagServingRed("gate")), segment("staff", `"include":["ann"]`), segment("later", `"include":["ann"]`), segment("inner", `"include":["ann"]`),
+				segment("beta", `"rules":[{"if":`+inSegment("inner")+`}]`), button(), fsm.PutExperiment{Scope: dev, Plan: plan}, experimentTransition(model.ExperimentStart), c.edit} {
+				n.mustApply(setup)
 			}
 			var want model.AudienceEdits
 			if c.want != "" {
 				want = model.AudienceEdits{Count: 1, At: n.store.State().Now(), Object: c.want}
 			}
-			require.Equal(t, want, n.colours().AudienceEdits)
+			require.Equal(t, want, n.colorExperiment().AudienceEdits)
 		})
 	}
 }

@@ -14,28 +14,28 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// grouped has a flag for each of four experiments of one group.
-func grouped(t testing.TB) *node {
+// nodeWithGroupFlags has a flag for each of four experiments of one group.
+func nodeWithGroupFlags(t testing.TB) *node {
 	n := newNode(t)
-	n.do(outcomeMetric("sales"))
+	n.mustApply(putMetricCommand("sales"))
 	for i := range 4 {
-		n.put(coloured(fmt.Sprint("flag-", i)))
+		n.putFlags(flagServingRed(fmt.Sprint("flag-", i)))
 	}
 	return n
 }
 
-// inGroup returns an experiment that compares red with blue on the i-th flag, with a percentage of the group "shop".
-func inGroup(i int, share model.Percent) fsm.PutExperiment {
+// groupExperimentCommand returns an experiment that compares red with blue on the i-th flag, with a percentage of the group "shop".
+func groupExperimentCommand(i int, share model.Percent) fsm.PutExperiment {
 	return fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: fmt.Sprint("x-", i), Flag: fmt.Sprint("flag-", i), Metric: "sales", Group: "shop", GroupShare: share,
 		Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}}}}
 }
 
-func moveOf(i int, m model.ExperimentAction) fsm.TransitionExperiment {
+func groupExperimentTransition(i int, m model.ExperimentAction) fsm.TransitionExperiment {
 	return fsm.TransitionExperiment{Scope: dev, Key: fmt.Sprint("x-", i), Move: m}
 }
 
-// takingPart returns the experiments that a user is in, according to evaluation.
-func (n *node) takingPart(user string) (experiments []string) {
+// experimentsOfUser returns the experiments that a user is in, according to evaluation.
+func (n *node) experimentsOfUser(user string) (experiments []string) {
 	live, _ := n.store.Live(dev.Tenant, dev.Environment)
 	for i := range 4 {
 		r := live.Snapshot().Evaluate(fmt.Sprint("flag-", i), &evaluator.Context{TargetingKey: user})
@@ -49,46 +49,46 @@ func (n *node) takingPart(user string) (experiments []string) {
 }
 
 func TestExperimentGroup_AllocatesPercentage(t *testing.T) {
-	n := grouped(t)
-	n.do(inGroup(0, 30_000))
-	n.do(inGroup(1, 50_000))
-	n.do(moveOf(0, model.ExperimentStart))
-	n.do(moveOf(1, model.ExperimentStart))
+	n := nodeWithGroupFlags(t)
+	n.mustApply(groupExperimentCommand(0, 30_000))
+	n.mustApply(groupExperimentCommand(1, 50_000))
+	n.mustApply(groupExperimentTransition(0, model.ExperimentStart))
+	n.mustApply(groupExperimentTransition(1, model.ExperimentStart))
 	count := map[string]int{}
 	for i := range 10_000 {
-		in := n.takingPart(fmt.Sprint("user-", i))
+		in := n.experimentsOfUser(fmt.Sprint("user-", i))
 		require.LessOrEqual(t, len(in), 1)
 		count[strings.Join(in, "")]++
 	}
 	require.InDelta(t, 3000, count["x-0"], 200)
 	require.InDelta(t, 5000, count["x-1"], 200)
 
-	n.do(inGroup(2, 30_000))
-	e := n.reject(model.KindConflict, moveOf(2, model.ExperimentStart))
+	n.mustApply(groupExperimentCommand(2, 30_000))
+	e := n.requireRejected(model.KindConflict, groupExperimentTransition(2, model.ExperimentStart))
 	require.Equal(t, `group "shop" has 20% of its users free, and this experiment needs 30%; x-0 has 30%, x-1 has 50%. Lower the percentage, or end one of them first`, e.Detail)
-	n.do(moveOf(0, model.ExperimentPause))
-	n.reject(model.KindConflict, moveOf(2, model.ExperimentStart)) // a paused experiment keeps its buckets
-	n.do(moveOf(0, model.ExperimentKeep))
-	n.do(moveOf(2, model.ExperimentStart))
+	n.mustApply(groupExperimentTransition(0, model.ExperimentPause))
+	n.requireRejected(model.KindConflict, groupExperimentTransition(2, model.ExperimentStart)) // a paused experiment keeps its buckets
+	n.mustApply(groupExperimentTransition(0, model.ExperimentKeep))
+	n.mustApply(groupExperimentTransition(2, model.ExperimentStart))
 
-	other := inGroup(3, 1_000)
+	other := groupExperimentCommand(3, 1_000)
 	other.Plan.SplitBy = "account"
-	n.do(other)
-	require.Contains(t, n.reject(model.KindConflict, moveOf(3, model.ExperimentStart)).Detail, "splits users by targetingKey and this one by account, so they would overlap")
+	n.mustApply(other)
+	require.Contains(t, n.requireRejected(model.KindConflict, groupExperimentTransition(3, model.ExperimentStart)).Detail, "splits users by targetingKey and this one by account, so they would overlap")
 }
 
 // Under any sequence of starts, pauses and ends, no user is in two experiments or switches while one runs, and each experiment has its
 // percentage.
 func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
-		n := grouped(t)
+		n := nodeWithGroupFlags(t)
 		running := map[int]model.Percent{}
 		at := map[string]string{} // experiment by user
 		for range rapid.IntRange(1, 12).Draw(rt, "moves") {
 			i := rapid.IntRange(0, 3).Draw(rt, "experiment")
 			if _, ok := running[i]; ok {
-				n.do(moveOf(i, model.ExperimentKeep))
-				n.do(moveOf(i, model.ExperimentArchive))
+				n.mustApply(groupExperimentTransition(i, model.ExperimentKeep))
+				n.mustApply(groupExperimentTransition(i, model.ExperimentArchive))
 				delete(running, i)
 			} else if x, ok := n.env().Experiment(fmt.Sprint("x-", i)); !ok || x.State == model.ExperimentDraft {
 				share := model.Percent(rapid.IntRange(1, 100_000).Draw(rt, "share"))
@@ -96,19 +96,19 @@ func TestExperimentGroup_ExperimentsNeverOverlap(t *testing.T) {
 				for _, taken := range running {
 					free -= taken
 				}
-				n.do(inGroup(i, share))
+				n.mustApply(groupExperimentCommand(i, share))
 				if share > free {
-					n.reject(model.KindConflict, moveOf(i, model.ExperimentStart))
+					n.requireRejected(model.KindConflict, groupExperimentTransition(i, model.ExperimentStart))
 					continue
 				}
-				n.do(moveOf(i, model.ExperimentStart))
+				n.mustApply(groupExperimentTransition(i, model.ExperimentStart))
 				x, _ := n.env().Experiment(fmt.Sprint("x-", i))
 				require.Equal(rt, share, model.BucketsSize(x.Places))
 				running[i] = share
 			}
 			for u := range 200 {
 				user := fmt.Sprint("user-", u)
-				in := n.takingPart(user)
+				in := n.experimentsOfUser(user)
 				require.LessOrEqual(rt, len(in), 1, user)
 				now := strings.Join(in, "")
 				if previous := at[user]; previous != "" && previous != now {

@@ -10,28 +10,28 @@ import (
 )
 
 func TestPauseOnGuardrail_PausesOncePerVerdictDespiteFreeze(t *testing.T) {
-	n, plan := draftOf(t), colours()
+	n, plan := nodeWithDraftExperiment(t), colorExperimentPlan()
 	plan.PauseOnGuardrail = true
-	n.do(fsm.PutExperiment{Scope: dev, Plan: plan})
-	n.do(moveTo(model.ExperimentStart))
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: plan})
+	n.mustApply(experimentTransition(model.ExperimentStart))
 	provenWorse := func(seq uint64, arm int) model.ExperimentState {
-		require.NoError(t, n.record(model.OutcomeBlock{Metric: "errors", Seq: seq, Arms: make([]model.OutcomeCount, 3), Verdicts: []model.OutcomeVerdict{{Arm: arm, Worse: true}}}).Err)
-		return n.colours().State
+		require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "errors", Seq: seq, Arms: make([]model.OutcomeCount, 3), Verdicts: []model.OutcomeVerdict{{Arm: arm, Worse: true}}}).Err)
+		return n.colorExperiment().State
 	}
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident"})
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
 	require.Equal(t, model.ExperimentPaused, provenWorse(1, 1))
-	require.Equal(t, `guardrail "errors" is significantly worse with "blue"`, n.colours().Why)
-	for user, variant := range n.people() {
+	require.Equal(t, `guardrail "errors" is significantly worse with "blue"`, n.colorExperiment().Why)
+	for user, variant := range n.variantsByUser() {
 		require.Equal(t, "red", variant, user)
 	}
-	n.do(fsm.Unfreeze{Scope: dev})
-	n.do(moveTo(model.ExperimentResume))
+	n.mustApply(fsm.Unfreeze{Scope: dev})
+	n.mustApply(experimentTransition(model.ExperimentResume))
 	require.Equal(t, model.ExperimentRunning, provenWorse(2, 1))
 	require.Equal(t, model.ExperimentPaused, provenWorse(3, 2), "another treatment")
 }
 
 func TestPauseOnGuardrail_NeedsGuardrailAndStateVersion4(t *testing.T) {
-	plan := colours()
+	plan := colorExperimentPlan()
 	plan.PauseOnGuardrail = true
 	require.Error(t, fsm.NewStore().State().CheckSupported(fsm.PutExperiment{Scope: dev, Plan: plan}))
 	plan.Guardrails = nil

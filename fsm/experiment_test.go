@@ -14,32 +14,32 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// coloured is a flag that serves red.
-func coloured(key string) string {
+// flagServingRed is a flag that serves red.
+func flagServingRed(key string) string {
 	return fmt.Sprintf(`{"key":%q,"type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],
 		"default":{"variant":"red"}}`, key)
 }
 
-func outcomeMetric(key string) fsm.PutMetric {
+func putMetricCommand(key string) fsm.PutMetric {
 	return fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}}
 }
 
-// colours compares red with blue and green on the flag button.
-func colours() *model.ExperimentPlan {
+// colorExperimentPlan compares red with blue and green on the flag button.
+func colorExperimentPlan() *model.ExperimentPlan {
 	return &model.ExperimentPlan{Key: "colours", Flag: "button", Metric: "sales", Guardrails: []string{"errors"},
 		Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 30_000}, {Variant: "green", Weight: 20_000}}}
 }
 
-func draftOf(t testing.TB) *node {
+func nodeWithDraftExperiment(t testing.TB) *node {
 	n := newNode(t)
-	n.put(coloured("button"))
-	n.do(outcomeMetric("sales"))
-	n.do(outcomeMetric("errors"))
-	n.do(fsm.PutExperiment{Scope: dev, Plan: colours()})
+	n.putFlags(flagServingRed("button"))
+	n.mustApply(putMetricCommand("sales"))
+	n.mustApply(putMetricCommand("errors"))
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
 	return n
 }
 
-func moveTo(m model.ExperimentAction) fsm.TransitionExperiment {
+func experimentTransition(m model.ExperimentAction) fsm.TransitionExperiment {
 	c := fsm.TransitionExperiment{Scope: dev, Key: "colours", Move: m}
 	if m == model.ExperimentShip {
 		c.Variant = "blue"
@@ -47,14 +47,14 @@ func moveTo(m model.ExperimentAction) fsm.TransitionExperiment {
 	return c
 }
 
-func (n *node) colours() *model.Experiment {
+func (n *node) colorExperiment() *model.Experiment {
 	n.t.Helper()
 	x, ok := n.env().Experiment("colours")
 	require.True(n.t, ok)
 	return x
 }
 
-func (n *node) people() map[string]string {
+func (n *node) variantsByUser() map[string]string {
 	live, _ := n.store.Live(dev.Tenant, dev.Environment)
 	out := map[string]string{}
 	for i := range 10_000 {
@@ -82,19 +82,19 @@ func TestTransitionExperiment_TransitionMatrix(t *testing.T) {
 	for state, way := range to {
 		for _, m := range []model.ExperimentAction{model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip, model.ExperimentKeep, model.ExperimentArchive} {
 			t.Run(fmt.Sprintf("%s %s", state, m), func(t *testing.T) {
-				n := draftOf(t)
+				n := nodeWithDraftExperiment(t)
 				for _, before := range way {
-					n.do(moveTo(before))
+					n.mustApply(experimentTransition(before))
 				}
-				require.Equal(t, state, n.colours().State)
+				require.Equal(t, state, n.colorExperiment().State)
 				after, possible := legal[state][m]
 				if !possible {
-					e := n.reject(model.KindState, moveTo(m))
+					e := n.requireRejected(model.KindState, experimentTransition(m))
 					require.Equal(t, string(state), e.State)
 					return
 				}
-				n.do(moveTo(m))
-				require.Equal(t, after, n.colours().State)
+				n.mustApply(experimentTransition(m))
+				require.Equal(t, after, n.colorExperiment().State)
 			})
 		}
 	}
@@ -103,63 +103,63 @@ func TestTransitionExperiment_TransitionMatrix(t *testing.T) {
 // A user's variant is their arm. A pause serves the control to all users, and a resume restores the same assignment. Shipping takes effect
 // for all users in one entry.
 func TestExperiment_EvaluationMatchesAssignment(t *testing.T) {
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
-	first, count := n.people(), map[string]int{}
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	first, count := n.variantsByUser(), map[string]int{}
 	for _, variant := range first {
 		count[variant]++
 	}
 	require.InDelta(t, 5000, count["red"], 200)
 	require.InDelta(t, 3000, count["blue"], 200)
 	require.InDelta(t, 2000, count["green"], 200)
-	n.do(moveTo(model.ExperimentPause))
-	for _, variant := range n.people() {
+	n.mustApply(experimentTransition(model.ExperimentPause))
+	for _, variant := range n.variantsByUser() {
 		require.Equal(t, "red", variant)
 	}
-	n.do(moveTo(model.ExperimentResume))
-	require.Equal(t, first, n.people())
-	require.Len(t, n.colours().Rounds, 2)
+	n.mustApply(experimentTransition(model.ExperimentResume))
+	require.Equal(t, first, n.variantsByUser())
+	require.Len(t, n.colorExperiment().Rounds, 2)
 
 	before := len(n.log)
-	n.do(moveTo(model.ExperimentShip))
+	n.mustApply(experimentTransition(model.ExperimentShip))
 	require.Len(t, n.log, before+1)
-	for _, variant := range n.people() {
+	for _, variant := range n.variantsByUser() {
 		require.Equal(t, "blue", variant)
 	}
-	require.Equal(t, "blue", n.colours().Winner)
+	require.Equal(t, "blue", n.colorExperiment().Winner)
 	require.Empty(t, n.env().Overrides("button"))
 	f, _ := n.env().Flag("button")
 	require.Equal(t, "blue", f.Flag().Default.Variant)
 }
 
 func TestExperiment_KeepRestoresOriginalState(t *testing.T) {
-	n := draftOf(t)
+	n := nodeWithDraftExperiment(t)
 	declared := n.env().DeclaredHash()
-	n.do(moveTo(model.ExperimentStart))
-	n.do(moveTo(model.ExperimentKeep))
-	require.Equal(t, "red", n.colours().Winner)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	n.mustApply(experimentTransition(model.ExperimentKeep))
+	require.Equal(t, "red", n.colorExperiment().Winner)
 	require.Equal(t, declared, n.env().DeclaredHash())
-	require.Equal(t, "red", n.eval("button").Variant)
+	require.Equal(t, "red", n.evaluate("button").Variant)
 }
 
 func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
-	plan := steps(t, `[{"setWeight":50},{"hold":{}}]`)
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	plan := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
 	plan.Flag, plan.Target.Variant = "button", "blue"
 	for name, c := range map[string]fsm.Command{
 		"rollout":            fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true},
 		"deletion":           fsm.DeleteFlag{Scope: dev, Key: "button"},
 		"archiving":          fsm.SetArchived{Scope: dev, Key: "button", Archived: true},
-		"another default":    put(t, `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],"default":{"variant":"blue"}}`),
-		"one variant less":   put(t, `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`),
+		"another default":    putFlagCommand(t, `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"},{"key":"green","value":"g"}],"default":{"variant":"blue"}}`),
+		"one variant less":   putFlagCommand(t, `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`),
 		"another experiment": fsm.TransitionExperiment{Scope: dev, Key: "again", Move: model.ExperimentStart},
 	} {
 		t.Run(name, func(t *testing.T) {
-			again := colours()
+			again := colorExperimentPlan()
 			again.Key = "again"
-			n.do(fsm.PutExperiment{Scope: dev, Plan: again})
-			e := n.reject(model.KindConflict, c)
+			n.mustApply(fsm.PutExperiment{Scope: dev, Plan: again})
+			e := n.requireRejected(model.KindConflict, c)
 			require.Equal(t, `experiment "colours" controls the default of flag "button"; ship one of its variants or keep the control first`, e.Detail)
 		})
 	}
@@ -169,35 +169,35 @@ func TestExperiment_ControlsItsRuleExclusively(t *testing.T) {
 func TestKill_PausesExperiment(t *testing.T) {
 	for name, c := range map[string]fsm.Command{"kill": fsm.Kill{Scope: dev, Key: "button"}, "kill all": fsm.KillRollouts{Scope: dev}} {
 		t.Run(name, func(t *testing.T) {
-			n := draftOf(t)
-			n.do(moveTo(model.ExperimentStart))
-			n.do(c)
-			require.Equal(t, model.ExperimentPaused, n.colours().State)
+			n := nodeWithDraftExperiment(t)
+			n.mustApply(experimentTransition(model.ExperimentStart))
+			n.mustApply(c)
+			require.Equal(t, model.ExperimentPaused, n.colorExperiment().State)
 			if name == "kill" {
-				n.reject(model.KindConflict, moveTo(model.ExperimentResume))
-				n.do(fsm.Unkill{Scope: dev, Key: "button"})
+				n.requireRejected(model.KindConflict, experimentTransition(model.ExperimentResume))
+				n.mustApply(fsm.Unkill{Scope: dev, Key: "button"})
 			}
-			require.Equal(t, "red", n.eval("button").Variant)
-			n.do(moveTo(model.ExperimentResume))
+			require.Equal(t, "red", n.evaluate("button").Variant)
+			n.mustApply(experimentTransition(model.ExperimentResume))
 		})
 	}
 }
 
 func TestFreeze_BlocksExperimentActionsThatRaiseExposure(t *testing.T) {
-	n := draftOf(t)
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-	n.reject(model.KindFrozen, moveTo(model.ExperimentStart))
-	n.do(fsm.Unfreeze{Scope: dev})
-	n.do(moveTo(model.ExperimentStart))
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-	n.reject(model.KindFrozen, moveTo(model.ExperimentShip))
-	n.do(moveTo(model.ExperimentPause))
-	n.reject(model.KindFrozen, moveTo(model.ExperimentResume))
-	n.do(moveTo(model.ExperimentKeep))
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	n.requireRejected(model.KindFrozen, experimentTransition(model.ExperimentStart))
+	n.mustApply(fsm.Unfreeze{Scope: dev})
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	n.requireRejected(model.KindFrozen, experimentTransition(model.ExperimentShip))
+	n.mustApply(experimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindFrozen, experimentTransition(model.ExperimentResume))
+	n.mustApply(experimentTransition(model.ExperimentKeep))
 }
 
 func TestPutExperiment_Validation(t *testing.T) {
-	n := draftOf(t)
+	n := nodeWithDraftExperiment(t)
 	for code, spoil := range map[string]func(*model.ExperimentPlan){
 		"experiment.sum":           func(p *model.ExperimentPlan) { p.Arms[0].Weight = 40_000 },
 		"experiment.arms":          func(p *model.ExperimentPlan) { p.Arms = p.Arms[:1] },
@@ -210,24 +210,24 @@ func TestPutExperiment_Validation(t *testing.T) {
 		"reference.metric.missing": func(p *model.ExperimentPlan) { p.Metric = "none" },
 	} {
 		t.Run(code, func(t *testing.T) {
-			plan := colours()
+			plan := colorExperimentPlan()
 			plan.Key = "other"
 			spoil(plan)
-			e := n.reject(model.KindInvalid, fsm.PutExperiment{Scope: dev, Plan: plan})
+			e := n.requireRejected(model.KindInvalid, fsm.PutExperiment{Scope: dev, Plan: plan})
 			require.Len(t, e.Problems, 1, e.Error())
 			require.Equal(t, code, e.Problems[0].Code)
 		})
 	}
-	n.reject(model.KindConflict, fsm.DeleteMetric{Scope: dev, Key: "sales"})
-	n.do(fsm.DeleteExperiment{Scope: dev, Key: "colours"})
-	n.do(fsm.DeleteMetric{Scope: dev, Key: "sales"})
+	n.requireRejected(model.KindConflict, fsm.DeleteMetric{Scope: dev, Key: "sales"})
+	n.mustApply(fsm.DeleteExperiment{Scope: dev, Key: "colours"})
+	n.mustApply(fsm.DeleteMetric{Scope: dev, Key: "sales"})
 }
 
-func counted(people, events int64) []model.OutcomeCount {
+func outcomeCounts(people, events int64) []model.OutcomeCount {
 	return []model.OutcomeCount{{People: people, Events: events}, {People: people, Events: events + 1}, {People: people, Events: events}}
 }
 
-func (n *node) record(blocks ...model.OutcomeBlock) fsm.Outcome {
+func (n *node) recordOutcomes(blocks ...model.OutcomeBlock) fsm.Outcome {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1, Blocks: blocks})})
 }
 
@@ -235,126 +235,126 @@ func (n *node) record(blocks ...model.OutcomeBlock) fsm.Outcome {
 func TestRecordOutcomes_CountsEachBlockOnce(t *testing.T) {
 	blocks := func() (list []model.OutcomeBlock) {
 		for i := range 5 {
-			list = append(list, model.OutcomeBlock{Metric: "sales", Seq: uint64(i + 1), Until: int64(i), Arms: counted(int64(10*i+10), int64(i)),
+			list = append(list, model.OutcomeBlock{Metric: "sales", Seq: uint64(i + 1), Until: int64(i), Arms: outcomeCounts(int64(10*i+10), int64(i)),
 				Evidence: []model.OutcomeEvidence{{Better: 3 - int64(i), Worse: int64(i)}, {Safe: 7}}})
 		}
 		return list
 	}()
-	want := draftOf(t)
-	want.do(moveTo(model.ExperimentStart))
-	require.NoError(t, want.record(blocks...).Err)
-	sales := want.colours().Metrics[0]
+	want := nodeWithDraftExperiment(t)
+	want.mustApply(experimentTransition(model.ExperimentStart))
+	require.NoError(t, want.recordOutcomes(blocks...).Err)
+	sales := want.colorExperiment().Metrics[0]
 	require.EqualValues(t, 150, sales.Arms[0].People)
 	require.EqualValues(t, 15, sales.Arms[1].Events)
-	require.Equal(t, []int64{150, 150, 150}, want.colours().Rounds[0].People)
+	require.Equal(t, []int64{150, 150, 150}, want.colorExperiment().Rounds[0].People)
 	require.EqualValues(t, 5, sales.Evidence[0].Better.Now)
 	require.EqualValues(t, 6, sales.Evidence[0].Better.Most, "what was once proven stays proven")
 
 	proptest.Check(t, func(rt *rapid.T) {
-		n := draftOf(t)
-		n.do(moveTo(model.ExperimentStart))
-		for n.colours().Metrics[0].Seq < 5 {
+		n := nodeWithDraftExperiment(t)
+		n.mustApply(experimentTransition(model.ExperimentStart))
+		for n.colorExperiment().Metrics[0].Seq < 5 {
 			from := rapid.IntRange(0, 4).Draw(rt, "from")
 			sent := blocks[from:rapid.IntRange(from, 5).Draw(rt, "to")]
-			before := n.colours()
-			out := n.record(sent...)
+			before := n.colorExperiment()
+			out := n.recordOutcomes(sent...)
 			if early := len(sent) > 0 && sent[0].Seq > before.Metrics[0].Seq+1; early {
 				require.ErrorContains(rt, out.Err, "is missing before block")
-				require.Same(rt, before, n.colours())
+				require.Same(rt, before, n.colorExperiment())
 			} else {
 				require.NoError(rt, out.Err)
 			}
 		}
-		got := n.colours().Metrics[0]
+		got := n.colorExperiment().Metrics[0]
 		got.At = sales.At
 		require.Equal(rt, sales, got)
-		require.Equal(rt, want.colours().Rounds[0].People, n.colours().Rounds[0].People)
+		require.Equal(rt, want.colorExperiment().Rounds[0].People, n.colorExperiment().Rounds[0].People)
 	})
 }
 
 func TestRecordOutcomes_RejectsInvalidBlocks(t *testing.T) {
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
-	revision := n.colours().Revision
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	revision := n.colorExperiment().Revision
 	for name, b := range map[string]model.OutcomeBlock{
-		"no number":       {Metric: "sales", Arms: counted(1, 0)},
-		"negative":        {Metric: "sales", Seq: 1, Arms: counted(-1, 0)},
-		"more than all":   {Metric: "sales", Seq: 1, Arms: counted(1, 2)},
-		"unknown metric":  {Metric: "none", Seq: 1, Arms: counted(1, 0)},
-		"one arm missing": {Metric: "sales", Seq: 1, Arms: counted(1, 0)[:2]},
+		"no number":       {Metric: "sales", Arms: outcomeCounts(1, 0)},
+		"negative":        {Metric: "sales", Seq: 1, Arms: outcomeCounts(-1, 0)},
+		"more than all":   {Metric: "sales", Seq: 1, Arms: outcomeCounts(1, 2)},
+		"unknown metric":  {Metric: "none", Seq: 1, Arms: outcomeCounts(1, 0)},
+		"one arm missing": {Metric: "sales", Seq: 1, Arms: outcomeCounts(1, 0)[:2]},
 	} {
-		require.Error(t, n.record(b).Err, name)
+		require.Error(t, n.recordOutcomes(b).Err, name)
 	}
 	out := n.apply(n.proposal(fsm.RecordOutcomes{Scope: dev, Experiment: "colours", Round: 1}))
 	require.ErrorContains(t, out.Err, "only the cluster itself may do this")
-	require.NoError(t, n.record(model.OutcomeBlock{Metric: "sales", Seq: 1, Arms: counted(9, 1)}).Err)
-	require.Equal(t, revision, n.colours().Revision, "recorded outcomes do not conflict with an operator's writes")
-	n.do(moveTo(model.ExperimentKeep))
-	require.NoError(t, n.record(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: counted(9, 1)}).Err)
-	require.EqualValues(t, 9, n.colours().Metrics[0].Arms[0].People, "who is counted late is not")
+	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Arms: outcomeCounts(9, 1)}).Err)
+	require.Equal(t, revision, n.colorExperiment().Revision, "recorded outcomes do not conflict with an operator's writes")
+	n.mustApply(experimentTransition(model.ExperimentKeep))
+	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 2, Arms: outcomeCounts(9, 1)}).Err)
+	require.EqualValues(t, 9, n.colorExperiment().Metrics[0].Arms[0].People, "who is counted late is not")
 }
 
 // In a protected environment, shipping needs an approval, and pausing works directly.
 func TestExperiment_ShipNeedsApprovalWhenProtected(t *testing.T) {
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: ptr(true), RequiredApprovals: ptr(1)}})
-	n.reject(model.KindProtected, moveTo(model.ExperimentShip))
-	n.reject(model.KindProtected, moveTo(model.ExperimentKeep))
-	n.do(moveTo(model.ExperimentPause))
-	n.do(moveTo(model.ExperimentResume))
-	id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "blue sells more", Commands: []fsm.Command{moveTo(model.ExperimentShip)}})
-	require.Equal(t, model.ExperimentRunning, n.colours().State)
-	n.as("bob", moved(dev, id, fsm.ChangeActionApprove))
-	n.as("ann", moved(dev, id, fsm.ChangeActionApply))
-	require.Equal(t, model.ExperimentCompleted, n.colours().State)
-	require.Equal(t, "blue", n.eval("button").Variant)
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: ptr(true), RequiredApprovals: ptr(1)}})
+	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentShip))
+	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentKeep))
+	n.mustApply(experimentTransition(model.ExperimentPause))
+	n.mustApply(experimentTransition(model.ExperimentResume))
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "blue sells more", Commands: []fsm.Command{experimentTransition(model.ExperimentShip)}})
+	require.Equal(t, model.ExperimentRunning, n.colorExperiment().State)
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
+	require.Equal(t, model.ExperimentCompleted, n.colorExperiment().State)
+	require.Equal(t, "blue", n.evaluate("button").Variant)
 }
 
 func TestExperiment_MaxStepLimitsTreatment(t *testing.T) {
-	n := draftOf(t)
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: ptr(25_000)}})
-	e := n.reject(model.KindInvalid, moveTo(model.ExperimentStart))
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: ptr(25_000)}})
+	e := n.requireRejected(model.KindInvalid, experimentTransition(model.ExperimentStart))
 	require.Contains(t, e.Detail, `"blue" would rise from 0% to 30% at once, and the limit is 25%`)
 }
 
 func TestExperiment_SurvivesSnapshot(t *testing.T) {
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
-	require.NoError(t, n.record(model.OutcomeBlock{Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{People: 3, Sum: .1, Squares: 1e300}, {}, {}}}).Err)
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	require.NoError(t, n.recordOutcomes(model.OutcomeBlock{Metric: "errors", Seq: 1, Arms: []model.OutcomeCount{{People: 3, Sum: .1, Squares: 1e300}, {}, {}}}).Err)
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 	e, _ := restored.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := e.Experiment("colours")
-	require.Equal(t, n.colours(), x)
+	require.Equal(t, n.colorExperiment(), x)
 }
 
-// sampleExperiments has every command of experiments.
-func sampleExperiments(n *node) {
-	n.put(coloured("button"))
-	n.do(outcomeMetric("sales"))
-	n.do(outcomeMetric("errors"))
-	n.do(outcomeMetric("unused"))
-	n.do(fsm.DeleteMetric{Scope: dev, Key: "unused"})
-	n.do(fsm.PutExperiment{Scope: dev, Plan: colours()})
-	again := colours()
+// addSampleExperiments has every command of experiments.
+func addSampleExperiments(n *node) {
+	n.putFlags(flagServingRed("button"))
+	n.mustApply(putMetricCommand("sales"))
+	n.mustApply(putMetricCommand("errors"))
+	n.mustApply(putMetricCommand("unused"))
+	n.mustApply(fsm.DeleteMetric{Scope: dev, Key: "unused"})
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
+	again := colorExperimentPlan()
 	again.Key = "again"
-	n.do(fsm.PutExperiment{Scope: dev, Plan: again})
-	n.do(fsm.DeleteExperiment{Scope: dev, Key: "again"})
-	n.do(moveTo(model.ExperimentStart))
-	require.NoError(n.t, n.record(model.OutcomeBlock{Metric: "sales", Seq: 1, Until: n.now, Arms: counted(100, 10), Evidence: make([]model.OutcomeEvidence, 2)}).Err)
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: again})
+	n.mustApply(fsm.DeleteExperiment{Scope: dev, Key: "again"})
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	require.NoError(n.t, n.recordOutcomes(model.OutcomeBlock{Metric: "sales", Seq: 1, Until: n.now, Arms: outcomeCounts(100, 10), Evidence: make([]model.OutcomeEvidence, 2)}).Err)
 }
 
-// sampleCounters has an experiment with a metric from Prometheus and a history.
-func sampleCounters(n *node) {
+// addSampleCounters has an experiment with a metric from Prometheus and a history.
+func addSampleCounters(n *node) {
 	m := &model.OutcomeMetric{Key: "scraped", Kind: model.OutcomeRate, Good: model.GoodDown}
 	m.Prometheus.Address, m.Prometheus.Events, m.Prometheus.Total = "http://p:9090", "sum by (v) (bad)", "sum by (v) (all)"
-	n.put(dark("scraped"))
-	n.do(fsm.PutMetric{Scope: dev, Metric: m})
-	n.do(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "scraped", Flag: "scraped", Metric: "scraped",
+	n.putFlags(flagServingOff("scraped"))
+	n.mustApply(fsm.PutMetric{Scope: dev, Metric: m})
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "scraped", Flag: "scraped", Metric: "scraped",
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
-	n.do(fsm.TransitionExperiment{Scope: dev, Key: "scraped", Move: model.ExperimentStart})
+	n.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "scraped", Move: model.ExperimentStart})
 	c := fsm.RecordOutcomes{Scope: dev, Experiment: "scraped", Round: 1, History: true, Problems: []fsm.MetricProblem{{Metric: "scraped", Problem: "no series"}},
 		Blocks: []model.OutcomeBlock{{Metric: "scraped", Seq: 1, Until: n.now, Arms: []model.OutcomeCount{{People: 5, Events: 5}, {}}, Excess: 1}}}
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err)

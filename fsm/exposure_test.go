@@ -13,12 +13,12 @@ import (
 // A kill serves the off variant and leaves the definition unchanged.
 func TestKill_ServesOffVariantToAllUsers(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
+	n.putFlags(flagServingOn("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
 	declared, domain := n.env().DeclaredHash(), n.store.State().DomainHash()
-	receipt := n.do(fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"})
+	receipt := n.mustApply(fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"})
 	require.True(t, receipt.Changed)
 
-	r := n.eval("checkout")
+	r := n.evaluate("checkout")
 	require.Equal(t, evaluator.ReasonStatic, r.Reason)
 	require.Equal(t, "off", r.Variant)
 	require.Equal(t, "kill", r.Label)
@@ -30,21 +30,21 @@ func TestKill_ServesOffVariantToAllUsers(t *testing.T) {
 	require.Equal(t, []model.Override{{Flag: "checkout", Owner: "kill", Revision: receipt.Revision, At: n.now,
 		By: model.Actor{Kind: "user", ID: "ann"}, Reason: "errors"}}, n.env().Overrides("checkout"))
 
-	n.do(fsm.Unkill{Scope: dev, Key: "checkout"})
-	require.Equal(t, evaluator.ReasonTargetingMatch, n.eval("checkout").Reason)
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "checkout"})
+	require.Equal(t, evaluator.ReasonTargetingMatch, n.evaluate("checkout").Reason)
 	require.Equal(t, domain, n.store.State().DomainHash(), "the last known good is the declaration")
 	require.Empty(t, n.env().Overrides("checkout"))
 }
 
 func TestKill_IsIdempotent(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	for _, c := range []fsm.Command{fsm.Kill{Scope: dev, Key: "checkout"}, fsm.Unkill{Scope: dev, Key: "checkout"}} {
-		require.True(t, n.do(c).Changed)
+		require.True(t, n.mustApply(c).Changed)
 		domain, revision := n.store.State().DomainHash(), n.env().Snapshot().Revision()
 		rows, _ := n.store.State().AuditHead()
 		for range 3 {
-			require.False(t, n.do(c).Changed)
+			require.False(t, n.mustApply(c).Changed)
 		}
 		require.Equal(t, domain, n.store.State().DomainHash())
 		require.Equal(t, revision, n.env().Snapshot().Revision(), "no subscriber is notified")
@@ -55,52 +55,52 @@ func TestKill_IsIdempotent(t *testing.T) {
 
 func TestKill_FailsDependentPrerequisites(t *testing.T) {
 	n := newNode(t)
-	n.put(`{"key":"payments","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`,
-		needs("checkout", "payments"))
-	n.do(fsm.Kill{Scope: dev, Key: "payments"})
-	require.Equal(t, "on", n.eval("payments").Variant)
-	require.Equal(t, evaluator.ReasonPrerequisiteFailed, n.eval("checkout").Reason)
+	n.putFlags(`{"key":"payments","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"on","default":{"variant":"on"}}`,
+		flagWithPrerequisites("checkout", "payments"))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "payments"})
+	require.Equal(t, "on", n.evaluate("payments").Variant)
+	require.Equal(t, evaluator.ReasonPrerequisiteFailed, n.evaluate("checkout").Reason)
 }
 
 func TestKill_WithoutOffVariantDisablesFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(`{"key":"title","type":"string","enabled":true,"variants":[{"key":"a","value":"x"}],"default":{"variant":"a"}}`)
-	n.do(fsm.Kill{Scope: dev, Key: "title"})
-	r := n.eval("title")
+	n.putFlags(`{"key":"title","type":"string","enabled":true,"variants":[{"key":"a","value":"x"}],"default":{"variant":"a"}}`)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "title"})
+	r := n.evaluate("title")
 	require.Equal(t, evaluator.ReasonDisabled, r.Reason)
 	require.False(t, r.HasValue)
 }
 
 func TestKill_PersistsThroughEdits(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	n.do(fsm.Kill{Scope: dev, Key: "checkout"})
-	n.put(boolean("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
-	require.Equal(t, "kill", n.eval("checkout").Label)
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout"})
-	require.Equal(t, evaluator.ReasonDisabled, n.eval("checkout").Reason, "a flag that is not enabled stays as it is")
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
-	require.Equal(t, "kill", n.eval("checkout").Label)
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
-	n.put(boolean("checkout", ""))
-	require.True(t, n.eval("checkout").Value.AsBool(), "a flag made anew is not killed")
+	n.putFlags(flagServingOn("checkout", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
+	n.putFlags(flagServingOn("checkout", `,"rules":[{"id":"all","then":{"variant":"on"}}]`))
+	require.Equal(t, "kill", n.evaluate("checkout").Label)
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	require.Equal(t, evaluator.ReasonDisabled, n.evaluate("checkout").Reason, "a flag that is not enabled stays as it is")
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
+	require.Equal(t, "kill", n.evaluate("checkout").Label)
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
+	n.putFlags(flagServingOn("checkout", ""))
+	require.True(t, n.evaluate("checkout").Value.AsBool(), "a flag made anew is not killed")
 }
 
 func TestKill_OfDisabledFlagPersistsWithoutWakingSubscribers(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	n.putFlags(flagServingOn("checkout", ""))
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	served := n.env().Snapshot().Revision()
-	require.True(t, n.do(fsm.Kill{Scope: dev, Key: "checkout"}).Changed)
+	require.True(t, n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"}).Changed)
 	require.Equal(t, served, n.env().Snapshot().Revision())
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
-	require.Equal(t, "kill", n.eval("checkout").Label)
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
+	require.Equal(t, "kill", n.evaluate("checkout").Label)
 }
 
 func TestConfig_CannotBeKilledOrDisabled(t *testing.T) {
 	n := newNode(t)
-	n.put(`{"key":"timeout","kind":"config","type":"string","value":"3s"}`)
-	n.reject(model.KindInvalid, fsm.Kill{Scope: dev, Key: "timeout"})
-	n.reject(model.KindInvalid, fsm.SetEnabled{Scope: dev, Key: "timeout", Enabled: true})
-	require.Equal(t, "3s", n.eval("timeout").Value.AsString())
+	n.putFlags(`{"key":"timeout","kind":"config","type":"string","value":"3s"}`)
+	n.requireRejected(model.KindInvalid, fsm.Kill{Scope: dev, Key: "timeout"})
+	n.requireRejected(model.KindInvalid, fsm.SetEnabled{Scope: dev, Key: "timeout", Enabled: true})
+	require.Equal(t, "3s", n.evaluate("timeout").Value.AsString())
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// filed returns the file content of a flag with the given default, rule and enabled state.
-func filed(t testing.TB, said string) fsm.Content {
+// flagFileContent returns the file content of a flag with the given default, rule and enabled state.
+func flagFileContent(t testing.TB, said string) fsm.Content {
 	part := strings.Fields(said)
 	return fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, fmt.Sprintf(`{"key":"f","type":"string","enabled":%t,"off":"v1",
 		"variants":[{"key":"v1","value":"1"},{"key":"v2","value":"2"},{"key":"v3","value":"3"}],
@@ -26,7 +26,7 @@ func filed(t testing.TB, said string) fsm.Content {
 func (n *node) applyFiles(files fsm.Content, force bool) (said string) {
 	merged, outOfBand := n.env().Merge(files, force)
 	commands := append(n.store.State().MarkKept(fsm.Diff(dev, n.env(), merged, false), merged, outOfBand), n.env().Adopt(dev, files)...)
-	n.do(fsm.Batch{Scope: dev, Since: n.env().Revision(), Files: true, Commands: commands})
+	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Files: true, Commands: commands})
 	for _, o := range outOfBand {
 		if o.Kept {
 			said += " kept " + o.Seat
@@ -40,23 +40,23 @@ func (n *node) applyFiles(files fsm.Content, force bool) (said string) {
 func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 	complete := func(rolloutTarget, variant string) func(*node) {
 		return func(n *node) {
-			p := steps(t, `[{"setWeight":50},{"hold":{}}]`)
+			p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
 			p.Seat, p.Target.Variant = rolloutTarget, variant
-			n.move(n.start(p), model.RolloutActionPromoteFull)
+			n.transitionRollout(n.startRollout(p), model.RolloutActionPromoteFull)
 		}
 	}
 	disable := func(n *node) {
-		id := n.schedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: at(10), Land: true})
-		n.until(10, "f", id)
+		id := n.createSchedule(model.Schedule{Flag: "f", Action: model.ActionDisable, Start: instantAfterMinutes(10), Land: true})
+		n.advanceScheduleAt(10, "f", id)
 	}
 	edit := func(said string) func(*node) {
-		return func(n *node) { n.do(fsm.PutFlag{Scope: dev, Flag: filed(t, said).Flags[0]}) }
+		return func(n *node) { n.mustApply(fsm.PutFlag{Scope: dev, Flag: flagFileContent(t, said).Flags[0]}) }
 	}
-	files := func(said string) func(*node) { return func(n *node) { n.applyFiles(filed(t, said), false) } }
+	files := func(said string) func(*node) { return func(n *node) { n.applyFiles(flagFileContent(t, said), false) } }
 	change := func(said string) func(*node) {
 		return func(n *node) {
-			id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.env(), filed(t, said), false)})
-			n.as("ann", moved(dev, id, fsm.ChangeActionApply))
+			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Files: true, Commands: fsm.Diff(dev, n.env(), flagFileContent(t, said), false)})
+			n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
 		}
 	}
 	for name, c := range map[string]struct {
@@ -71,7 +71,7 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 		"after another":                          {[]func(*node){complete("", "v2"), complete("", "v3")}, "v1 v1", false, "v3 v1", "kept default"},
 		"as do a schedule's and a rollout's":     {[]func(*node){complete("", "v2"), disable}, "v1 v1", false, "v2 v1 disabled", "kept enabled kept default"},
 		"beside a change of the file":            {[]func(*node){complete("", "v2")}, "v1 v3", false, "v2 v3", "kept default"},
-		"also at the apply after that":           {[]func(*node){complete("", "v2"), files("v1 v3"), (*node).reload}, "v1 v3", false, "v2 v3", "kept default"},
+		"also at the apply after that":           {[]func(*node){complete("", "v2"), files("v1 v3"), (*node).reloadFromSnapshot}, "v1 v3", false, "v2 v3", "kept default"},
 		"and after the files disabled the flag":  {[]func(*node){complete("", "v2"), files("v1 v1 disabled"), files("v1 v1")}, "v1 v1", false, "v2 v1", "kept default"},
 		"and beside a later rollout":             {[]func(*node){complete("", "v2"), files("v1 v3"), complete("rule:beta", "v2")}, "v1 v3", false, "v2 v2", "kept default kept rule:beta"},
 		"until the files have it":                {[]func(*node){complete("", "v2"), files("v1 v3"), files("v2 v3")}, "v1 v3", false, "v1 v3", ""},
@@ -87,11 +87,11 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			require.Empty(t, n.applyFiles(filed(t, "v1 v1"), false))
+			require.Empty(t, n.applyFiles(flagFileContent(t, "v1 v1"), false))
 			for _, happened := range c.since {
 				happened(n)
 			}
-			require.Equal(t, c.said, n.applyFiles(filed(t, c.files), c.force))
+			require.Equal(t, c.said, n.applyFiles(flagFileContent(t, c.files), c.force))
 			record, _ := n.env().Flag("f")
 			f := record.Flag()
 			got := f.Default.Variant + " " + f.Rules[0].Then.Variant
@@ -101,8 +101,8 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 			require.Equal(t, c.want, got)
 
 			restored := fsm.NewStore()
-			require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-			sameState(t, n.store.State(), restored.State())
+			require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+			requireSameState(t, n.store.State(), restored.State())
 		})
 	}
 }
@@ -110,16 +110,16 @@ func TestMerge_KeepsAutomaticWrites(t *testing.T) {
 // An older release did not mark applied versions. The version before the first completion is then taken as the files' content.
 func TestMerge_InfersBaseWithoutFileMarks(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"), dark("g"))
-	n.move(n.start(steps(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
-	files := fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, dark("f")), decodeFlag(t, dark("g"))}}
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	n.transitionRollout(n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
+	files := fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, flagServingOff("f")), decodeFlag(t, flagServingOff("g"))}}
 	require.Equal(t, "kept default", n.applyFiles(files, false))
-	require.Equal(t, "on", n.eval("f").Variant)
+	require.Equal(t, "on", n.evaluate("f").Variant)
 }
 
 func TestAdopt_SkipsFlagThatFilesNeverApplied(t *testing.T) {
 	n := newNode(t)
-	files := filed(t, "v1 v1")
-	n.do(fsm.PutFlag{Scope: dev, Flag: files.Flags[0]})
+	files := flagFileContent(t, "v1 v1")
+	n.mustApply(fsm.PutFlag{Scope: dev, Flag: files.Flags[0]})
 	require.Empty(t, n.env().Adopt(dev, files), "applying identical files writes nothing")
 }

@@ -25,34 +25,34 @@ func TestFreeze_CoversFlagEnvironmentTenantOrCluster(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.do(fsm.CreateTenant{Tenant: "acme"})
-			n.put(dark("f"), dark("g"))
-			n.do(fsm.PutFlag{Scope: other, Flag: decodeFlag(t, dark("f"))})
-			n.do(fsm.Freeze{Scope: dev, Of: c.of, Flag: c.flag, Reason: "incident 7"})
+			n.mustApply(fsm.CreateTenant{Tenant: "acme"})
+			n.putFlags(flagServingOff("f"), flagServingOff("g"))
+			n.mustApply(fsm.PutFlag{Scope: other, Flag: decodeFlag(t, flagServingOff("f"))})
+			n.mustApply(fsm.Freeze{Scope: dev, Of: c.of, Flag: c.flag, Reason: "incident 7"})
 			start := func(scope model.Scope, flag string, refused bool) {
-				p := steps(t, `[{"setWeight":50},{"hold":{}}]`)
+				p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
 				p.Flag = flag
 				if refused {
-					e := n.reject(model.KindFrozen, fsm.StartRollout{Scope: scope, Plan: p})
+					e := n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: scope, Plan: p})
 					require.Contains(t, e.Detail, "incident 7")
 					require.Contains(t, e.Detail, name)
 					require.Contains(t, e.Hint, "hoist env unfreeze")
 					return
 				}
-				n.do(fsm.StartRollout{Scope: scope, Plan: p})
+				n.mustApply(fsm.StartRollout{Scope: scope, Plan: p})
 			}
 			start(dev, "f", c.f)
 			start(dev, "g", c.g)
 			start(other, "f", c.remote)
-			n.do(fsm.CreateEnvironment{Tenant: "acme", Environment: "late"})
+			n.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "late"})
 			late, _ := n.store.State().Environment("acme", "late")
 			require.Equal(t, c.remote, late.Frozen() != nil, "a new environment is covered by what covers its tenant")
-			n.do(fsm.CreateTenant{Tenant: "zeta"})
+			n.mustApply(fsm.CreateTenant{Tenant: "zeta"})
 			newest, _ := n.store.State().Environment("zeta", "production")
 			require.Equal(t, c.remote, newest.Frozen() != nil)
-			sameFull(t, n)
+			requireSameStateAfterReload(t, n)
 
-			n.do(fsm.Unfreeze{Scope: dev, Of: c.of, Flag: c.flag})
+			n.mustApply(fsm.Unfreeze{Scope: dev, Of: c.of, Flag: c.flag})
 			require.Empty(t, n.env().Freezes())
 			late, _ = n.store.State().Environment("acme", "late")
 			require.Empty(t, late.Freezes())
@@ -66,13 +66,13 @@ func TestFreeze_CoversFlagEnvironmentTenantOrCluster(t *testing.T) {
 // Overlapping freezes extend a hold by the union of their durations.
 func TestFreeze_OverlapExtendsHoldOnce(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, `[{"setWeight":50},{"hold":"1h"}]`))
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":"1h"}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	end := n.rollout(id).HoldEnd
 	at := func(second int64, c fsm.Command) {
-		n.now = start + second*1000 - 1
-		n.do(c)
+		n.now = startMillis + second*1000 - 1
+		n.mustApply(c)
 	}
 	at(100, fsm.Freeze{Scope: dev, Reason: "one"})
 	at(200, fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "f", Reason: "two", For: 300_000}) // to 500
@@ -88,18 +88,18 @@ func TestFreeze_OverlapExtendsHoldOnce(t *testing.T) {
 
 func TestFrozen_ReturnsFreezeThatEndsLast(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.do(fsm.Freeze{Scope: dev, Reason: "short", For: 60_000})
-	n.do(fsm.Freeze{Scope: dev, Of: model.OfTenant, Reason: "long", For: 600_000})
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "short", For: 60_000})
+	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfTenant, Reason: "long", For: 600_000})
 	require.Equal(t, "long", n.env().Frozen().Reason)
-	n.do(fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "f", Reason: "open"})
+	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "f", Reason: "open"})
 	require.Equal(t, "long", n.env().Frozen().Reason)
 	require.Equal(t, "open", n.env().FrozenFor("f").Reason)
-	n.do(fsm.Unfreeze{Scope: dev, Expired: true})
+	n.mustApply(fsm.Unfreeze{Scope: dev, Expired: true})
 	require.Len(t, n.env().Freezes(), 3, "nothing is over yet")
-	n.reject(model.KindNotFound, fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "none", Reason: "r"})
-	n.reject(model.KindInvalid, fsm.Freeze{Scope: dev, Of: "planet", Reason: "r"})
-	n.reject(model.KindInvalid, fsm.Freeze{Scope: dev, Kind: model.FreezeBudget, Reason: "r"})
+	n.requireRejected(model.KindNotFound, fsm.Freeze{Scope: dev, Of: model.OfFlag, Flag: "none", Reason: "r"})
+	n.requireRejected(model.KindInvalid, fsm.Freeze{Scope: dev, Of: "planet", Reason: "r"})
+	n.requireRejected(model.KindInvalid, fsm.Freeze{Scope: dev, Kind: model.FreezeBudget, Reason: "r"})
 }
 
 // An indefinite freeze outlasts another operator's shorter freeze, and a planned window.
@@ -115,20 +115,20 @@ func TestFreeze_IsNotReplacedByAnotherActorOrKind(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.put(dark("f"))
-			id := n.start(steps(t, `[{"setWeight":50},{"hold":"1h"}]`))
-			n.drive(id, model.RolloutActionAdvance)
+			n.putFlags(flagServingOff("f"))
+			id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":"1h"}]`))
+			n.transitionAsController(id, model.RolloutActionAdvance)
 			end := n.rollout(id).HoldEnd
-			n.do(fsm.Freeze{Scope: dev, Reason: "incident 7"})
+			n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident 7"})
 			since := n.now
 			n.now += 10_000
-			n.as(second.by, fsm.Freeze{Scope: dev, Kind: second.kind, Reason: "a while", For: 60_000})
+			n.mustApplyAsUser(second.by, fsm.Freeze{Scope: dev, Kind: second.kind, Reason: "a while", For: 60_000})
 			require.Len(t, n.env().Freezes(), second.left)
-			sameFull(t, n)
+			requireSameStateAfterReload(t, n)
 			n.now += 120_000
-			n.put(dark("g")) // advances the time
+			n.putFlags(flagServingOff("g")) // advances the time
 			require.Equal(t, second.left == 2, n.env().Frozen() != nil)
-			n.do(fsm.Unfreeze{Scope: dev})
+			n.mustApply(fsm.Unfreeze{Scope: dev})
 			require.Empty(t, n.env().Freezes())
 			if second.left == 2 {
 				require.Equal(t, end+n.now-since, n.rollout(id).HoldEnd, "the time is counted once")
@@ -140,16 +140,16 @@ func TestFreeze_IsNotReplacedByAnotherActorOrKind(t *testing.T) {
 // A flag freeze blocks promotions that include the flag.
 func TestFreeze_BlocksPromotionOfFrozenFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""))
-	n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, dark("a"))})
-	n.do(fsm.Freeze{Scope: staging, Of: model.OfFlag, Flag: "a", Reason: "legal asks"})
-	id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-	n.as("ann", moved(staging, id, fsm.ChangeActionValidate))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOff("a"))})
+	n.mustApply(fsm.Freeze{Scope: staging, Of: model.OfFlag, Flag: "a", Reason: "legal asks"})
+	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	require.Contains(t, fmt.Sprint(n.change(staging, id).Promotion.Validation.Findings), "legal asks")
-	n.as("bob", moved(staging, id, fsm.ChangeActionApprove))
-	e := n.rejectProposal(model.KindFrozen, n.by(user("ann"), moved(staging, id, fsm.ChangeActionApply)))
+	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
+	e := n.requireProposalRejected(model.KindFrozen, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, `the flag "a" is frozen`)
-	n.carry(promote(dev, staging, fsm.PromotionSelective, "b"))
-	n.do(fsm.Unfreeze{Scope: staging, Of: model.OfFlag, Flag: "a"})
-	n.carry(promote(dev, staging, fsm.PromotionFull))
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "b"))
+	n.mustApply(fsm.Unfreeze{Scope: staging, Of: model.OfFlag, Flag: "a"})
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 }

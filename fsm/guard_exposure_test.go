@@ -13,11 +13,11 @@ import (
 
 func (n *node) observeGuard(x fsm.GuardObservation) {
 	x.Scope = dev
-	require.NoError(n.t, n.asController(fsm.Measured{Observations: []fsm.GuardObservation{x}}))
+	require.NoError(n.t, n.applyAsController(fsm.Measured{Observations: []fsm.GuardObservation{x}}))
 }
 
-// healthyToEnd measures a guard of one minute as healthy until its end, and ends it.
-func (n *node) healthyToEnd(id string) *model.Guard {
+// passGuard measures a guard of one minute as healthy until its end, and ends it.
+func (n *node) passGuard(id string) *model.Guard {
 	_, g := n.guard(id)
 	for _, after := range []int64{0, 30_000, 60_000} {
 		n.now = max(n.now, g.Started+after)
@@ -28,11 +28,11 @@ func (n *node) healthyToEnd(id string) *model.Guard {
 
 func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 	servesOff := func(definition string) fsm.Command {
-		return put(t, strings.Replace(definition, `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1))
+		return putFlagCommand(t, strings.Replace(definition, `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1))
 	}
-	kill, change := fsm.Kill{Scope: dev, Key: "a"}, servesOff(boolean("a", ""))
-	schedule := fsm.PutSchedule{Scope: dev, Schedule: scheduleOf("a")}
-	usesSegment := put(t, boolean("a", `,"rules":[{"id":"s","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"off"}}]`))
+	kill, change := fsm.Kill{Scope: dev, Key: "a"}, servesOff(flagServingOn("a", ""))
+	schedule := fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("a")}
+	usesSegment := putFlagCommand(t, flagServingOn("a", `,"rules":[{"id":"s","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"off"}}]`))
 	for name, c := range map[string]struct {
 		before, after []fsm.Command
 		write         fsm.Command
@@ -42,38 +42,38 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 		"served":              {write: change},
 		"killed afterwards":   {write: change, after: []fsm.Command{kill}, masked: "flag a was killed"},
 		"killed before":       {before: []fsm.Command{kill}, write: change, masked: "flag a was killed"},
-		"one of two killed":   {write: devBatch(change, servesOff(boolean("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed"},
+		"one of two killed":   {write: devBatch(change, servesOff(flagServingOn("b", ""))), after: []fsm.Command{kill}, masked: "flag a was killed"},
 		"killed briefly":      {write: change, after: []fsm.Command{kill, fsm.Unkill{Scope: dev, Key: "a"}}},
 		"other flag killed":   {write: change, after: []fsm.Command{fsm.Kill{Scope: dev, Key: "b"}}},
-		"no result changes":   {before: []fsm.Command{kill}, write: edited(t, "a", "text")},
-		"killed prerequisite": {before: []fsm.Command{put(t, needs("b", "a")), kill}, write: servesOff(needs("b", "a")), masked: "the kill of flag a turned off flag b"},
+		"no result changes":   {before: []fsm.Command{kill}, write: editDescriptionCommand(t, "a", "text")},
+		"killed prerequisite": {before: []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "a")), kill}, write: servesOff(flagWithPrerequisites("b", "a")), masked: "the kill of flag a turned off flag b"},
 		"overridden default":  {overridden: true, write: change, masked: "overrode the change of flag a"},
-		"overridden in part":  {overridden: true, write: servesOff(needs("a", "b")), masked: "overrode the change of flag a"},
-		"rule equals override": {before: []fsm.Command{servesOff(boolean("a", `,"rules":[{"id":"r","if":[],"then":{"variant":"on"}}]`))},
+		"overridden in part":  {overridden: true, write: servesOff(flagWithPrerequisites("a", "b")), masked: "overrode the change of flag a"},
+		"rule equals override": {before: []fsm.Command{servesOff(flagServingOn("a", `,"rules":[{"id":"r","if":[],"then":{"variant":"on"}}]`))},
 			overridden: true, write: change, masked: "overrode the change of flag a"},
-		"beside an override":    {overridden: true, write: put(t, needs("a", "b"))},
+		"beside an override":    {overridden: true, write: putFlagCommand(t, flagWithPrerequisites("a", "b"))},
 		"schedule begins later": {write: devBatch(schedule), masked: "the schedule of flag a had not begun"},
-		"segment of a killed flag": {before: []fsm.Command{putSegment(t, `{"key":"s"}`), usesSegment, kill},
-			write: putSegment(t, `{"key":"s","include":["u"]}`), masked: "the flags that use segment s"},
-		"segment rule needs a killed flag": {before: []fsm.Command{putSegment(t, `{"key":"s"}`), usesSegment, fsm.Kill{Scope: dev, Key: "b"}},
-			write:  putSegment(t, `{"key":"s","rules":[{"if":[{"operator":"prerequisite","attribute":"b","values":["on"]}]}]}`),
+		"segment of a killed flag": {before: []fsm.Command{putSegmentCommand(t, `{"key":"s"}`), usesSegment, kill},
+			write: putSegmentCommand(t, `{"key":"s","include":["u"]}`), masked: "the flags that use segment s"},
+		"segment rule needs a killed flag": {before: []fsm.Command{putSegmentCommand(t, `{"key":"s"}`), usesSegment, fsm.Kill{Scope: dev, Key: "b"}},
+			write:  putSegmentCommand(t, `{"key":"s","rules":[{"if":[{"operator":"prerequisite","attribute":"b","values":["on"]}]}]}`),
 			masked: "the changed rules of segment s"},
-		"unused segment": {before: []fsm.Command{kill}, write: putSegment(t, `{"key":"s"}`)},
+		"unused segment": {before: []fsm.Command{kill}, write: putSegmentCommand(t, `{"key":"s"}`)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := guardNode(t)
+			n := nodeWithGuardTemplate(t)
 			for _, command := range c.before {
-				n.do(command)
+				n.mustApply(command)
 			}
 			if c.overridden {
-				n.until(10, "a", n.schedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: at(10), End: at(20)}))
+				n.advanceScheduleAt(10, "a", n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10), End: instantAfterMinutes(20)}))
 			}
-			id := n.guarded(c.write)
+			id := n.applyGuarded(c.write)
 			for _, command := range c.after {
-				n.do(command)
+				n.mustApply(command)
 				n.observeGuard(fsm.GuardObservation{ID: id})
 			}
-			g := n.healthyToEnd(id)
+			g := n.passGuard(id)
 			if c.masked == "" {
 				assert.Equal(t, model.GuardPassed, g.Status, g.Reason)
 				return
@@ -86,17 +86,17 @@ func TestGuard_PassesOnlyIfWriteWasServed(t *testing.T) {
 }
 
 func TestGuard_IgnoresLaggingClientsIfNoResultChanges(t *testing.T) {
-	n := guardNode(t)
-	for write, want := range map[fsm.Command]model.GuardStatus{edited(t, "a", "text"): model.GuardPassed, fsm.SetEnabled{Scope: dev, Key: "b"}: model.GuardInconclusive} {
-		id := n.guarded(write)
+	n := nodeWithGuardTemplate(t)
+	for write, want := range map[fsm.Command]model.GuardStatus{editDescriptionCommand(t, "a", "text"): model.GuardPassed, fsm.SetEnabled{Scope: dev, Key: "b"}: model.GuardInconclusive} {
+		id := n.applyGuarded(write)
 		n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardLagging})
-		assert.Equal(t, want, n.healthyToEnd(id).Status, write.Verb())
+		assert.Equal(t, want, n.passGuard(id).Status, write.Verb())
 	}
 }
 
 func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
-	n := guardNode(t)
-	first, second := n.guarded(edited(t, "a", "bad")), n.guarded(edited(t, "a", "repair"))
+	n := nodeWithGuardTemplate(t)
+	first, second := n.applyGuarded(editDescriptionCommand(t, "a", "bad")), n.applyGuarded(editDescriptionCommand(t, "a", "repair"))
 	n.measureGuard(first, model.VerdictFailed)
 	receiver, _ := n.store.State().Receiver("on-call")
 	notice := receiver.Waiting()[2]
@@ -113,26 +113,26 @@ func TestGuard_FailureIsAnnouncedAndWaitIsBounded(t *testing.T) {
 }
 
 func TestGuard_DescriptionDoesNotVerifyUnservedWrite(t *testing.T) {
-	n := guardNode(t)
-	servesOff := strings.Replace(boolean("a", ""), `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1)
+	n := nodeWithGuardTemplate(t)
+	servesOff := strings.Replace(flagServingOn("a", ""), `"default":{"variant":"on"}`, `"default":{"variant":"off"}`, 1)
 	described := func(text string) string {
 		f := decodeFlag(t, servesOff)
 		f.Description = text
-		return n.guarded(fsm.PutFlag{Scope: dev, Flag: f})
+		return n.applyGuarded(fsm.PutFlag{Scope: dev, Flag: f})
 	}
-	n.do(fsm.Kill{Scope: dev, Key: "a"})
-	require.Equal(t, model.GuardInconclusive, n.healthyToEnd(described("")).Status)
-	assert.Contains(t, n.healthyToEnd(described("killed")).Reason, "flag a was killed")
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	require.Equal(t, model.GuardInconclusive, n.passGuard(described("")).Status)
+	assert.Contains(t, n.passGuard(described("killed")).Reason, "flag a was killed")
 
-	n.do(fsm.Unkill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 	id := described("lagging")
 	n.observeGuard(fsm.GuardObservation{ID: id, Delivery: model.GuardLagging})
-	assert.Equal(t, model.GuardInconclusive, n.healthyToEnd(id).Status)
-	assert.Equal(t, model.GuardPassed, n.healthyToEnd(described("served")).Status)
+	assert.Equal(t, model.GuardInconclusive, n.passGuard(id).Status)
+	assert.Equal(t, model.GuardPassed, n.passGuard(described("served")).Status)
 }
 
 func TestGuardMask_IsEmptyForUnknownGuard(t *testing.T) {
-	n := guardNode(t)
-	n.do(fsm.Kill{Scope: dev, Key: "a"})
+	n := nodeWithGuardTemplate(t)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	require.Empty(t, n.env().GuardMask(model.GuardID(1)))
 }

@@ -21,29 +21,29 @@ func globalMetric(name string) model.Metric {
 		Prometheus: &model.Prometheus{Address: "http://p:9090", Query: "errors"}}
 }
 
-func guardTemplate(scope model.Scope, key string, metrics ...model.Metric) fsm.PutTemplate {
+func guardTemplateCommand(scope model.Scope, key string, metrics ...model.Metric) fsm.PutTemplate {
 	return fsm.PutTemplate{Scope: scope, Template: &model.PlanTemplate{Key: key, Default: key == "standard", Plan: &model.Plan{Notify: []string{"webhook:on-call"},
 		Steps: []model.Step{{SetWeight: new(model.All)}, {Hold: &model.Hold{For: 60_000}}}, Analysis: model.Analysis{Background: &model.Background{Metrics: metrics}}}}}
 }
 
-// guardNode returns a node whose environment dev has a default template with one global metric, and the flags a and b.
-func guardNode(t *testing.T) *node {
+// nodeWithGuardTemplate returns a node whose environment dev has a default template with one global metric, and the flags a and b.
+func nodeWithGuardTemplate(t *testing.T) *node {
 	n := newNode(t)
-	n.do(guardTemplate(dev, "standard", globalMetric("errors")))
-	n.put(boolean("a", ""), boolean("b", ""))
+	n.mustApply(guardTemplateCommand(dev, "standard", globalMetric("errors")))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	return n
 }
 
-func (n *node) withGuard(c fsm.Command, o model.GuardOptions) *fsm.Proposal {
+func (n *node) guardedProposal(c fsm.Command, o model.GuardOptions) *fsm.Proposal {
 	p := n.proposal(c)
 	p.Guard = &o
 	return p
 }
 
-// guarded applies a command with a guard of one minute, and returns the ID that its guard has, if it has one.
-func (n *node) guarded(c fsm.Command) string {
+// applyGuarded applies a command with a guard of one minute, and returns the ID that its guard has, if it has one.
+func (n *node) applyGuarded(c fsm.Command) string {
 	n.t.Helper()
-	out := n.apply(n.withGuard(c, model.GuardOptions{For: guardMinute}))
+	out := n.apply(n.guardedProposal(c, model.GuardOptions{For: guardMinute}))
 	require.NoError(n.t, out.Err)
 	return model.GuardID(out.Receipt.Revision)
 }
@@ -55,24 +55,24 @@ func (n *node) guard(id string) (model.Scope, *model.Guard) {
 	return model.Scope{Tenant: env.Tenant(), Environment: env.Key()}, g
 }
 
-func (n *node) asController(c fsm.Command) error {
+func (n *node) applyAsController(c fsm.Command) error {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(c)}).Err
 }
 
 func (n *node) measureGuard(id string, verdict model.Verdict) {
 	n.t.Helper()
 	scope, _ := n.guard(id)
-	require.NoError(n.t, n.asController(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: scope, ID: id,
+	require.NoError(n.t, n.applyAsController(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: scope, ID: id,
 		Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: verdict, Value: "[0.5]"}}}}}}))
 }
 
 // endGuard restarts the node from a snapshot, so that every test also covers the stored form, and then ends the guard.
 func (n *node) endGuard(id string) *model.Guard {
 	n.t.Helper()
-	require.NoError(n.t, n.store.Load(bytes.NewReader(n.save())))
+	require.NoError(n.t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 	scope, _ := n.guard(id)
-	require.NoError(n.t, n.asController(fsm.EndGuard{Scope: scope, ID: id}))
-	require.NoError(n.t, fsm.NewStore().Load(bytes.NewReader(n.save())))
+	require.NoError(n.t, n.applyAsController(fsm.EndGuard{Scope: scope, ID: id}))
+	require.NoError(n.t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())))
 	_, g := n.guard(id)
 	return g
 }
@@ -83,25 +83,25 @@ func (n *node) failGuard(id string) *model.Guard {
 	return n.endGuard(id)
 }
 
-// edited returns a write of the flag with a description.
-func edited(t testing.TB, key, description string) fsm.Command {
-	return put(t, boolean(key, fmt.Sprintf(`,"description":%q`, description)))
+// editDescriptionCommand returns a write of the flag with a description.
+func editDescriptionCommand(t testing.TB, key, description string) fsm.Command {
+	return putFlagCommand(t, flagServingOn(key, fmt.Sprintf(`,"description":%q`, description)))
 }
 
 func devBatch(commands ...fsm.Command) fsm.Batch { return fsm.Batch{Scope: dev, Commands: commands} }
 
-func sampleGuards(n *node) {
-	n.do(guardTemplate(dev, "guarding", globalMetric("errors")))
+func addSampleGuards(n *node) {
+	n.mustApply(guardTemplateCommand(dev, "guarding", globalMetric("errors")))
 	write := func(c fsm.Command) string {
-		out := n.apply(n.withGuard(c, model.GuardOptions{For: guardMinute, Template: "guarding"}))
+		out := n.apply(n.guardedProposal(c, model.GuardOptions{For: guardMinute, Template: "guarding"}))
 		require.NoError(n.t, out.Err)
 		return model.GuardID(out.Receipt.Revision)
 	}
-	reverted := write(put(n.t, boolean("guarded", "")))
+	reverted := write(putFlagCommand(n.t, flagServingOn("guarded", "")))
 	n.measureGuard(reverted, model.VerdictFailed)
-	require.NoError(n.t, n.asController(fsm.EndGuard{Scope: dev, ID: reverted}))
-	n.do(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "guarded", Revision: 1, Record: boolean("guarded", "")})
-	n.do(fsm.Kill{Scope: dev, Key: "guarded"})
+	require.NoError(n.t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: reverted}))
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "guarded", Revision: 1, Record: flagServingOn("guarded", "")})
+	n.mustApply(fsm.Kill{Scope: dev, Key: "guarded"})
 	n.observeGuard(fsm.GuardObservation{ID: write(fsm.DeleteFlag{Scope: dev, Key: "guarded"}), Delivery: model.GuardLagging})
 }
 
@@ -111,14 +111,14 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 		long.Include = append(long.Include, fmt.Sprint("user-", i))
 	}
 	kill := fsm.Kill{Scope: dev, Key: "a", Reason: "incident"}
-	scheduled := put(t, boolean("s", ""))
-	schedule := fsm.PutSchedule{Scope: dev, Schedule: scheduleOf("s")}
+	scheduled := putFlagCommand(t, flagServingOn("s", ""))
+	schedule := fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("s")}
 	for name, c := range map[string]struct {
 		setup []fsm.Command
 		write fsm.Command
 	}{
-		"edit":                    {write: edited(t, "a", "new")},
-		"create":                  {write: put(t, boolean("c", ""))},
+		"edit":                    {write: editDescriptionCommand(t, "a", "new")},
+		"create":                  {write: putFlagCommand(t, flagServingOn("c", ""))},
 		"delete":                  {write: fsm.DeleteFlag{Scope: dev, Key: "a"}},
 		"delete a killed flag":    {[]fsm.Command{kill}, fsm.DeleteFlag{Scope: dev, Key: "a"}},
 		"delete a scheduled flag": {[]fsm.Command{scheduled, schedule}, fsm.DeleteFlag{Scope: dev, Key: "s"}},
@@ -126,65 +126,65 @@ func TestGuard_RevertRestoresEveryKindOfWrite(t *testing.T) {
 		"disable":                 {write: fsm.SetEnabled{Scope: dev, Key: "a"}},
 		"archive":                 {write: fsm.SetArchived{Scope: dev, Key: "a", Archived: true}},
 		"unkill":                  {[]fsm.Command{kill}, fsm.Unkill{Scope: dev, Key: "a"}},
-		"config":                  {[]fsm.Command{put(t, `{"key":"k","kind":"config","type":"string","value":"old"}`)}, put(t, `{"key":"k","kind":"config","type":"string","value":"new"}`)},
+		"config":                  {[]fsm.Command{putFlagCommand(t, `{"key":"k","kind":"config","type":"string","value":"old"}`)}, putFlagCommand(t, `{"key":"k","kind":"config","type":"string","value":"new"}`)},
 		"members":                 {[]fsm.Command{fsm.PutSegment{Scope: dev, Segment: long}}, fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"bob"}}},
-		"created references":      {write: devBatch(put(t, needs("a", "c")), put(t, boolean("c", "")), putSegment(t, `{"key":"new"}`))},
-		"change of case":          {write: devBatch(fsm.DeleteFlag{Scope: dev, Key: "a"}, put(t, boolean("A", "")))},
+		"created references":      {write: devBatch(putFlagCommand(t, flagWithPrerequisites("a", "c")), putFlagCommand(t, flagServingOn("c", "")), putSegmentCommand(t, `{"key":"new"}`))},
+		"change of case":          {write: devBatch(fsm.DeleteFlag{Scope: dev, Key: "a"}, putFlagCommand(t, flagServingOn("A", "")))},
 		"frozen, with maxStep": {[]fsm.Command{fsm.Freeze{Scope: dev, Reason: "incident"}, fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(1000)}}},
 			fsm.SetEnabled{Scope: dev, Key: "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := guardNode(t)
+			n := nodeWithGuardTemplate(t)
 			for _, setup := range c.setup {
-				n.do(setup)
+				n.mustApply(setup)
 			}
 			before := n.store.State().DomainHash()
-			id := n.guarded(c.write)
+			id := n.applyGuarded(c.write)
 			require.NotEqual(t, before, n.store.State().DomainHash())
 			g := n.failGuard(id)
 			require.Equal(t, model.GuardReverted, g.Status, g.Conflict)
 			assert.Equal(t, before, n.store.State().DomainHash())
 			assert.Equal(t, "metric errors failed: it measured [0.5] against failureCondition result[0] > 0.05", g.Reason)
-			assert.ErrorContains(t, n.asController(fsm.EndGuard{Scope: dev, ID: id}), "already ended as REVERTED")
+			assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id}), "already ended as REVERTED")
 		})
 	}
 }
 
 func TestGuard_RevertsStagedWrite(t *testing.T) {
-	n := guardNode(t)
+	n := nodeWithGuardTemplate(t)
 	before := n.env().DeclaredHash()
 	parts, err := fsm.Split(bigBatch(t), "large")
 	require.NoError(t, err)
 	for _, stage := range parts[:len(parts)-1] {
-		n.do(stage)
+		n.mustApply(stage)
 	}
-	g := n.failGuard(n.guarded(parts[len(parts)-1]))
+	g := n.failGuard(n.applyGuarded(parts[len(parts)-1]))
 	assert.Equal(t, model.GuardReverted, g.Status)
 	assert.Equal(t, []int{20, len(bigBatch(t).Commands)}, []int{len(g.Objects), g.Count})
 	assert.Equal(t, before, n.env().DeclaredHash())
 }
 
 func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
-	create, kill := put(t, boolean("c", "")), fsm.Kill{Scope: dev, Key: "a"}
+	create, kill := putFlagCommand(t, flagServingOn("c", "")), fsm.Kill{Scope: dev, Key: "a"}
 	for name, c := range map[string]struct {
 		write fsm.Command
 		later []fsm.Command
 		want  string
 	}{
-		"one of two edited": {devBatch(edited(t, "b", "1"), edited(t, "a", "1")), []fsm.Command{edited(t, "a", "2")}, "changed again"},
-		"edited and back":   {edited(t, "a", "1"), []fsm.Command{edited(t, "a", "2"), edited(t, "a", "1")}, "changed again"},
-		"deleted":           {edited(t, "a", "1"), []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "a"}}, "changed again"},
-		"recreated":         {fsm.DeleteFlag{Scope: dev, Key: "a"}, []fsm.Command{edited(t, "a", "other")}, "changed again"},
-		"key taken":         {fsm.DeleteFlag{Scope: dev, Key: "a"}, []fsm.Command{put(t, boolean("A", ""))}, "differs only in case"},
-		"now referenced":    {create, []fsm.Command{put(t, needs("b", "c"))}, "flag/b refer to it"},
+		"one of two edited": {devBatch(editDescriptionCommand(t, "b", "1"), editDescriptionCommand(t, "a", "1")), []fsm.Command{editDescriptionCommand(t, "a", "2")}, "changed again"},
+		"edited and back":   {editDescriptionCommand(t, "a", "1"), []fsm.Command{editDescriptionCommand(t, "a", "2"), editDescriptionCommand(t, "a", "1")}, "changed again"},
+		"deleted":           {editDescriptionCommand(t, "a", "1"), []fsm.Command{fsm.DeleteFlag{Scope: dev, Key: "a"}}, "changed again"},
+		"recreated":         {fsm.DeleteFlag{Scope: dev, Key: "a"}, []fsm.Command{editDescriptionCommand(t, "a", "other")}, "changed again"},
+		"key taken":         {fsm.DeleteFlag{Scope: dev, Key: "a"}, []fsm.Command{putFlagCommand(t, flagServingOn("A", ""))}, "differs only in case"},
+		"now referenced":    {create, []fsm.Command{putFlagCommand(t, flagWithPrerequisites("b", "c"))}, "flag/b refer to it"},
 		"created, killed":   {create, []fsm.Command{fsm.Kill{Scope: dev, Key: "c"}}, "what the kill serves"},
-		"other off variant": {put(t, strings.Replace(boolean("a", ""), `"off":"off"`, `"off":"on"`, 1)), []fsm.Command{kill}, "what the kill serves"},
+		"other off variant": {putFlagCommand(t, strings.Replace(flagServingOn("a", ""), `"off":"off"`, `"off":"on"`, 1)), []fsm.Command{kill}, "what the kill serves"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := guardNode(t)
-			id := n.guarded(c.write)
+			n := nodeWithGuardTemplate(t)
+			id := n.applyGuarded(c.write)
 			for _, later := range c.later {
-				n.do(later)
+				n.mustApply(later)
 			}
 			before := n.store.State().DomainHash()
 			g := n.failGuard(id)
@@ -199,34 +199,34 @@ func TestGuard_ConflictChangesNothingAndNotifies(t *testing.T) {
 }
 
 func TestGuard_RevertKeepsKills(t *testing.T) {
-	n := guardNode(t)
+	n := nodeWithGuardTemplate(t)
 	before := n.env().DeclaredHash()
-	id := n.guarded(devBatch(edited(t, "a", "1"), fsm.Kill{Scope: dev, Key: "b"}))
-	n.do(fsm.Kill{Scope: dev, Key: "a"})
+	id := n.applyGuarded(devBatch(editDescriptionCommand(t, "a", "1"), fsm.Kill{Scope: dev, Key: "b"}))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
 	assert.Equal(t, model.GuardReverted, n.failGuard(id).Status)
 	assert.Equal(t, before, n.env().DeclaredHash())
-	assert.Equal(t, []string{model.OwnerKill, model.OwnerKill}, []string{n.eval("a").Label, n.eval("b").Label})
+	assert.Equal(t, []string{model.OwnerKill, model.OwnerKill}, []string{n.evaluate("a").Label, n.evaluate("b").Label})
 
-	id = n.guarded(fsm.Unkill{Scope: dev, Key: "a"})
-	n.do(fsm.Kill{Scope: dev, Key: "a"})
-	n.do(fsm.Unkill{Scope: dev, Key: "a"})
+	id = n.applyGuarded(fsm.Unkill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
 	assert.Contains(t, n.failGuard(id).Conflict, "killed and unkilled again")
 }
 
 func TestGuard_OverlappingGuards(t *testing.T) {
 	start := func(t *testing.T) (n *node, first, second string) {
-		n = guardNode(t)
-		first, second = n.guarded(edited(t, "a", "1")), n.guarded(edited(t, "a", "2"))
+		n = nodeWithGuardTemplate(t)
+		first, second = n.applyGuarded(editDescriptionCommand(t, "a", "1")), n.applyGuarded(editDescriptionCommand(t, "a", "2"))
 		n.measureGuard(second, model.VerdictSuccessful)
 		n.measureGuard(first, model.VerdictFailed)
-		require.ErrorContains(t, n.asController(fsm.EndGuard{Scope: dev, ID: first}), "no result yet")
+		require.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: first}), "no result yet")
 		return n, first, second
 	}
 	t.Run("both fail", func(t *testing.T) {
 		n, first, second := start(t)
 		assert.Equal(t, model.GuardReverted, n.failGuard(second).Status)
 		assert.Equal(t, model.GuardReverted, n.endGuard(first).Status)
-		assert.Equal(t, guardNode(t).env().DeclaredHash(), n.env().DeclaredHash())
+		assert.Equal(t, nodeWithGuardTemplate(t).env().DeclaredHash(), n.env().DeclaredHash())
 	})
 	t.Run("the later write is healthy", func(t *testing.T) {
 		n, first, second := start(t)
@@ -257,18 +257,18 @@ func TestGuard_ResultFollowsMeasurements(t *testing.T) {
 		"inconclusive":           {during: []model.Verdict{ok, unclear}, final: ok, want: model.GuardInconclusive},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, metric := guardNode(t), globalMetric("errors")
+			n, metric := nodeWithGuardTemplate(t), globalMetric("errors")
 			if c.change != nil {
 				c.change(&metric)
 			}
-			n.do(guardTemplate(dev, "standard", metric))
-			id := n.guarded(edited(t, "a", "1"))
+			n.mustApply(guardTemplateCommand(dev, "standard", metric))
+			id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
 			written := n.env().DeclaredHash()
 			for _, verdict := range c.during {
 				n.measureGuard(id, verdict)
 				n.now += int64(guardMinute) / int64(len(c.during))
 			}
-			require.ErrorContains(t, n.asController(fsm.EndGuard{Scope: dev, ID: id}), "no result yet", "the end must be measured")
+			require.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id}), "no result yet", "the end must be measured")
 			n.now += int64(c.late)
 			n.measureGuard(id, c.final)
 			assert.Equal(t, c.want, n.endGuard(id).Status)
@@ -278,23 +278,23 @@ func TestGuard_ResultFollowsMeasurements(t *testing.T) {
 }
 
 func TestGuard_CancelKeepsWrite(t *testing.T) {
-	n := guardNode(t)
-	id := n.guarded(edited(t, "a", "1"))
+	n := nodeWithGuardTemplate(t)
+	id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
 	written := n.env().DeclaredHash()
 	n.measureGuard(id, model.VerdictFailed)
-	assert.True(t, n.do(fsm.EndGuard{Scope: dev, ID: id, Cancel: true}).Changed)
-	assert.False(t, n.do(fsm.EndGuard{Scope: dev, ID: id, Cancel: true}).Changed)
-	assert.ErrorContains(t, n.asController(fsm.EndGuard{Scope: dev, ID: id}), "already ended as CANCELLED")
+	assert.True(t, n.mustApply(fsm.EndGuard{Scope: dev, ID: id, Cancel: true}).Changed)
+	assert.False(t, n.mustApply(fsm.EndGuard{Scope: dev, ID: id, Cancel: true}).Changed)
+	assert.ErrorContains(t, n.applyAsController(fsm.EndGuard{Scope: dev, ID: id}), "already ended as CANCELLED")
 	assert.Equal(t, written, n.env().DeclaredHash())
 }
 
 func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
-	n := guardNode(t)
+	n := nodeWithGuardTemplate(t)
 	cohort, perFlag, slow := globalMetric("cohort"), globalMetric("per-flag"), globalMetric("slow")
 	cohort.Scope, cohort.Prometheus.Query, perFlag.Prometheus.Query, slow.FailureLimit = "", "{{args.cohort}}", "{{ args.flag }}", 3
-	n.do(guardTemplate(dev, "rollouts-only", cohort, perFlag))
-	n.do(guardTemplate(dev, "slow", slow))
-	write := edited(t, "a", "1")
+	n.mustApply(guardTemplateCommand(dev, "rollouts-only", cohort, perFlag))
+	n.mustApply(guardTemplateCommand(dev, "slow", slow))
+	write := editDescriptionCommand(t, "a", "1")
 	for _, c := range []struct {
 		command fsm.Command
 		options model.GuardOptions
@@ -308,41 +308,41 @@ func TestGuard_UnusableGuardRejectsWrite(t *testing.T) {
 		{write, model.GuardOptions{For: -1}, model.KindInvalid, "expected 1s to 7d"},
 		{fsm.Freeze{Scope: dev, Reason: "r"}, model.GuardOptions{For: guardMinute}, model.KindInvalid, "cannot be guarded"},
 	} {
-		assert.ErrorContains(t, n.rejectProposal(c.kind, n.withGuard(c.command, c.options)), c.want)
+		assert.ErrorContains(t, n.requireProposalRejected(c.kind, n.guardedProposal(c.command, c.options)), c.want)
 	}
-	old := oldNode(t)
-	old.raise(3)
-	assert.ErrorContains(t, old.store.State().Admit(old.withGuard(write, model.GuardOptions{For: guardMinute})), "needs cluster version 4")
+	old := nodeAtOldestVersion(t)
+	old.raiseStateVersion(3)
+	assert.ErrorContains(t, old.store.State().Admit(old.guardedProposal(write, model.GuardOptions{For: guardMinute})), "needs cluster version 4")
 }
 
 func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
 	setup := func(t *testing.T, open fsm.Command) (*node, string) {
-		n := guardNode(t)
-		n.do(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(false), AllowFrom: &[]string{"dev"}}})
-		n.do(guardTemplate(production, "standard", globalMetric("errors")))
-		n.do(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(true)}})
-		n.guarded(open)
-		require.Empty(t, n.at(production).Guards())
-		return n, n.at(production).Changes()[0].ID
+		n := nodeWithGuardTemplate(t)
+		n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(false), AllowFrom: &[]string{"dev"}}})
+		n.mustApply(guardTemplateCommand(production, "standard", globalMetric("errors")))
+		n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: new(true)}})
+		n.applyGuarded(open)
+		require.Empty(t, n.envAt(production).Guards())
+		return n, n.envAt(production).Changes()[0].ID
 	}
 	revert := func(t *testing.T, n *node, id string) {
 		g := n.failGuard(model.GuardID(n.change(production, id).Executed))
 		assert.Equal(t, []string{"REVERTED", id, "ann"}, []string{string(g.Status), g.Change, g.Actor.ID})
-		assert.Empty(t, n.at(production).Flags())
+		assert.Empty(t, n.envAt(production).Flags())
 	}
 	t.Run("scheduled change request", func(t *testing.T) {
-		n, id := setup(t, fsm.OpenChange{Scope: production, Title: "t", Commands: []fsm.Command{fsm.PutFlag{Scope: production, Flag: decodeFlag(t, boolean("a", ""))}}})
-		n.as("bob", moved(production, id, fsm.ChangeActionApprove))
-		n.as("ann", fsm.TransitionChange{Scope: production, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000})
+		n, id := setup(t, fsm.OpenChange{Scope: production, Title: "t", Commands: []fsm.Command{fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingOn("a", ""))}}})
+		n.mustApplyAsUser("bob", changeTransition(production, id, fsm.ChangeActionApprove))
+		n.mustApplyAsUser("ann", fsm.TransitionChange{Scope: production, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000})
 		n.now += 1000
-		require.NoError(t, n.due(production, id).Err)
+		require.NoError(t, n.runDueChange(production, id).Err)
 		revert(t, n, id)
 	})
 	t.Run("promotion", func(t *testing.T) {
-		n, id := setup(t, promote(dev, production, fsm.PromotionFull))
-		n.as("ann", moved(production, id, fsm.ChangeActionValidate))
-		n.as("bob", moved(production, id, fsm.ChangeActionApprove))
-		n.as("ann", moved(production, id, fsm.ChangeActionApply))
+		n, id := setup(t, promotionCommand(dev, production, fsm.PromotionFull))
+		n.mustApplyAsUser("ann", changeTransition(production, id, fsm.ChangeActionValidate))
+		n.mustApplyAsUser("bob", changeTransition(production, id, fsm.ChangeActionApprove))
+		n.mustApplyAsUser("ann", changeTransition(production, id, fsm.ChangeActionApply))
 		revert(t, n, id)
 		assert.Equal(t, fsm.ChangeRolledBack, n.change(production, id).Status)
 	})
@@ -350,26 +350,26 @@ func TestGuard_StartsWhenChangeIsApplied(t *testing.T) {
 
 func TestGuard_PolicyDefault(t *testing.T) {
 	policy := fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}}
-	assert.ErrorContains(t, newNode(t).reject(model.KindInvalid, policy), "no default template")
-	n := guardNode(t)
-	n.do(policy)
-	n.reject(model.KindInvalid, fsm.DeleteTemplate{Scope: dev, Key: "standard"})
+	assert.ErrorContains(t, newNode(t).requireRejected(model.KindInvalid, policy), "no default template")
+	n := nodeWithGuardTemplate(t)
+	n.mustApply(policy)
+	n.requireRejected(model.KindInvalid, fsm.DeleteTemplate{Scope: dev, Key: "standard"})
 
-	n.do(fsm.Kill{Scope: dev, Key: "a"})
-	n.do(fsm.SetEnabled{Scope: dev, Key: "b"})
-	require.NoError(t, n.apply(n.withGuard(edited(t, "a", "1"), model.GuardOptions{})).Err)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b"})
+	require.NoError(t, n.apply(n.guardedProposal(editDescriptionCommand(t, "a", "1"), model.GuardOptions{})).Err)
 	require.Empty(t, n.env().Guards(), "kills, disables and writes with the guard off")
 
-	g := n.failGuard(model.GuardID(n.do(edited(t, "a", "2")).Revision))
+	g := n.failGuard(model.GuardID(n.mustApply(editDescriptionCommand(t, "a", "2")).Revision))
 	assert.True(t, g.ByPolicy)
 	assert.Len(t, n.env().Guards(), 1, "a revert is not guarded")
 
 	for i := range 1000 {
-		n.do(edited(t, "b", fmt.Sprint(i)))
+		n.mustApply(editDescriptionCommand(t, "b", fmt.Sprint(i)))
 	}
-	assert.ErrorContains(t, n.reject(model.KindInvalid, edited(t, "b", "one too many")), "at most 1000 guards")
-	n.do(devBatch(edited(t, "b", "with a kill"), fsm.Kill{Scope: dev, Key: "b"}))
-	assert.Equal(t, model.OwnerKill, n.eval("b").Label)
+	assert.ErrorContains(t, n.requireRejected(model.KindInvalid, editDescriptionCommand(t, "b", "one too many")), "at most 1000 guards")
+	n.mustApply(devBatch(editDescriptionCommand(t, "b", "with a kill"), fsm.Kill{Scope: dev, Key: "b"}))
+	assert.Equal(t, model.OwnerKill, n.evaluate("b").Label)
 }
 
 func TestGuard_PassesOnlyWithDataForHalfOfItsDuration(t *testing.T) {
@@ -385,10 +385,10 @@ func TestGuard_PassesOnlyWithDataForHalfOfItsDuration(t *testing.T) {
 		"source fails for too long": {outage: 40, timeout: 1, want: model.GuardNoData},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, metric := guardNode(t), globalMetric("errors")
+			n, metric := nodeWithGuardTemplate(t), globalMetric("errors")
 			metric.Interval = 1000
-			n.do(guardTemplate(dev, "standard", metric))
-			id := n.guarded(edited(t, "a", "1"))
+			n.mustApply(guardTemplateCommand(dev, "standard", metric))
+			id := n.applyGuarded(editDescriptionCommand(t, "a", "1"))
 			const outageStart = 8
 			for second := 1; second <= max(60, outageStart+c.outage+1); second++ {
 				n.now += 1000
@@ -405,10 +405,10 @@ func TestGuard_PassesOnlyWithDataForHalfOfItsDuration(t *testing.T) {
 }
 
 func TestGuard_PolicyDefaultSkipsRolloutCompletion(t *testing.T) {
-	n := guardNode(t)
-	n.put(dark("f"))
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
-	n.move(n.start(steps(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
-	require.Equal(t, "on", n.eval("f").Variant)
+	n := nodeWithGuardTemplate(t)
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(guardMinute)}})
+	n.transitionRollout(n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)), model.RolloutActionPromoteFull)
+	require.Equal(t, "on", n.evaluate("f").Variant)
 	require.Empty(t, n.env().Guards())
 }

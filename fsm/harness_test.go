@@ -13,38 +13,42 @@ import (
 )
 
 const (
-	epoch     = "0192f000-0000-7000-8000-000000000001"
-	clusterID = "0192f000-0000-7000-8000-000000000002"
-	start     = int64(1_795_000_000_000) // leader time of the first entry
+	epoch       = "0192f000-0000-7000-8000-000000000001"
+	clusterID   = "0192f000-0000-7000-8000-000000000002"
+	startMillis = int64(1_795_000_000_000) // leader time of the first entry
 )
 
 var dev = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
 
 // node is a store that applies entries one at a time and keeps its log.
 type node struct {
-	t     testing.TB
-	store *fsm.Store
-	log   []fsm.Entry
-	now   int64
-	term  uint64
-	ids   int
+	t            testing.TB
+	store        *fsm.Store
+	log          []fsm.Entry
+	now          int64
+	term         uint64
+	requestCount int
 }
 
 // newNode returns an initialized node at the newest state version.
-func newNode(t testing.TB) *node { return founded(t, fsm.BootstrapCommands("a", clusterID, epoch)) }
+func newNode(t testing.TB) *node {
+	return bootstrapNode(t, fsm.BootstrapCommands("a", clusterID, epoch))
+}
 
-// oldNode returns a node at the oldest state version, like a cluster before an upgrade.
-func oldNode(t testing.TB) *node { return founded(t, fsm.BootstrapCommands("a", clusterID, epoch)[:1]) }
+// nodeAtOldestVersion returns a node at the oldest state version, like a cluster before an upgrade.
+func nodeAtOldestVersion(t testing.TB) *node {
+	return bootstrapNode(t, fsm.BootstrapCommands("a", clusterID, epoch)[:1])
+}
 
-func founded(t testing.TB, by []fsm.Command) *node {
-	n := &node{t: t, store: fsm.NewStore(), now: start, term: 1}
+func bootstrapNode(t testing.TB, by []fsm.Command) *node {
+	n := &node{t: t, store: fsm.NewStore(), now: startMillis, term: 1}
 	for _, c := range by {
 		require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err)
 	}
 	return n
 }
 
-func (n *node) raise(version int) {
+func (n *node) raiseStateVersion(version int) {
 	n.t.Helper()
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: version})}).Err)
 }
@@ -57,8 +61,8 @@ func (n *node) encode(c fsm.Command) []byte {
 
 // proposal returns what the API would send: a user, a new request ID and the next millisecond.
 func (n *node) proposal(c fsm.Command) *fsm.Proposal {
-	n.ids++
-	return &fsm.Proposal{RequestID: fmt.Sprintf("request-%d", n.ids), Actor: model.Actor{Kind: "user", ID: "ann"}, Command: n.encode(c)}
+	n.requestCount++
+	return &fsm.Proposal{RequestID: fmt.Sprintf("request-%d", n.requestCount), Actor: model.Actor{Kind: "user", ID: "ann"}, Command: n.encode(c)}
 }
 
 func (n *node) apply(p *fsm.Proposal) fsm.Outcome {
@@ -69,20 +73,20 @@ func (n *node) apply(p *fsm.Proposal) fsm.Outcome {
 	return n.store.Apply([]fsm.Entry{e})[0]
 }
 
-func (n *node) do(c fsm.Command) fsm.Receipt {
+func (n *node) mustApply(c fsm.Command) fsm.Receipt {
 	n.t.Helper()
 	out := n.apply(n.proposal(c))
 	require.NoError(n.t, out.Err)
 	return out.Receipt
 }
 
-// reject applies a command that must fail, and asserts that the domain hash is unchanged.
-func (n *node) reject(kind model.Kind, c fsm.Command) *model.Error {
+// requireRejected applies a command that must fail, and asserts that the domain hash is unchanged.
+func (n *node) requireRejected(kind model.Kind, c fsm.Command) *model.Error {
 	n.t.Helper()
-	return n.rejectProposal(kind, n.proposal(c))
+	return n.requireProposalRejected(kind, n.proposal(c))
 }
 
-func (n *node) rejectProposal(kind model.Kind, p *fsm.Proposal) *model.Error {
+func (n *node) requireProposalRejected(kind model.Kind, p *fsm.Proposal) *model.Error {
 	n.t.Helper()
 	before := n.store.State()
 	out := n.apply(p)
@@ -104,26 +108,26 @@ func (n *node) env() *fsm.Environment {
 	return e
 }
 
-func (n *node) eval(key string, attributes ...evaluator.Attribute) evaluator.Result {
+func (n *node) evaluate(key string, attributes ...evaluator.Attribute) evaluator.Result {
 	live, ok := n.store.Live(dev.Tenant, dev.Environment)
 	require.True(n.t, ok)
 	return live.Snapshot().Evaluate(key, &evaluator.Context{TargetingKey: "user-1", Attributes: attributes})
 }
 
-func (n *node) save() []byte {
+func (n *node) saveSnapshot() []byte {
 	var b bytes.Buffer
 	require.NoError(n.t, n.store.State().Save(&b))
 	return b.Bytes()
 }
 
-func (n *node) put(definitions ...string) {
+func (n *node) putFlags(definitions ...string) {
 	n.t.Helper()
 	for _, d := range definitions {
-		n.do(put(n.t, d))
+		n.mustApply(putFlagCommand(n.t, d))
 	}
 }
 
-func put(t testing.TB, definition string) fsm.Command {
+func putFlagCommand(t testing.TB, definition string) fsm.Command {
 	t.Helper()
 	return fsm.PutFlag{Scope: dev, Flag: decodeFlag(t, definition)}
 }
@@ -135,20 +139,20 @@ func decodeFlag(t testing.TB, definition string) *evaluator.Flag {
 	return f
 }
 
-func putSegment(t testing.TB, definition string) fsm.Command {
+func putSegmentCommand(t testing.TB, definition string) fsm.Command {
 	t.Helper()
 	s, err := evaluator.DecodeSegment([]byte(definition))
 	require.NoError(t, err)
 	return fsm.PutSegment{Scope: dev, Segment: s}
 }
 
-// boolean returns the JSON of an enabled flag that serves on. more adds fields, and starts with a comma.
-func boolean(key, more string) string {
+// flagServingOn returns the JSON of an enabled flag that serves on. more adds fields, and starts with a comma.
+func flagServingOn(key, more string) string {
 	return fmt.Sprintf(`{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"off":"off","default":{"variant":"on"}%s}`, key, more)
 }
 
-func needs(key string, flags ...string) string {
+func flagWithPrerequisites(key string, flags ...string) string {
 	more := ""
 	for _, f := range flags {
 		if more != "" {
@@ -156,5 +160,5 @@ func needs(key string, flags ...string) string {
 		}
 		more += fmt.Sprintf(`{"flag":%q,"variants":["on"]}`, f)
 	}
-	return boolean(key, `,"prerequisites":[`+more+`]`)
+	return flagServingOn(key, `,"prerequisites":[`+more+`]`)
 }

@@ -16,7 +16,7 @@ import (
 func TestHistory_KeepsAndRestoresTwentyVersions(t *testing.T) {
 	n := newNode(t)
 	for i := range 25 {
-		n.put(boolean("checkout", fmt.Sprintf(`,"name":"v%d"`, i)))
+		n.putFlags(flagServingOn("checkout", fmt.Sprintf(`,"name":"v%d"`, i)))
 	}
 	history := n.env().History(model.ObjectFlag, "checkout")
 	require.Len(t, history, 20)
@@ -25,7 +25,7 @@ func TestHistory_KeepsAndRestoresTwentyVersions(t *testing.T) {
 	require.Equal(t, "flag.put", history[0].Verb)
 	require.Equal(t, "ann", history[0].Actor.ID)
 
-	n.do(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[10].Revision})
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[10].Revision})
 	r, _ := n.env().Flag("checkout")
 	require.Equal(t, string(history[10].Record), string(r.Record))
 	require.Equal(t, "flag.restore", n.env().History(model.ObjectFlag, "checkout")[0].Verb)
@@ -33,26 +33,26 @@ func TestHistory_KeepsAndRestoresTwentyVersions(t *testing.T) {
 
 func TestRestore_RecreatesDeletedFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
+	n.putFlags(flagServingOn("checkout", ""))
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
 	history := n.env().History(model.ObjectFlag, "checkout")
 	require.Len(t, history, 2)
 	require.Nil(t, history[0].Record)
-	n.reject(model.KindInvalid, fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[0].Revision})
-	n.do(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[1].Revision})
-	require.True(t, n.eval("checkout").Value.AsBool())
+	n.requireRejected(model.KindInvalid, fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[0].Revision})
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "checkout", Revision: history[1].Revision})
+	require.True(t, n.evaluate("checkout").Value.AsBool())
 	require.Len(t, n.env().History(model.ObjectFlag, "checkout"), 3)
 
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())), "its history is kept once")
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())), "its history is kept once")
+	requireSameState(t, n.store.State(), restored.State())
 }
 
 func TestHistory_CoversSegments(t *testing.T) {
 	n := newNode(t)
-	first := n.do(putSegment(t, segmentOf("beta")))
-	n.do(putSegment(t, `{"key":"beta","include":["user-2"]}`))
-	n.do(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "beta", Revision: first.Revision})
+	first := n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
+	n.mustApply(putSegmentCommand(t, `{"key":"beta","include":["user-2"]}`))
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "beta", Revision: first.Revision})
 	s, _ := n.env().Segment("beta")
 	require.Equal(t, []string{"user-1"}, s.Segment().Include)
 }
@@ -71,7 +71,7 @@ func TestHistory_IsBoundedBySize(t *testing.T) {
 		stages, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "beta", Include: include}}, fmt.Sprint("change-", i))
 		require.NoError(t, err)
 		for _, c := range stages {
-			n.do(c)
+			n.mustApply(c)
 		}
 	}
 	require.Less(t, len(n.env().History(model.ObjectSegment, "beta")), 6)
@@ -94,16 +94,16 @@ func TestPutFlag_WeightChangeReassignsFewestUsers(t *testing.T) {
 		}
 		return in
 	}
-	n.put(split(10_000))
+	n.putFlags(split(10_000))
 	r, _ := n.env().Flag("checkout")
 	require.Equal(t, "checkout/default", r.Flag().Default.Split.Salt)
 	require.NotEmpty(t, r.Flag().Default.Split.Ranges)
 	ten := users()
-	n.put(split(50_000))
+	n.putFlags(split(50_000))
 	for key, in := range users() {
 		require.True(t, in || !ten[key], "%s was in at 10 %% and is out at 50 %%", key)
 	}
-	n.put(split(10_000))
+	n.putFlags(split(10_000))
 	require.Equal(t, ten, users())
 }
 
@@ -113,8 +113,8 @@ func TestPutFlag_InheritsChangedSalt(t *testing.T) {
 		return fmt.Sprintf(`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 			"default":{"split":{%s"weights":[{"variant":"on","weight":50000},{"variant":"off","weight":50000}]}}%s}`, salt, more)
 	}
-	n.put(with(`"salt":"old-name",`, ""))
-	n.put(with("", `,"name":"renamed"`))
+	n.putFlags(with(`"salt":"old-name",`, ""))
+	n.putFlags(with("", `,"name":"renamed"`))
 	r, _ := n.env().Flag("checkout")
 	require.Equal(t, "old-name", r.Flag().Default.Split.Salt)
 }
@@ -123,9 +123,9 @@ func TestPutFlag_InheritsChangedSalt(t *testing.T) {
 func TestAudit_RecordsEveryChange(t *testing.T) {
 	n := newNode(t)
 	calls := []fsm.Command{
-		put(t, boolean("checkout", "")), fsm.SetEnabled{Scope: dev, Key: "checkout"}, fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true},
+		putFlagCommand(t, flagServingOn("checkout", "")), fsm.SetEnabled{Scope: dev, Key: "checkout"}, fsm.SetArchived{Scope: dev, Key: "checkout", Archived: true},
 		fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"}, fsm.Unkill{Scope: dev, Key: "checkout"},
-		fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putSegment(t, segmentOf("beta")), fsm.DeleteSegment{Scope: dev, Key: "beta"},
+		fsm.DeleteFlag{Scope: dev, Key: "checkout"}, putSegmentCommand(t, segmentJSON("beta")), fsm.DeleteSegment{Scope: dev, Key: "beta"},
 		fsm.CreateTenant{Tenant: "acme"}, fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"},
 	}
 	var last model.Audit
@@ -164,9 +164,9 @@ func TestAudit_RecordsEveryChange(t *testing.T) {
 
 func TestAudit_KeepsOnlyNewestEvents(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	for i := range 8300 {
-		n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: i%2 == 1})
+		n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: i%2 == 1})
 	}
 	rows := n.store.State().Audit(0, 10_000)
 	require.Len(t, rows, 8192)

@@ -10,219 +10,219 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const manualSteps = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"},{"approval":{}}]`
+const stepsWithManualHold = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"},{"approval":{}}]`
 
-// requireLaunchApproval protects dev and requires two approvals, also for launches.
-func (n *node) requireLaunchApproval() {
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2), Rollouts: new(model.RolloutsApproval)}})
+// enableLaunchApproval protects dev and requires two approvals, also for launches.
+func (n *node) enableLaunchApproval() {
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true), RequiredApprovals: new(2), Rollouts: new(model.RolloutsApproval)}})
 }
 
-// approvedRequest opens a change request in dev as ann, has bob and cy approve it, and returns its ID.
-func (n *node) approvedRequest(commands ...fsm.Command) string {
+// openApprovedRequest opens a change request in dev as ann, has bob and cy approve it, and returns its ID.
+func (n *node) openApprovedRequest(commands ...fsm.Command) string {
 	n.t.Helper()
-	id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "launch", Commands: commands})
-	n.as("bob", moved(dev, id, fsm.ChangeActionApprove))
-	n.as("cy", moved(dev, id, fsm.ChangeActionApprove))
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "launch", Commands: commands})
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.mustApplyAsUser("cy", changeTransition(dev, id, fsm.ChangeActionApprove))
 	return id
 }
 
 // applyApproved runs the commands through an approved change request that bob applies, and returns the revision.
 func (n *node) applyApproved(commands ...fsm.Command) uint64 {
 	n.t.Helper()
-	return n.as("bob", moved(dev, n.approvedRequest(commands...), fsm.ChangeActionApply)).Revision
+	return n.mustApplyAsUser("bob", changeTransition(dev, n.openApprovedRequest(commands...), fsm.ChangeActionApply)).Revision
 }
 
-// approvedRollout returns a node with a rollout that was started through a change request and waits at its manual hold.
-func approvedRollout(t *testing.T) (*node, string) {
+// nodeWithApprovedRollout returns a node with a rollout that was started through a change request and waits at its manual hold.
+func nodeWithApprovedRollout(t *testing.T) (*node, string) {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.requireLaunchApproval()
-	id := model.RolloutID("p", n.applyApproved(fsm.StartRollout{Plan: watched(t, 0, manualSteps)}))
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(flagServingOff("f"))
+	n.enableLaunchApproval()
+	id := model.RolloutID("p", n.applyApproved(fsm.StartRollout{Plan: planWithMetric(t, 0, stepsWithManualHold)}))
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	return n, id
 }
 
-func rolloutMove(id string, move model.RolloutAction) fsm.TransitionRollout {
+func rolloutTransition(id string, move model.RolloutAction) fsm.TransitionRollout {
 	return fsm.TransitionRollout{Scope: dev, ID: id, Move: move, Reason: "reason"}
 }
 
 func TestLaunchApproval_StartNeedsEveryApproval(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.requireLaunchApproval()
-	start := fsm.StartRollout{Scope: dev, Plan: watched(t, 0, manualSteps)}
-	n.reject(model.KindProtected, start)
-	n.reject(model.KindProtected, fsm.Batch{Scope: dev, Commands: []fsm.Command{start}})
-	n.reject(model.KindProtected, fsm.Stage{Scope: dev, Change: "large", Commands: []fsm.Command{start}})
+	n.putFlags(flagServingOff("f"))
+	n.enableLaunchApproval()
+	start := fsm.StartRollout{Scope: dev, Plan: planWithMetric(t, 0, stepsWithManualHold)}
+	n.requireRejected(model.KindProtected, start)
+	n.requireRejected(model.KindProtected, fsm.Batch{Scope: dev, Commands: []fsm.Command{start}})
+	n.requireRejected(model.KindProtected, fsm.Stage{Scope: dev, Change: "large", Commands: []fsm.Command{start}})
 
-	id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "launch", Commands: []fsm.Command{start}})
-	n.as("bob", moved(dev, id, fsm.ChangeActionApprove))
-	n.reject(model.KindState, moved(dev, id, fsm.ChangeActionApply))
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "launch", Commands: []fsm.Command{start}})
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply))
 	require.Empty(t, n.env().Rollouts())
-	require.Zero(t, n.share("f"))
+	require.Zero(t, n.percentServedOn("f"))
 
-	n.as("cy", moved(dev, id, fsm.ChangeActionApprove))
-	schedule := moved(dev, id, fsm.ChangeActionSchedule)
+	n.mustApplyAsUser("cy", changeTransition(dev, id, fsm.ChangeActionApprove))
+	schedule := changeTransition(dev, id, fsm.ChangeActionSchedule)
 	schedule.At = n.now + 1000
-	n.as("ann", schedule)
+	n.mustApplyAsUser("ann", schedule)
 	n.now += 1000
-	require.NoError(t, n.due(dev, id).Err)
-	require.InDelta(t, 10, n.share("f"), 2)
+	require.NoError(t, n.runDueChange(dev, id).Err)
+	require.InDelta(t, 10, n.percentServedOn("f"), 2)
 	require.Equal(t, "ann", n.env().Rollouts()[0].By.ID, "the author starts it, not the controller that applies the request")
 }
 
 func TestLaunchApproval_CoversThePlanAndNothingElse(t *testing.T) {
-	n, id := approvedRollout(t)
-	n.move(id, model.RolloutActionPause)
-	n.move(id, model.RolloutActionResume)
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionSkip))
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionPromoteFull))
-	promote := rolloutMove(id, model.RolloutActionPromote)
-	n.reject(model.KindProtected, fsm.Batch{Scope: dev, Commands: []fsm.Command{promote, promote, promote}})
-	n.do(promote) // ends the manual hold
-	n.drive(id, model.RolloutActionAdvance)
-	n.reject(model.KindProtected, promote) // would cut the timed hold short
+	n, id := nodeWithApprovedRollout(t)
+	n.transitionRollout(id, model.RolloutActionPause)
+	n.transitionRollout(id, model.RolloutActionResume)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionSkip))
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromoteFull))
+	promote := rolloutTransition(id, model.RolloutActionPromote)
+	n.requireRejected(model.KindProtected, fsm.Batch{Scope: dev, Commands: []fsm.Command{promote, promote, promote}})
+	n.mustApply(promote) // ends the manual hold
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.requireRejected(model.KindProtected, promote) // would cut the timed hold short
 	n.applyApproved(promote)
-	n.reject(model.KindProtected, promote)                                  // would skip the approval step
-	n.reject(model.KindDenied, rolloutMove(id, model.RolloutActionApprove)) // ann is the author, although bob applied the request
+	n.requireRejected(model.KindProtected, promote)                                        // would skip the approval step
+	n.requireRejected(model.KindDenied, rolloutTransition(id, model.RolloutActionApprove)) // ann is the author, although bob applied the request
 
-	n.move(id, model.RolloutActionAbort)
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionRetry))
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionPromoteFull))
-	require.Zero(t, n.share("f"))
-	n.applyApproved(rolloutMove(id, model.RolloutActionRetry))
-	require.InDelta(t, 10, n.share("f"), 2)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromoteFull))
+	require.Zero(t, n.percentServedOn("f"))
+	n.applyApproved(rolloutTransition(id, model.RolloutActionRetry))
+	require.InDelta(t, 10, n.percentServedOn("f"), 2)
 }
 
 func TestLaunchApproval_PromoteDoesNotOverrideAFailedMetric(t *testing.T) {
-	n, id := approvedRollout(t)
-	require.NoError(t, n.apply(n.byController(id, model.RolloutActionHold, model.ReasonFailed)).Err)
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionPromote))
+	n, id := nodeWithApprovedRollout(t)
+	require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionHold, model.ReasonFailed)).Err)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromote))
 }
 
 func TestLaunchApproval_ResumeNeedsApprovalOnce(t *testing.T) {
-	n := draftOf(t)
-	n.do(moveTo(model.ExperimentStart))
-	n.requireLaunchApproval()
-	n.do(moveTo(model.ExperimentPause))
-	n.reject(model.KindProtected, moveTo(model.ExperimentResume))
-	n.applyApproved(moveTo(model.ExperimentResume))
-	n.do(moveTo(model.ExperimentPause))
-	n.do(moveTo(model.ExperimentResume))
+	n := nodeWithDraftExperiment(t)
+	n.mustApply(experimentTransition(model.ExperimentStart))
+	n.enableLaunchApproval()
+	n.mustApply(experimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentResume))
+	n.applyApproved(experimentTransition(model.ExperimentResume))
+	n.mustApply(experimentTransition(model.ExperimentPause))
+	n.mustApply(experimentTransition(model.ExperimentResume))
 
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(3)}})
-	n.do(moveTo(model.ExperimentPause))
-	n.reject(model.KindProtected, moveTo(model.ExperimentResume))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{RequiredApprovals: new(3)}})
+	n.mustApply(experimentTransition(model.ExperimentPause))
+	n.requireRejected(model.KindProtected, experimentTransition(model.ExperimentResume))
 }
 
 func TestLaunchApproval_ChangeAfterApprovalConflicts(t *testing.T) {
-	otherValue := put(t, `{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`)
+	otherValue := putFlagCommand(t, `{"key":"f","type":"boolean","enabled":true,"variants":[{"key":"on","value":false},{"key":"off","value":true}],"off":"off","default":{"variant":"off"}}`)
 	// Each case returns an approved request, and a write that changes what its approvers saw.
 	for name, prepare := range map[string]func(t *testing.T) (*node, string, func()){
 		"candidate value before the start": func(t *testing.T) (*node, string, func()) {
 			n := newNode(t)
-			n.put(dark("f"))
-			n.requireLaunchApproval()
-			return n, n.approvedRequest(fsm.StartRollout{Plan: watched(t, 0, manualSteps)}), func() { n.applyApproved(otherValue) }
+			n.putFlags(flagServingOff("f"))
+			n.enableLaunchApproval()
+			return n, n.openApprovedRequest(fsm.StartRollout{Plan: planWithMetric(t, 0, stepsWithManualHold)}), func() { n.applyApproved(otherValue) }
 		},
 		"candidate value before a retry": func(t *testing.T) (*node, string, func()) {
-			n, id := approvedRollout(t)
-			n.move(id, model.RolloutActionAbort)
-			return n, n.approvedRequest(rolloutMove(id, model.RolloutActionRetry)), func() { n.applyApproved(otherValue) }
+			n, id := nodeWithApprovedRollout(t)
+			n.transitionRollout(id, model.RolloutActionAbort)
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionRetry)), func() { n.applyApproved(otherValue) }
 		},
 		"rollback before promote-full": func(t *testing.T) (*node, string, func()) {
-			n, id := approvedRollout(t)
-			return n, n.approvedRequest(rolloutMove(id, model.RolloutActionPromoteFull)), func() { n.drive(id, model.RolloutActionRollback) }
+			n, id := nodeWithApprovedRollout(t)
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() { n.transitionAsController(id, model.RolloutActionRollback) }
 		},
 		"failed metric before promote-full": func(t *testing.T) (*node, string, func()) {
-			n, id := approvedRollout(t)
-			return n, n.approvedRequest(rolloutMove(id, model.RolloutActionPromoteFull)), func() {
-				require.NoError(t, n.apply(n.byController(id, model.RolloutActionHold, model.ReasonFailed)).Err)
+			n, id := nodeWithApprovedRollout(t)
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionPromoteFull)), func() {
+				require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionHold, model.ReasonFailed)).Err)
 			}
 		},
 		"another step before skip": func(t *testing.T) (*node, string, func()) {
-			n, id := approvedRollout(t)
-			return n, n.approvedRequest(rolloutMove(id, model.RolloutActionSkip)), func() { n.move(id, model.RolloutActionPromote) }
+			n, id := nodeWithApprovedRollout(t)
+			return n, n.openApprovedRequest(rolloutTransition(id, model.RolloutActionSkip)), func() { n.transitionRollout(id, model.RolloutActionPromote) }
 		},
 		"draft edited and edited back": func(t *testing.T) (*node, string, func()) {
-			n := draftOf(t)
-			n.requireLaunchApproval()
-			return n, n.approvedRequest(moveTo(model.ExperimentStart)), func() {
-				other := colours()
+			n := nodeWithDraftExperiment(t)
+			n.enableLaunchApproval()
+			return n, n.openApprovedRequest(experimentTransition(model.ExperimentStart)), func() {
+				other := colorExperimentPlan()
 				other.Arms[0].Weight, other.Arms[1].Weight = 1000, 79_000
-				n.do(fsm.PutExperiment{Scope: dev, Plan: other})
-				n.do(fsm.PutExperiment{Scope: dev, Plan: colours()})
+				n.mustApply(fsm.PutExperiment{Scope: dev, Plan: other})
+				n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
 			}
 		},
 		"draft deleted and created again": func(t *testing.T) (*node, string, func()) {
-			n := draftOf(t)
-			n.requireLaunchApproval()
-			return n, n.approvedRequest(moveTo(model.ExperimentStart)), func() {
-				n.do(fsm.DeleteExperiment{Scope: dev, Key: "colours"})
-				n.do(fsm.PutExperiment{Scope: dev, Plan: colours()})
+			n := nodeWithDraftExperiment(t)
+			n.enableLaunchApproval()
+			return n, n.openApprovedRequest(experimentTransition(model.ExperimentStart)), func() {
+				n.mustApply(fsm.DeleteExperiment{Scope: dev, Key: "colours"})
+				n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
 			}
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, id, write := prepare(t)
-			require.Empty(t, n.blockers(dev, id))
+			require.Empty(t, n.blockerKinds(dev, id))
 			write()
-			require.Equal(t, []model.Kind{model.KindConflict}, n.blockers(dev, id))
-			n.reject(model.KindConflict, moved(dev, id, fsm.ChangeActionApply))
+			require.Equal(t, []model.Kind{model.KindConflict}, n.blockerKinds(dev, id))
+			n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply))
 		})
 	}
 }
 
 func TestLaunchApproval_MetricIsLockedWhileTheRequestIsOpen(t *testing.T) {
-	n := draftOf(t)
-	n.requireLaunchApproval()
-	id := n.approvedRequest(moveTo(model.ExperimentStart))
-	weaker := outcomeMetric("errors")
+	n := nodeWithDraftExperiment(t)
+	n.enableLaunchApproval()
+	id := n.openApprovedRequest(experimentTransition(model.ExperimentStart))
+	weaker := putMetricCommand("errors")
 	weaker.Metric.Event = "never-sent"
-	require.Contains(t, n.reject(model.KindConflict, weaker).Detail, id)
-	n.as("ann", moved(dev, id, fsm.ChangeActionApply))
-	n.do(weaker) // the experiment has its own copy now
+	require.Contains(t, n.requireRejected(model.KindConflict, weaker).Detail, id)
+	n.mustApplyAsUser("ann", changeTransition(dev, id, fsm.ChangeActionApply))
+	n.mustApply(weaker) // the experiment has its own copy now
 }
 
 func TestLaunchApproval_OnlyAdminsChangeTheSetting(t *testing.T) {
 	n := newNode(t)
-	n.requireLaunchApproval()
+	n.enableLaunchApproval()
 	off := fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}}
 	for _, role := range []model.Role{model.RoleEditor, model.RoleApprover, model.RoleOperator} {
-		n.rejectProposal(model.KindDenied, n.by(n.grantToken(string(role), model.Grant{Role: role}), off))
+		n.requireProposalRejected(model.KindDenied, n.proposalFrom(n.createToken(string(role), model.Grant{Role: role}), off))
 	}
-	n.reject(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{off}})
-	require.Equal(t, "/policy/rollouts", n.reject(model.KindInvalid, fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new("Approval")}}).Problems[0].Field)
+	n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{off}})
+	require.Equal(t, "/policy/rollouts", n.requireRejected(model.KindInvalid, fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new("Approval")}}).Problems[0].Field)
 }
 
 func TestLaunchApproval_RequestHoldsOnlyLaunches(t *testing.T) {
-	n, id := approvedRollout(t)
+	n, id := nodeWithApprovedRollout(t)
 	for _, move := range []model.RolloutAction{model.RolloutActionApprove, model.RolloutActionPause, model.RolloutActionAbort} {
-		n.reject(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutMove(id, move)}})
+		n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutTransition(id, move)}})
 	}
-	editor := n.grantToken("editor", model.Grant{Role: model.RoleEditor})
-	n.rejectProposal(model.KindDenied, n.by(editor, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutMove(id, model.RolloutActionPromoteFull)}}))
+	editor := n.createToken("editor", model.Grant{Role: model.RoleEditor})
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(editor, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{rolloutTransition(id, model.RolloutActionPromoteFull)}}))
 }
 
 func TestLaunchApproval_LaunchesRunAfterEdits(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	start, remove := fsm.StartRollout{Scope: dev, Plan: watched(t, 0, manualSteps)}, fsm.DeleteFlag{Scope: dev, Key: "f"}
-	n.reject(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{start, remove}})
-	n.reject(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{start, remove}})
+	n.putFlags(flagServingOff("f"))
+	start, remove := fsm.StartRollout{Scope: dev, Plan: planWithMetric(t, 0, stepsWithManualHold)}, fsm.DeleteFlag{Scope: dev, Key: "f"}
+	n.requireRejected(model.KindInvalid, fsm.Batch{Scope: dev, Commands: []fsm.Command{start, remove}})
+	n.requireRejected(model.KindInvalid, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{start, remove}})
 
-	id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{start}})
-	joined, err := n.change(dev, id).With(n.env(), put(t, boolean("other", "")))
+	id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{start}})
+	joined, err := n.change(dev, id).With(n.env(), putFlagCommand(t, flagServingOn("other", "")))
 	require.NoError(t, err)
-	n.do(fsm.EditChange{Scope: dev, ID: id, Commands: joined.Commands})
-	n.do(moved(dev, id, fsm.ChangeActionApply))
+	n.mustApply(fsm.EditChange{Scope: dev, ID: id, Commands: joined.Commands})
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
 	require.Len(t, n.env().LiveRollouts(), 1)
 }
 
 func TestLaunchApproval_NeedsStateVersion4(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
-	start := []fsm.Command{fsm.StartRollout{Scope: dev, Plan: steps(t, manualSteps)}}
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
+	start := []fsm.Command{fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}}
 	for _, c := range []fsm.Command{fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}}, fsm.Batch{Scope: dev, Commands: start},
 		fsm.OpenChange{Scope: dev, Commands: start}, fsm.EditChange{Scope: dev, Commands: start}, fsm.Stage{Scope: dev, Commands: start}} {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "cluster version 4", "%T", c)
@@ -231,36 +231,36 @@ func TestLaunchApproval_NeedsStateVersion4(t *testing.T) {
 
 func TestRetry_ChecksTheCurrentPolicy(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, manualSteps))
-	n.move(id, model.RolloutActionAbort)
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
-	require.Equal(t, "/analysis", n.reject(model.KindInvalid, rolloutMove(id, model.RolloutActionRetry)).Problems[0].Field)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, stepsWithManualHold))
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: new(true)}})
+	require.Equal(t, "/analysis", n.requireRejected(model.KindInvalid, rolloutTransition(id, model.RolloutActionRetry)).Problems[0].Field)
 }
 
-// sampleLaunches is the part of the sample log in which launches need approval.
-func sampleLaunches(n *node) {
+// addSampleLaunches is the part of the sample log in which launches need approval.
+func addSampleLaunches(n *node) {
 	scope := model.Scope{Tenant: dev.Tenant, Environment: "launches"}
-	n.do(fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
-	n.do(fsm.PutFlag{Scope: scope, Flag: decodeFlag(n.t, dark("f"))})
-	n.do(fsm.SetPolicy{Scope: scope, Policy: model.Policy{Rollouts: new(model.RolloutsApproval)}})
-	start := fsm.StartRollout{Scope: scope, Plan: steps(n.t, manualSteps)}
-	n.reject(model.KindProtected, start)
-	id := n.opened("ann", scope, fsm.OpenChange{Scope: scope, Title: "launch", Commands: []fsm.Command{start}})
-	n.as("bob", moved(scope, id, fsm.ChangeActionApprove))
-	rollout := model.RolloutID("p", n.as("ann", moved(scope, id, fsm.ChangeActionApply)).Revision)
-	n.opened("ann", scope, fsm.OpenChange{Scope: scope, Title: "skip", Commands: []fsm.Command{fsm.TransitionRollout{ID: rollout, Move: model.RolloutActionSkip, Reason: "sample"}}})
+	n.mustApply(fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
+	n.mustApply(fsm.PutFlag{Scope: scope, Flag: decodeFlag(n.t, flagServingOff("f"))})
+	n.mustApply(fsm.SetPolicy{Scope: scope, Policy: model.Policy{Rollouts: new(model.RolloutsApproval)}})
+	start := fsm.StartRollout{Scope: scope, Plan: planWithSteps(n.t, stepsWithManualHold)}
+	n.requireRejected(model.KindProtected, start)
+	id := n.openChangeAsUser("ann", scope, fsm.OpenChange{Scope: scope, Title: "launch", Commands: []fsm.Command{start}})
+	n.mustApplyAsUser("bob", changeTransition(scope, id, fsm.ChangeActionApprove))
+	rollout := model.RolloutID("p", n.mustApplyAsUser("ann", changeTransition(scope, id, fsm.ChangeActionApply)).Revision)
+	n.openChangeAsUser("ann", scope, fsm.OpenChange{Scope: scope, Title: "skip", Commands: []fsm.Command{fsm.TransitionRollout{ID: rollout, Move: model.RolloutActionSkip, Reason: "sample"}}})
 }
 
 // A plan that is larger than a log entry arrives in fragments. Released logs can contain its rejection.
 func TestStage_RolloutInFragmentsNeedsStateVersion4(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
-	n.put(dark("f"))
-	stage := fsm.Stage{Scope: dev, Change: "plan", Fragment: n.encode(fsm.StartRollout{Scope: dev, Plan: steps(t, manualSteps)}), Last: true}
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
+	n.putFlags(flagServingOff("f"))
+	stage := fsm.Stage{Scope: dev, Change: "plan", Fragment: n.encode(fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, stepsWithManualHold)}), Last: true}
 	require.Equal(t, model.Problems{{Field: "/commands/0", Code: "command.batch", Message: "rollout.start cannot be part of a batch"}},
-		n.reject(model.KindInvalid, stage).Problems)
-	n.raise(4)
-	n.do(stage)
-	require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.save())))
+		n.requireRejected(model.KindInvalid, stage).Problems)
+	n.raiseStateVersion(4)
+	n.mustApply(stage)
+	require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())))
 }

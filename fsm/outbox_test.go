@@ -11,13 +11,13 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// told returns a plan for the flag f with two notification receivers.
-func told(t testing.TB, list string) *model.Plan {
+// notifyingPlan returns a plan for the flag f with two notification receivers.
+func notifyingPlan(t testing.TB, list string) *model.Plan {
 	t.Helper()
-	return plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","notify":["webhook:releases","webhook:alerts"],"steps":`+list+`}`)
+	return decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","notify":["webhook:releases","webhook:alerts"],"steps":`+list+`}`)
 }
 
-func (n *node) waiting(receiver string) (kinds []string) {
+func (n *node) queuedKinds(receiver string) (kinds []string) {
 	n.t.Helper()
 	if r, ok := n.store.State().Receiver(receiver); ok {
 		for _, x := range r.Waiting() {
@@ -27,14 +27,14 @@ func (n *node) waiting(receiver string) (kinds []string) {
 	return kinds
 }
 
-func (n *node) settle(list ...fsm.DeliveryResult) fsm.Receipt {
+func (n *node) recordDeliveries(list ...fsm.DeliveryResult) fsm.Receipt {
 	n.t.Helper()
 	out := n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(fsm.RecordDeliveries{Settled: list})})
 	require.NoError(n.t, out.Err)
 	return out.Receipt
 }
 
-func (n *node) tell(c fsm.EnqueueNotifications) fsm.Outcome {
+func (n *node) enqueueNotifications(c fsm.EnqueueNotifications) fsm.Outcome {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: n.term, Command: n.encode(c)})
 }
 
@@ -42,11 +42,11 @@ func (n *node) tell(c fsm.EnqueueNotifications) fsm.Outcome {
 func TestEnqueueNotifications_EnqueuesEachChangeOnce(t *testing.T) {
 	n := newNode(t)
 	killed := fsm.AddressedNotification{To: []string{"alerts", "releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 3, Tenant: "default", Subject: "flag/f", Data: []byte(`{}`)}}
-	require.NoError(t, n.tell(fsm.EnqueueNotifications{Next: 4}).Err)
-	require.NoError(t, n.tell(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err)
-	require.Equal(t, model.KindConflict, kindOf(n.tell(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err))
-	require.Equal(t, model.KindInvalid, kindOf(n.tell(fsm.EnqueueNotifications{From: 9, Next: 8}).Err))
-	n.reject(model.KindDenied, fsm.EnqueueNotifications{From: 9, Next: 10})
+	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{Next: 4}).Err)
+	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err)
+	require.Equal(t, model.KindConflict, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 4, Next: 9, Notices: []fsm.AddressedNotification{killed}}).Err))
+	require.Equal(t, model.KindInvalid, errorKind(n.enqueueNotifications(fsm.EnqueueNotifications{From: 9, Next: 8}).Err))
+	n.requireRejected(model.KindDenied, fsm.EnqueueNotifications{From: 9, Next: 10})
 	require.EqualValues(t, 9, n.store.State().NextToNotify())
 	for _, to := range killed.To {
 		r, _ := n.store.State().Receiver(to)
@@ -54,30 +54,30 @@ func TestEnqueueNotifications_EnqueuesEachChangeOnce(t *testing.T) {
 		require.EqualValues(t, 5, r.Waiting()[0].At, "it tells when the change was made, not when it was told")
 		require.EqualValues(t, 3, r.Waiting()[0].Revision)
 	}
-	sameFull(t, n)
+	requireSameStateAfterReload(t, n)
 }
 
 // Each phase change produces one notification per receiver, even if the action is repeated.
 func TestOutbox_OneNotificationPerEventAndReceiver(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(told(t, `[{"setWeight":50},{"hold":"3s"},{"setWeight":100},{"hold":{}}]`))
-	n.drive(id, model.RolloutActionAdvance)
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-	n.do(fsm.Freeze{Scope: dev, Reason: "still", For: 60_000})
-	n.do(fsm.Unfreeze{Scope: dev})
-	n.move(id, model.RolloutActionPause)
-	n.move(id, model.RolloutActionResume)
-	n.move(id, model.RolloutActionPromote)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(notifyingPlan(t, `[{"setWeight":50},{"hold":"3s"},{"setWeight":100},{"hold":{}}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "still", For: 60_000})
+	n.mustApply(fsm.Unfreeze{Scope: dev})
+	n.transitionRollout(id, model.RolloutActionPause)
+	n.transitionRollout(id, model.RolloutActionResume)
+	n.transitionRollout(id, model.RolloutActionPromote)
 	for range 3 {
-		n.move(id, model.RolloutActionAbort)
+		n.transitionRollout(id, model.RolloutActionAbort)
 	}
-	n.move(id, model.RolloutActionRetry)
-	n.move(id, model.RolloutActionPromoteFull)
+	n.transitionRollout(id, model.RolloutActionRetry)
+	n.transitionRollout(id, model.RolloutActionPromoteFull)
 	want := []string{"rollout.started", "rollout.holding", "rollout.frozen", "rollout.caught_up", "rollout.paused", "rollout.resumed",
 		"rollout.overridden", "rollout.aborted", "rollout.started", "rollout.overridden", "rollout.completed"}
-	require.Equal(t, want, n.waiting("releases"))
-	require.Equal(t, want, n.waiting("alerts"))
+	require.Equal(t, want, n.queuedKinds("releases"))
+	require.Equal(t, want, n.queuedKinds("alerts"))
 
 	ids := map[string]bool{}
 	for _, r := range n.store.State().Receivers() {
@@ -96,39 +96,39 @@ func TestOutbox_OneNotificationPerEventAndReceiver(t *testing.T) {
 
 func TestRecordDeliveries_RemovesDeliveredOnce(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(told(t, `[{"setWeight":50},{"hold":"3s"}]`))
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(notifyingPlan(t, `[{"setWeight":50},{"hold":"3s"}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	r, _ := n.store.State().Receiver("releases")
 	first, second := r.Waiting()[0].Seq, r.Waiting()[1].Seq
 
-	require.True(t, n.settle(fsm.DeliveryResult{To: "releases", Why: "refused"}).Changed)
-	require.False(t, n.settle(fsm.DeliveryResult{To: "releases", Why: "refused"}).Changed, "saying it again changes nothing")
+	require.True(t, n.recordDeliveries(fsm.DeliveryResult{To: "releases", Why: "refused"}).Changed)
+	require.False(t, n.recordDeliveries(fsm.DeliveryResult{To: "releases", Why: "refused"}).Changed, "saying it again changes nothing")
 	r, _ = n.store.State().Receiver("releases")
 	require.Equal(t, "refused", r.Failing)
 	require.NotZero(t, r.FailingSince)
 
-	require.True(t, n.settle(fsm.DeliveryResult{To: "releases", Through: first}).Changed)
-	require.False(t, n.settle(fsm.DeliveryResult{To: "releases", Through: first}).Changed)
+	require.True(t, n.recordDeliveries(fsm.DeliveryResult{To: "releases", Through: first}).Changed)
+	require.False(t, n.recordDeliveries(fsm.DeliveryResult{To: "releases", Through: first}).Changed)
 	r, _ = n.store.State().Receiver("releases")
 	require.Len(t, r.Waiting(), 1)
 	require.EqualValues(t, 1, r.Delivered)
 	require.Empty(t, r.Failing, "a delivery ends the failure")
 
-	n.settle(fsm.DeliveryResult{To: "releases", Through: second, GaveUp: true, Why: "tried for three days"})
+	n.recordDeliveries(fsm.DeliveryResult{To: "releases", Through: second, GaveUp: true, Why: "tried for three days"})
 	r, _ = n.store.State().Receiver("releases")
 	require.Empty(t, r.Waiting())
 	require.EqualValues(t, 1, r.Dropped)
 	require.Equal(t, "tried for three days", r.DroppedWhy)
-	require.Len(t, n.waiting("alerts"), 2, "receivers do not wait for each other")
+	require.Len(t, n.queuedKinds("alerts"), 2, "receivers do not wait for each other")
 
-	require.Equal(t, model.KindFenced, kindOf(n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 7,
+	require.Equal(t, model.KindFenced, errorKind(n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, ControllerTerm: 7,
 		Command: n.encode(fsm.RecordDeliveries{Settled: []fsm.DeliveryResult{{To: "alerts", Through: 99}}})}).Err))
-	n.reject(model.KindDenied, fsm.RecordDeliveries{Settled: []fsm.DeliveryResult{{To: "alerts", Through: 99}}})
+	n.requireRejected(model.KindDenied, fsm.RecordDeliveries{Settled: []fsm.DeliveryResult{{To: "alerts", Through: 99}}})
 
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), loaded.State())
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), loaded.State())
 	require.Equal(t, n.store.State().Receivers(), loaded.State().Receivers())
 }
 
@@ -137,8 +137,8 @@ func TestOutbox_CountsLossesWhenQueuesAreFull(t *testing.T) {
 	n := newNode(t)
 	begin := func(i int) string {
 		flag := fmt.Sprintf("f%d", i)
-		n.put(dark(flag))
-		return n.start(plan(t, fmt.Sprintf(`{"name":"p","flag":%q,"target":{"variant":"on"},"analysis":"none","notify":["webhook:r%d"],"steps":[{"setWeight":50},{"hold":{}}]}`, flag, i)))
+		n.putFlags(flagServingOff(flag))
+		return n.startRollout(decodePlan(t, fmt.Sprintf(`{"name":"p","flag":%q,"target":{"variant":"on"},"analysis":"none","notify":["webhook:r%d"],"steps":[{"setWeight":50},{"hold":{}}]}`, flag, i)))
 	}
 	var last string
 	for i := range 200 {
@@ -151,13 +151,13 @@ func TestOutbox_CountsLossesWhenQueuesAreFull(t *testing.T) {
 	require.Contains(t, r.DroppedWhy, "64 other receivers")
 	require.Len(t, n.store.State().Receivers(), 128)
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), loaded.State())
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), loaded.State())
 
 	first, _ := n.store.State().Receiver("r0")
-	n.settle(fsm.DeliveryResult{To: "r0", Through: first.Waiting()[0].Seq})
-	n.move(last, model.RolloutActionPause)
-	require.Equal(t, []string{"rollout.paused"}, n.waiting("r199"))
+	n.recordDeliveries(fsm.DeliveryResult{To: "r0", Through: first.Waiting()[0].Seq})
+	n.transitionRollout(last, model.RolloutActionPause)
+	require.Equal(t, []string{"rollout.paused"}, n.queuedKinds("r199"))
 }
 
 // A receiver that is down for long loses its oldest notifications, and the loss is reported.
@@ -166,11 +166,11 @@ func TestOutbox_IsBoundedAndCountsDrops(t *testing.T) {
 		t.Skip("long, and no two goroutines in it")
 	}
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(told(t, `[{"setWeight":50},{"hold":{}}]`))
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(notifyingPlan(t, `[{"setWeight":50},{"hold":{}}]`))
 	for range 600 {
-		n.move(id, model.RolloutActionPause)
-		n.move(id, model.RolloutActionResume)
+		n.transitionRollout(id, model.RolloutActionPause)
+		n.transitionRollout(id, model.RolloutActionResume)
 	}
 	r, _ := n.store.State().Receiver("releases")
 	require.Len(t, r.Waiting(), 1000)
@@ -178,41 +178,41 @@ func TestOutbox_IsBoundedAndCountsDrops(t *testing.T) {
 	require.Contains(t, r.DroppedWhy, "1000")
 	require.Equal(t, "rollout.resumed", r.Waiting()[999].Kind)
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), loaded.State())
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), loaded.State())
 }
 
 func TestOutbox_EvictsIdleReceivers(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
+	n.putFlags(flagServingOff("f"))
 	for i := range 70 {
-		p := told(t, `[{"setWeight":50},{"hold":{}}]`)
+		p := notifyingPlan(t, `[{"setWeight":50},{"hold":{}}]`)
 		p.Notify = []string{fmt.Sprintf("webhook:r-%02d", i)}
-		id := n.start(p)
-		n.move(id, model.RolloutActionAbort)
+		id := n.startRollout(p)
+		n.transitionRollout(id, model.RolloutActionAbort)
 		if i < 10 {
 			r, _ := n.store.State().Receiver(fmt.Sprintf("r-%02d", i))
-			n.settle(fsm.DeliveryResult{To: r.Name, Through: r.Waiting()[1].Seq})
+			n.recordDeliveries(fsm.DeliveryResult{To: r.Name, Through: r.Waiting()[1].Seq})
 		}
 	}
 	require.Len(t, n.store.State().Receivers(), 64)
-	require.Len(t, n.waiting("r-69"), 2)
-	require.Empty(t, n.waiting("r-00"))
-	sameFull(t, n)
+	require.Len(t, n.queuedKinds("r-69"), 2)
+	require.Empty(t, n.queuedKinds("r-00"))
+	requireSameStateAfterReload(t, n)
 }
 
-// sameFull checks that the incremental hash equals that of a reloaded snapshot.
-func sameFull(t *testing.T, n *node) {
+// requireSameStateAfterReload checks that the incremental hash equals that of a reloaded snapshot.
+func requireSameStateAfterReload(t *testing.T, n *node) {
 	t.Helper()
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), loaded.State())
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), loaded.State())
 }
 
 func TestOutbox_ValidatesReceiverNames(t *testing.T) {
 	for list, field := range map[string]string{`["releases"]`: "/notify/0", `["webhook:a","webhook:a"]`: "/notify/1", `["webhook:a b"]`: "/notify/0",
 		`["webhook:http://x/"]`: "/notify/0"} {
-		p := plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":5},{"hold":{}}],"notify":`+list+`}`)
+		p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":5},{"hold":{}}],"notify":`+list+`}`)
 		problems := p.Check()
 		require.Len(t, problems, 1, list)
 		require.Equal(t, field, problems[0].Field)

@@ -12,58 +12,58 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func decidingBlock(seq uint64, until int64, verdicts ...model.OutcomeVerdict) []model.OutcomeBlock {
+func blockWithVerdicts(seq uint64, until int64, verdicts ...model.OutcomeVerdict) []model.OutcomeBlock {
 	return []model.OutcomeBlock{{Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: 90, Events: 1}, {People: 10, Events: 9}}, Verdicts: verdicts}}
 }
 
-func (n *node) asSystem(c fsm.Command) error {
+func (n *node) applyAsSystem(c fsm.Command) error {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(c)}).Err
 }
 
 func TestRecordOutcomes_StoresTheTotalsOfTheFirstVerdict(t *testing.T) {
-	n, id := compared(t)
+	n, id := nodeWithOutcomeRollout(t)
 	worse := model.OutcomeVerdict{Arm: 1, Worse: true}
 	record := func(seq uint64, verdicts ...model.OutcomeVerdict) error {
 		n.now += 10
-		return n.asSystem(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: decidingBlock(seq, n.now, verdicts...)})
+		return n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithVerdicts(seq, n.now, verdicts...)})
 	}
 	require.NoError(t, record(1))
-	n.move(id, model.RolloutActionPromote)
-	n.move(id, model.RolloutActionPromote)
+	n.transitionRollout(id, model.RolloutActionPromote)
+	n.transitionRollout(id, model.RolloutActionPromote)
 	require.ErrorContains(t, record(2, model.OutcomeVerdict{Arm: 2}), "expected the index of a treatment")
 	require.NoError(t, record(2, worse))
 	decidedAt := n.rollout(id).Compared[0].Until
 	require.NoError(t, record(3, worse))
-	one := decidingBlock(0, 0)[0].Arms
+	one := blockWithVerdicts(0, 0)[0].Arms
 	require.Equal(t, []model.OutcomeDecision{{OutcomeVerdict: worse, Until: decidedAt, Arms: one, Strata: [][]model.OutcomeCount{one}}}, n.rollout(id).Compared[0].Decisions)
 
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 
-	n.move(id, model.RolloutActionAbort)
-	n.move(id, model.RolloutActionRetry)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionRetry)
 	require.Empty(t, n.rollout(id).Compared[0].Decisions)
 	require.Empty(t, n.rollout(id).Compared[0].Strata)
 }
 
 func TestCheckSupported_NewOutcomeFieldsNeedVersion4(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
 	state := n.store.State()
-	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: decidingBlock(1, 1)}))
-	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: decidingBlock(1, 1, model.OutcomeVerdict{Arm: 1})}), "it needs cluster version 4")
+	require.NoError(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1)}))
+	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Blocks: blockWithVerdicts(1, 1, model.OutcomeVerdict{Arm: 1})}), "it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Accepted: []string{"error"}}), "it needs cluster version 4")
 	require.ErrorContains(t, state.CheckSupported(fsm.RecordOutcomes{Intake: &model.Intake{}}), "it needs cluster version 4")
-	passing := plan(t, strings.Replace(comparing, `"interval"`, `"noData":"pass","interval"`, 1))
+	passing := decodePlan(t, strings.Replace(outcomePlanJSON, `"interval"`, `"noData":"pass","interval"`, 1))
 	require.ErrorContains(t, state.CheckSupported(fsm.StartRollout{Scope: dev, Plan: passing}), "it needs cluster version 4")
 	require.NoError(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{}}))
 	require.ErrorContains(t, state.CheckSupported(fsm.PutExperiment{Plan: &model.ExperimentPlan{PlannedUsers: 1000}}), "it needs cluster version 4")
 }
 
 func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
-	n, id := compared(t)
-	accept := func(names ...string) error { return n.asSystem(fsm.RecordOutcomes{Scope: dev, Accepted: names}) }
+	n, id := nodeWithOutcomeRollout(t)
+	accept := func(names ...string) error { return n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Accepted: names}) }
 	require.NoError(t, accept("purchase"))
 	require.False(t, n.rollout(id).Compared[0].Accepted)
 	require.NoError(t, accept("purchase", "error"))
@@ -76,29 +76,29 @@ func TestRecordOutcomes_AcceptedEvents(t *testing.T) {
 	}
 	require.NoError(t, accept(many...))
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 	env, _ := restored.State().Environment(dev.Tenant, dev.Environment)
 	require.True(t, env.AcceptedEvent("error"))
 	require.False(t, env.AcceptedEvent("purchase"), "the list was full, and no metric counts it")
 
-	n.move(id, model.RolloutActionAbort)
-	n.move(id, model.RolloutActionRetry)
-	require.NoError(t, n.count(id, 2, 1, n.now+1000, 9).Err)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionRetry)
+	require.NoError(t, n.recordRolloutOutcomes(id, 2, 1, n.now+1000, 9).Err)
 	require.True(t, n.rollout(id).Compared[0].Accepted, "in the next attempt")
 }
 
-// sampleDecision has a rollout with a latched verdict, an accepted event and an experiment with a planned size.
-func sampleDecision(n *node) {
-	n.put(dark("decided"))
-	n.do(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "sized", Flag: "decided", Metric: "errors", PlannedUsers: 5000,
+// addSampleDecision has a rollout with a latched verdict, an accepted event and an experiment with a planned size.
+func addSampleDecision(n *node) {
+	n.putFlags(flagServingOff("decided"))
+	n.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "sized", Flag: "decided", Metric: "errors", PlannedUsers: 5000,
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
-	p := plan(n.t, comparing)
+	p := decodePlan(n.t, outcomePlanJSON)
 	p.Flag, p.Name = "decided", "decided"
-	id := n.start(p)
-	require.NoError(n.t, n.asSystem(fsm.RecordOutcomes{Scope: dev, Accepted: []string{"error"}}))
+	id := n.startRollout(p)
+	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Accepted: []string{"error"}}))
 	n.now += 10
-	require.NoError(n.t, n.asSystem(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: decidingBlock(1, n.now, model.OutcomeVerdict{Arm: 1, Worse: true}),
+	require.NoError(n.t, n.applyAsSystem(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Blocks: blockWithVerdicts(1, n.now, model.OutcomeVerdict{Arm: 1, Worse: true}),
 		Intake: &model.Intake{Exposed: []int64{90, 10}, Outcomes: []model.OutcomeIntake{{Matched: 10, Unmatched: 1}},
 			Rejected: []model.Rejection{{Reason: "unknown_event", Events: 2, Event: "eror", Nearest: "error", Distance: 1}}}}))
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-// answerAt is the variant that a flag served to user-1 at a revision.
-func (n *node) answerAt(key string, revision uint64) string {
+// variantAtRevision is the variant that a flag served to user-1 at a revision.
+func (n *node) variantAtRevision(key string, revision uint64) string {
 	n.t.Helper()
 	snapshot, err := n.env().Past(key, revision)
 	require.NoError(n.t, err)
@@ -21,25 +21,25 @@ func (n *node) answerAt(key string, revision uint64) string {
 
 func (n *node) index() uint64 { return n.store.State().Index() }
 
-func TestPast_IncludesDefinitionsAndOverrides(t *testing.T) {
+func TestPastSnapshot_IncludesDefinitionsAndOverrides(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("payments", ""))
-	n.do(putSegment(t, segmentOf("beta")))
-	n.put(needs("checkout", "payments"))
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
+	n.putFlags(flagServingOn("payments", ""))
+	n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
+	n.putFlags(flagWithPrerequisites("checkout", "payments"))
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
 	declared := n.index()
-	n.do(fsm.Kill{Scope: dev, Key: "payments"})
+	n.mustApply(fsm.Kill{Scope: dev, Key: "payments"})
 	killed := n.index()
-	n.do(fsm.Unkill{Scope: dev, Key: "payments"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "payments"})
 	back := n.index()
-	n.do(fsm.SetEnabled{Scope: dev, Key: "payments"})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	disabled := n.index()
 
 	check := func() {
-		require.Equal(t, "on", n.answerAt("checkout", declared))
-		require.Equal(t, "off", n.answerAt("checkout", killed), "the prerequisite was killed")
-		require.Equal(t, "on", n.answerAt("checkout", back))
-		require.Equal(t, "off", n.answerAt("checkout", disabled))
+		require.Equal(t, "on", n.variantAtRevision("checkout", declared))
+		require.Equal(t, "off", n.variantAtRevision("checkout", killed), "the prerequisite was killed")
+		require.Equal(t, "on", n.variantAtRevision("checkout", back))
+		require.Equal(t, "off", n.variantAtRevision("checkout", disabled))
 		_, err := n.env().Past("checkout", 1)
 		require.ErrorContains(t, err, "the oldest retained version is from revision")
 		_, err = n.env().Past("nothing", declared)
@@ -47,50 +47,50 @@ func TestPast_IncludesDefinitionsAndOverrides(t *testing.T) {
 	}
 	check()
 	hash := n.store.State().FullHash()
-	require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
+	require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 	require.Equal(t, hash, n.store.State().FullHash())
 	check()
 }
 
-func TestPast_ReportsEndOfHistory(t *testing.T) {
+func TestPastSnapshot_ReportsEndOfHistory(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	early := n.index()
 	for range 12 {
-		n.do(fsm.Kill{Scope: dev, Key: "checkout"})
-		n.do(fsm.Unkill{Scope: dev, Key: "checkout"})
+		n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
+		n.mustApply(fsm.Unkill{Scope: dev, Key: "checkout"})
 	}
 	_, err := n.env().Past("checkout", early)
 	require.ErrorContains(t, err, "its kills, rollouts and schedules are kept from revision")
-	require.Equal(t, "off", n.answerAt("checkout", n.index()-1))
+	require.Equal(t, "off", n.variantAtRevision("checkout", n.index()-1))
 }
 
-func TestPast_FailsForDeletedFlag(t *testing.T) {
+func TestPastSnapshot_FailsForDeletedFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	n.do(fsm.Kill{Scope: dev, Key: "checkout"})
+	n.putFlags(flagServingOn("checkout", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
 	killed := n.index()
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
 	_, err := n.env().Past("checkout", killed)
 	require.ErrorContains(t, err, "deleted since")
 	_, err = n.env().Past("checkout", n.index())
 	require.ErrorContains(t, err, "it had been deleted")
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	_, err = n.env().Past("checkout", killed)
 	require.ErrorContains(t, err, "deleted since")
-	require.Equal(t, "on", n.answerAt("checkout", n.index()))
+	require.Equal(t, "on", n.variantAtRevision("checkout", n.index()))
 }
 
 // Deleting a flag that was once killed must remove its override history from the hash. Otherwise snapshots fail to load.
 func TestDeleteFlag_DropsOverrideHistory(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	n.do(fsm.Kill{Scope: dev, Key: "a"})
-	n.do(fsm.Unkill{Scope: dev, Key: "a"})
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "a"})
+	n.putFlags(flagServingOn("a", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	n.put(boolean("a", ""))
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	n.putFlags(flagServingOn("a", ""))
 	restored.Apply(n.log[len(n.log)-1:])
-	sameState(t, n.store.State(), restored.State())
+	requireSameState(t, n.store.State(), restored.State())
 }

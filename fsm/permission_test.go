@@ -84,31 +84,31 @@ func TestPermissions_CoverEveryVerb(t *testing.T) {
 // not to exist.
 func TestCan_PermissionMatrix(t *testing.T) {
 	n := newNode(t)
-	n.do(fsm.CreateTenant{Tenant: "acme"})
+	n.mustApply(fsm.CreateTenant{Tenant: "acme"})
 	actors := map[string]model.Actor{}
 	for _, role := range model.Roles() {
-		actors[string(role)] = n.grantToken(string(role), model.Grant{Role: role})
-		actors[string(role)+" of dev"] = n.grantToken("dev"+string(role), model.Grant{Role: role, Environments: []string{"dev"}})
+		actors[string(role)] = n.createToken(string(role), model.Grant{Role: role})
+		actors[string(role)+" of dev"] = n.createToken("dev"+string(role), model.Grant{Role: role, Environments: []string{"dev"}})
 	}
-	n.put(boolean("f", ""))
-	actors["trigger"] = n.trigger("trigger", model.TriggerKill, "f")
+	n.putFlags(flagServingOn("f", ""))
+	actors["trigger"] = n.createTrigger("trigger", model.TriggerKill, "f")
 	for _, kind := range []model.TokenKind{model.TokenServer, model.TokenClient, model.TokenEdge, model.TokenBreakGlass} {
-		actors[string(kind)] = n.grantToken(string(kind), model.Grant{Kind: kind, Environments: []string{"dev"}})
+		actors[string(kind)] = n.createToken(string(kind), model.Grant{Kind: kind, Environments: []string{"dev"}})
 	}
-	actors["root"] = n.grantToken("root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
+	actors["root"] = n.createToken("root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
 	own, beside, foreign := model.Target{Tenant: "default", Environment: "dev"}, model.Target{Tenant: "default", Environment: "production"}, model.Target{Tenant: "acme", Environment: "dev"}
 	for _, verb := range fsm.Verbs() {
 		for name, a := range actors {
 			token, _ := n.store.State().Token(a.Token)
-			require.Equal(t, expected(verb, token, own), kindOf(fsm.Can(n.store.State(), a, verb, own)), "%s by %s", verb, name)
-			require.Equal(t, expected(verb, token, beside), kindOf(fsm.Can(n.store.State(), a, verb, beside)), "%s by %s beside", verb, name)
-			require.Equal(t, expected(verb, token, foreign), kindOf(fsm.Can(n.store.State(), a, verb, foreign)), "%s by %s elsewhere", verb, name)
+			require.Equal(t, expectedCanResult(verb, token, own), errorKind(fsm.Can(n.store.State(), a, verb, own)), "%s by %s", verb, name)
+			require.Equal(t, expectedCanResult(verb, token, beside), errorKind(fsm.Can(n.store.State(), a, verb, beside)), "%s by %s beside", verb, name)
+			require.Equal(t, expectedCanResult(verb, token, foreign), errorKind(fsm.Can(n.store.State(), a, verb, foreign)), "%s by %s elsewhere", verb, name)
 		}
 	}
 }
 
-// expected is an independent model of Can.
-func expected(verb string, token *fsm.Token, target model.Target) model.Kind {
+// expectedCanResult is an independent model of Can.
+func expectedCanResult(verb string, token *fsm.Token, target model.Target) model.Kind {
 	p, _ := fsm.PermissionOf(verb)
 	if p.Reach == model.ReachOpen {
 		return ""
@@ -142,7 +142,7 @@ func expected(verb string, token *fsm.Token, target model.Target) model.Kind {
 	return model.KindDenied
 }
 
-func kindOf(err error) model.Kind {
+func errorKind(err error) model.Kind {
 	if err == nil {
 		return ""
 	}
@@ -152,7 +152,7 @@ func kindOf(err error) model.Kind {
 // The API checks permissions before it knows the object, so the error must name the environment.
 func TestCan_ErrorNamesEnvironment(t *testing.T) {
 	n := newNode(t)
-	viewer := n.grantToken("view", model.Grant{Role: model.RoleViewer, Owner: "vic"})
+	viewer := n.createToken("view", model.Grant{Role: model.RoleViewer, Owner: "vic"})
 	for _, c := range []struct{ verb, want string }{
 		{fsm.PutFlag{}.Verb(), "environment default/dev"}, {fsm.CreateToken{}.Verb(), "environment default/dev"}, {fsm.VerbManageCluster, "the cluster"},
 	} {

@@ -15,23 +15,23 @@ import (
 func TestRecentFlags_CacheDoesNotAffectResults(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		n := newNode(t)
-		drawLog(rt, n, 12)
+		applyRandomLog(rt, n, 12)
 		for range 8 {
 			forgetful := fsm.NewStore()
-			require.NoError(rt, forgetful.Load(bytes.NewReader(n.save())))
+			require.NoError(rt, forgetful.Load(bytes.NewReader(n.saveSnapshot())))
 			before := len(n.log)
-			drawLog(rt, n, 1)
+			applyRandomLog(rt, n, 1)
 			forgetful.Apply(n.log[before:])
-			sameState(rt, n.store.State(), forgetful.State())
+			requireSameState(rt, n.store.State(), forgetful.State())
 		}
 	})
 }
 
 func TestDecode_ReturnsStoredFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", `,"tags":["z","b"],"owner":"x"`))
+	n.putFlags(flagServingOn("a", `,"tags":["z","b"],"owner":"x"`))
 	for i := range 4 {
-		n.do(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: i%2 == 0})
+		n.mustApply(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: i%2 == 0})
 		record, ok := n.env().Flag("a")
 		require.True(t, ok)
 		require.Equal(t, record.Flag(), n.store.State().Decode(record))
@@ -41,7 +41,7 @@ func TestDecode_ReturnsStoredFlag(t *testing.T) {
 // Opening a change request dry-runs it. That must not modify the pages that the entries of one Apply share.
 func TestDryRun_DoesNotModifySharedPages(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	var entries []fsm.Entry
 	for i, c := range []fsm.Command{
 		fsm.SetEnabled{Scope: dev, Key: "b", Enabled: false},
@@ -52,17 +52,17 @@ func TestDryRun_DoesNotModifySharedPages(t *testing.T) {
 		p.At = n.now
 		entries = append(entries, fsm.Entry{Index: n.store.State().Index() + 1 + uint64(i), Term: 1, Data: p.Encode()})
 	}
-	record, served := recordOf(t, n, "a")
+	record, served := flagRecords(t, n, "a")
 	for _, out := range n.store.Apply(entries) {
 		require.NoError(t, out.Err)
 		require.True(t, out.Receipt.Changed)
 	}
-	after, servedAfter := recordOf(t, n, "a")
+	after, servedAfter := flagRecords(t, n, "a")
 	require.Equal(t, record, after)
 	require.Equal(t, served, servedAfter)
 }
 
-func recordOf(t *testing.T, n *node, key string) (declared, served string) {
+func flagRecords(t *testing.T, n *node, key string) (declared, served string) {
 	record, ok := n.env().Flag(key)
 	require.True(t, ok)
 	compiled, _, ok := n.env().Snapshot().Flag(key)

@@ -20,19 +20,19 @@ var (
 	production = model.Scope{Tenant: fsm.DefaultTenant, Environment: "production"}
 )
 
-func user(id string) model.Actor {
+func userActor(id string) model.Actor {
 	return model.Actor{Kind: model.ActorUser, ID: id, Email: id + "@example.com"}
 }
 
-// as applies a command as the named user.
-func (n *node) as(actor string, c fsm.Command) fsm.Receipt {
+// mustApplyAsUser applies a command as the named user.
+func (n *node) mustApplyAsUser(actor string, c fsm.Command) fsm.Receipt {
 	n.t.Helper()
-	out := n.apply(n.by(user(actor), c))
+	out := n.apply(n.proposalFrom(userActor(actor), c))
 	require.NoError(n.t, out.Err)
 	return out.Receipt
 }
 
-func (n *node) at(scope model.Scope) *fsm.Environment {
+func (n *node) envAt(scope model.Scope) *fsm.Environment {
 	e, ok := n.store.State().Environment(scope.Tenant, scope.Environment)
 	require.True(n.t, ok)
 	return e
@@ -41,21 +41,21 @@ func (n *node) at(scope model.Scope) *fsm.Environment {
 // change returns the current version of a change request.
 func (n *node) change(scope model.Scope, id string) *fsm.Change {
 	n.t.Helper()
-	c, ok := n.at(scope).Change(id)
+	c, ok := n.envAt(scope).Change(id)
 	require.True(n.t, ok)
 	return c
 }
 
-// opened applies a command that opens a change request, and returns its ID.
-func (n *node) opened(actor string, scope model.Scope, c fsm.Command) string {
+// openChangeAsUser applies a command that opens a change request, and returns its ID.
+func (n *node) openChangeAsUser(actor string, scope model.Scope, c fsm.Command) string {
 	n.t.Helper()
-	receipt := n.as(actor, c)
-	change, ok := n.at(scope).Opened(receipt.Revision)
+	receipt := n.mustApplyAsUser(actor, c)
+	change, ok := n.envAt(scope).Opened(receipt.Revision)
 	require.True(n.t, ok)
 	return change.ID
 }
 
-func promote(from, to model.Scope, kind fsm.PromotionType, keys ...string) fsm.OpenPromotion {
+func promotionCommand(from, to model.Scope, kind fsm.PromotionType, keys ...string) fsm.OpenPromotion {
 	c := fsm.OpenPromotion{Scope: to, Source: from.Environment, Type: kind}
 	switch kind {
 	case fsm.PromotionSelective:
@@ -66,29 +66,29 @@ func promote(from, to model.Scope, kind fsm.PromotionType, keys ...string) fsm.O
 	return c
 }
 
-func moved(scope model.Scope, id string, move fsm.ChangeAction) fsm.TransitionChange {
+func changeTransition(scope model.Scope, id string, move fsm.ChangeAction) fsm.TransitionChange {
 	return fsm.TransitionChange{Scope: scope, ID: id, Move: move, Comment: "because"}
 }
 
-// carry promotes as ann, approved by bob, and executes.
-func (n *node) carry(c fsm.OpenPromotion) string {
+// runPromotion promotes as ann, approved by bob, and executes.
+func (n *node) runPromotion(c fsm.OpenPromotion) string {
 	n.t.Helper()
-	id := n.opened("ann", c.Scope, c)
-	n.as("ann", moved(c.Scope, id, fsm.ChangeActionValidate))
+	id := n.openChangeAsUser("ann", c.Scope, c)
+	n.mustApplyAsUser("ann", changeTransition(c.Scope, id, fsm.ChangeActionValidate))
 	change := n.change(c.Scope, id)
 	require.Equal(n.t, fsm.ChangeValidated, change.Status, "%+v", change.Promotion.Validation)
 	if change.Required > 0 {
-		n.as("bob", moved(c.Scope, id, fsm.ChangeActionApprove))
+		n.mustApplyAsUser("bob", changeTransition(c.Scope, id, fsm.ChangeActionApprove))
 	}
-	n.as("ann", moved(c.Scope, id, fsm.ChangeActionApply))
+	n.mustApplyAsUser("ann", changeTransition(c.Scope, id, fsm.ChangeActionApply))
 	require.Equal(n.t, fsm.ChangeCompleted, n.change(c.Scope, id).Status)
 	return id
 }
 
 // fill writes random content to an environment directly, regardless of its policy.
-func fillDefaults(t *rapid.T, n *node, scope model.Scope, size int) {
+func fillWithRandomContent(t *rapid.T, n *node, scope model.Scope, size int) {
 	for range size {
-		c := drawCommand(t, 0)
+		c := generateCommand(t, 0)
 		switch c := c.(type) {
 		case fsm.PutFlag:
 			c.Scope = scope
@@ -111,9 +111,9 @@ func fillDefaults(t *rapid.T, n *node, scope model.Scope, size int) {
 func TestPromotion_Properties(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		n := newNode(t)
-		fillDefaults(rt, n, dev, 25)
-		fillDefaults(rt, n, staging, 25)
-		source, target := n.at(dev), n.at(staging)
+		fillWithRandomContent(rt, n, dev, 25)
+		fillWithRandomContent(rt, n, staging, 25)
+		source, target := n.envAt(dev), n.envAt(staging)
 		require.Empty(rt, fsm.Compare(source, source).Entries)
 		there, back := fsm.Compare(source, target), fsm.Compare(target, source)
 		require.Equal(rt, there.Unchanged, back.Unchanged)
@@ -125,63 +125,63 @@ func TestPromotion_Properties(t *testing.T) {
 			require.Equal(rt, e.Source, back.Entries[i].Target)
 			require.Equal(rt, e.Target, back.Entries[i].Source)
 		}
-		id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-		n.as("ann", moved(staging, id, fsm.ChangeActionValidate))
+		id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+		n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 		if n.change(staging, id).Status == fsm.ChangeInvalid {
 			return // for example, two keys that differ only in case
 		}
 		before := target.DeclaredHash()
-		n.as("bob", moved(staging, id, fsm.ChangeActionApprove))
-		n.as("ann", moved(staging, id, fsm.ChangeActionApply))
-		require.Empty(rt, fsm.Compare(n.at(dev), n.at(staging)).Entries)
-		n.as("ann", moved(staging, id, fsm.ChangeActionRollback))
-		require.Equal(rt, before, n.at(staging).DeclaredHash())
+		n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
+		n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionApply))
+		require.Empty(rt, fsm.Compare(n.envAt(dev), n.envAt(staging)).Entries)
+		n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback))
+		require.Equal(rt, before, n.envAt(staging).DeclaredHash())
 		for _, f := range target.Flags() {
-			now, ok := n.at(staging).Flag(f.Key)
+			now, ok := n.envAt(staging).Flag(f.Key)
 			require.True(rt, ok)
 			require.Equal(rt, f.Record, now.Record)
 		}
 		restored := fsm.NewStore()
-		require.NoError(rt, restored.Load(bytes.NewReader(n.save())))
-		sameState(rt, n.store.State(), restored.State())
+		require.NoError(rt, restored.Load(bytes.NewReader(n.saveSnapshot())))
+		requireSameState(rt, n.store.State(), restored.State())
 	})
 }
 
 func TestPromotion_SelectiveChangesOnlyListedItems(t *testing.T) {
 	n := newNode(t)
-	n.do(putSegment(t, segmentOf("beta")))
-	n.put(boolean("payments", ""), needs("checkout", "payments"), boolean("other", ""), inSegments("new-page", "beta"))
-	id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionSelective, "checkout", "nowhere"))
-	n.as("ann", moved(staging, id, fsm.ChangeActionValidate))
+	n.mustApply(putSegmentCommand(t, segmentJSON("beta")))
+	n.putFlags(flagServingOn("payments", ""), flagWithPrerequisites("checkout", "payments"), flagServingOn("other", ""), flagUsingSegments("new-page", "beta"))
+	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionSelective, "checkout", "nowhere"))
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	v := n.change(staging, id).Promotion.Validation
 	require.False(t, v.Valid)
 	require.Equal(t, fsm.ChangeInvalid, n.change(staging, id).Status)
 	require.Contains(t, fmt.Sprint(v.Findings), "dependency-missing")
 	require.Contains(t, fmt.Sprint(v.Findings), "checkout needs payments")
 	require.Contains(t, fmt.Sprint(v.Findings), "item-missing")
-	require.Zero(t, n.at(staging).Snapshot().Len())
+	require.Zero(t, n.envAt(staging).Snapshot().Len())
 
-	n.carry(promote(dev, staging, fsm.PromotionSelective, "checkout", "payments"))
-	require.Equal(t, 2, n.at(staging).Snapshot().Len())
-	n.carry(promote(dev, staging, fsm.PromotionSelective, "new-page"))
-	_, travelled := n.at(staging).Segment("beta")
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "checkout", "payments"))
+	require.Equal(t, 2, n.envAt(staging).Snapshot().Len())
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionSelective, "new-page"))
+	_, travelled := n.envAt(staging).Segment("beta")
 	require.True(t, travelled, "a segment travels with the flag that names it")
-	_, other := n.at(staging).Flag("other")
+	_, other := n.envAt(staging).Flag("other")
 	require.False(t, other)
 }
 
 func TestPromotion_PatternsAreGlobs(t *testing.T) {
 	n := newNode(t)
 	for _, key := range []string{"query.timeout", "querytimeout", "query.", "query.a.b", "queryX", "other"} {
-		n.put(boolean(key, ""))
+		n.putFlags(flagServingOn(key, ""))
 	}
 	for pattern, want := range map[string][]string{
 		"query.*": {"query.", "query.a.b", "query.timeout"}, "query?": {"query.", "queryX"}, "*": {"other", "query.", "query.a.b", "query.timeout", "queryX", "querytimeout"},
 		"*.*.b": {"query.a.b"}, "nothing*": nil, "q*t": {"query.timeout", "querytimeout"}, "QUERY.*": nil,
 	} {
-		id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionPattern, pattern))
+		id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionPattern, pattern))
 		var got []string
-		for _, item := range n.store.State().Items(n.at(staging), n.change(staging, id)) {
+		for _, item := range n.store.State().Items(n.envAt(staging), n.change(staging, id)) {
 			got = append(got, item.Key)
 		}
 		require.Equal(t, want, got, pattern)
@@ -196,16 +196,16 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 			"default":{"split":{"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}}`, weight, 100_000-weight)
 	}
 	for i := range 300 {
-		n.put(boolean(fmt.Sprintf("flag-%03d", i), ""))
+		n.putFlags(flagServingOn(fmt.Sprintf("flag-%03d", i), ""))
 	}
-	n.put(split(10_000))
-	n.carry(promote(dev, staging, fsm.PromotionFull))
-	n.do(fsm.DeleteFlag{Scope: staging, Key: "theme"}) // make staging's ranges differ from dev's, by allocating off first
-	n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, strings.Replace(split(10_000), `[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]`,
+	n.putFlags(split(10_000))
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApply(fsm.DeleteFlag{Scope: staging, Key: "theme"}) // make staging's ranges differ from dev's, by allocating off first
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, strings.Replace(split(10_000), `[{"variant":"on","weight":10000},{"variant":"off","weight":90000}]`,
 		`[{"variant":"off","weight":90000},{"variant":"on","weight":10000}]`, 1))})
-	n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, split(10_000))})
-	n.put(split(30_000))
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "flag-007"})
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, split(10_000))})
+	n.putFlags(split(30_000))
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "flag-007"})
 
 	served := func(scope model.Scope) (on map[int]bool) {
 		live, _ := n.store.Live(scope.Tenant, scope.Environment)
@@ -215,9 +215,9 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 		}
 		return on
 	}
-	before, from, hash := served(staging), n.at(staging).Snapshot().Revision(), n.at(staging).DeclaredHash()
-	id := n.carry(promote(dev, staging, fsm.PromotionFull))
-	now := n.at(staging).Snapshot()
+	before, from, hash := served(staging), n.envAt(staging).Snapshot().Revision(), n.envAt(staging).DeclaredHash()
+	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	now := n.envAt(staging).Snapshot()
 	d, ok := now.Since(from)
 	require.True(t, ok)
 	require.Len(t, d.Flags, 2)
@@ -225,50 +225,50 @@ func TestPromotion_FullIsOneRevision(t *testing.T) {
 		_, revision, _ := now.Flag(f.Key())
 		require.Equal(t, n.change(staging, id).Executed, revision)
 	}
-	gone, ok := n.at(staging).Flag("flag-007")
+	gone, ok := n.envAt(staging).Flag("flag-007")
 	require.True(t, ok)
 	require.True(t, gone.Flag().Archived, "what the source lacks is archived")
 	for i, on := range served(staging) {
 		require.False(t, before[i] && !on, "raising a weight removes no user from the variant")
 	}
-	n.as("ann", moved(staging, id, fsm.ChangeActionRollback))
-	require.Equal(t, hash, n.at(staging).DeclaredHash())
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback))
+	require.Equal(t, hash, n.envAt(staging).DeclaredHash())
 	require.Equal(t, before, served(staging), "users return to their buckets")
 	first := n.change(staging, id)
-	require.False(t, n.as("ann", moved(staging, id, fsm.ChangeActionRollback)).Changed, "a second rollback is the first")
+	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionRollback)).Changed, "a second rollback is the first")
 	require.Equal(t, first, n.change(staging, id))
 }
 
 func TestPromotion_ExecutionIsBoundToValidation(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-	n.as("ann", moved(staging, id, fsm.ChangeActionValidate))
-	require.False(t, n.as("ann", moved(staging, id, fsm.ChangeActionValidate)).Changed, "looking twice at the same is looking once")
-	require.Zero(t, n.at(staging).Snapshot().Len())
-	n.as("bob", moved(staging, id, fsm.ChangeActionApprove))
-	n.put(boolean("b", ""))
-	require.True(t, n.store.State().Stale(n.at(staging), n.change(staging, id)))
-	e := n.rejectProposal(model.KindStale, n.by(user("ann"), moved(staging, id, fsm.ChangeActionApply)))
+	n.putFlags(flagServingOn("a", ""))
+	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
+	require.False(t, n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate)).Changed, "looking twice at the same is looking once")
+	require.Zero(t, n.envAt(staging).Snapshot().Len())
+	n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
+	n.putFlags(flagServingOn("b", ""))
+	require.True(t, n.store.State().Stale(n.envAt(staging), n.change(staging, id)))
+	e := n.requireProposalRejected(model.KindStale, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionApply)))
 	require.Contains(t, e.Detail, "its diff has changed")
-	n.as("ann", moved(staging, id, fsm.ChangeActionValidate))
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	require.Equal(t, fsm.ChangeValidated, n.change(staging, id).Status)
 	require.Empty(t, n.change(staging, id).Approvals, "approvals were for another diff")
 
-	n.do(fsm.Kill{Scope: dev, Key: "a"}) // overrides do not count
-	require.False(t, n.store.State().Stale(n.at(staging), n.change(staging, id)))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "a"}) // overrides do not count
+	require.False(t, n.store.State().Stale(n.envAt(staging), n.change(staging, id)))
 }
 
 func TestPromotion_FindsRemovedParts(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", `,"owner":"y"`))
-	n.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: []string{"]"}}})
-	n.do(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "s", By: "org", Include: []string{`],"rules":[`}, Exclude: []string{"x"}}})
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", `,"owner":"y"`))
+	n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Include: []string{"]"}}})
+	n.mustApply(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "s", By: "org", Include: []string{`],"rules":[`}, Exclude: []string{"x"}}})
 	for _, key := range []string{"a", "b"} {
-		n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, boolean(key, `,"owner":"x"`))})
+		n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn(key, `,"owner":"x"`))})
 	}
-	id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-	n.as("ann", moved(staging, id, fsm.ChangeActionValidate))
+	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApplyAsUser("ann", changeTransition(staging, id, fsm.ChangeActionValidate))
 	v := n.change(staging, id).Promotion.Validation
 	require.True(t, v.Valid)
 	require.Equal(t, []fsm.Finding{
@@ -280,40 +280,40 @@ func TestPromotion_FindsRemovedParts(t *testing.T) {
 
 func TestRollback_ReportsDrift(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""))
-	n.do(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, boolean("a", `,"owner":"x"`))})
-	before := n.at(staging).DeclaredHash()
-	id := n.carry(promote(dev, staging, fsm.PromotionFull))
-	n.do(fsm.SetEnabled{Scope: staging, Key: "a"})
-	drift, kept := n.at(staging).Drift(n.change(staging, id))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
+	n.mustApply(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, flagServingOn("a", `,"owner":"x"`))})
+	before := n.envAt(staging).DeclaredHash()
+	id := n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApply(fsm.SetEnabled{Scope: staging, Key: "a"})
+	drift, kept := n.envAt(staging).Drift(n.change(staging, id))
 	require.True(t, kept)
 	require.Len(t, drift, 1)
 	require.Equal(t, "a", drift[0].Key)
-	e := n.rejectProposal(model.KindDrift, n.by(user("ann"), moved(staging, id, fsm.ChangeActionRollback)))
+	e := n.requireProposalRejected(model.KindDrift, n.proposalFrom(userActor("ann"), changeTransition(staging, id, fsm.ChangeActionRollback)))
 	require.Contains(t, e.Problems.Error(), "a was edited")
 
-	again := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-	n.as("ann", moved(staging, again, fsm.ChangeActionValidate))
+	again := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+	n.mustApplyAsUser("ann", changeTransition(staging, again, fsm.ChangeActionValidate))
 	require.Contains(t, fmt.Sprint(n.change(staging, again).Promotion.Validation.Findings), "drift")
 	require.True(t, n.change(staging, again).Promotion.Validation.Valid, "it warns")
 
-	force := moved(staging, id, fsm.ChangeActionRollback)
+	force := changeTransition(staging, id, fsm.ChangeActionRollback)
 	force.Force = true
-	n.as("ann", force)
-	require.Equal(t, before, n.at(staging).DeclaredHash())
+	n.mustApplyAsUser("ann", force)
+	require.Equal(t, before, n.envAt(staging).DeclaredHash())
 }
 
 func TestPromotion_EnforcesConfigurableSources(t *testing.T) {
 	n := newNode(t)
-	e := n.reject(model.KindPipeline, promote(dev, production, fsm.PromotionFull))
+	e := n.requireRejected(model.KindPipeline, promotionCommand(dev, production, fsm.PromotionFull))
 	require.Contains(t, e.Detail, "allowed from staging into production, not from dev")
-	n.do(fsm.SetPolicy{Scope: production, Policy: model.Policy{AllowFrom: &[]string{"dev", "staging"}}})
-	n.do(promote(dev, production, fsm.PromotionFull))
-	n.do(fsm.SetPolicy{Scope: production, Reset: true})
-	n.do(fsm.OrderEnvironments{Tenant: dev.Tenant, Environments: []string{"staging", "dev", "production"}})
-	n.do(promote(dev, production, fsm.PromotionFull))
-	n.reject(model.KindPipeline, promote(dev, staging, fsm.PromotionFull))
+	n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{AllowFrom: &[]string{"dev", "staging"}}})
+	n.mustApply(promotionCommand(dev, production, fsm.PromotionFull))
+	n.mustApply(fsm.SetPolicy{Scope: production, Reset: true})
+	n.mustApply(fsm.OrderEnvironments{Tenant: dev.Tenant, Environments: []string{"staging", "dev", "production"}})
+	n.mustApply(promotionCommand(dev, production, fsm.PromotionFull))
+	n.requireRejected(model.KindPipeline, promotionCommand(dev, staging, fsm.PromotionFull))
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 }

@@ -22,8 +22,8 @@ func TestMaxStep_ChecksShareClauseWithAlternatives(t *testing.T) {
 	either := func(a, b string) string { return `{"operator":"any","clauses":[` + a + `,` + b + `]}` }
 	notBoth := func(a, b string) string { return `{"operator":"all","negate":true,"clauses":[` + a + `,` + b + `]}` }
 	rule := func(condition string) fsm.Command {
-		f := dark("b")
-		return put(t, f[:len(f)-1]+`,"rules":[{"id":"some","if":[`+condition+`],"then":{"variant":"on"}}]}`)
+		f := flagServingOff("b")
+		return putFlagCommand(t, f[:len(f)-1]+`,"rules":[{"id":"some","if":[`+condition+`],"then":{"variant":"on"}}]}`)
 	}
 	few := either(staff, share("10%"))
 	for name, c := range map[string]struct {
@@ -42,16 +42,16 @@ func TestMaxStep_ChecksShareClauseWithAlternatives(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.do(rule(c.previous))
-			n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(20_000)}})
+			n.mustApply(rule(c.previous))
+			n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: new(20_000)}})
 			if c.rise == 0 {
-				n.do(rule(c.is))
+				n.mustApply(rule(c.is))
 				return
 			}
-			require.Contains(t, n.reject(model.KindInvalid, rule(c.is)).Detail, fmt.Sprintf("would rise by %d%%", c.rise))
+			require.Contains(t, n.requireRejected(model.KindInvalid, rule(c.is)).Detail, fmt.Sprintf("would rise by %d%%", c.rise))
 		})
 	}
-	old := oldNode(t)
-	old.raise(2)
+	old := nodeAtOldestVersion(t)
+	old.raiseStateVersion(2)
 	require.Error(t, old.store.State().CheckSupported(rule(few)), "older logs replay without this rule")
 }

@@ -10,12 +10,12 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// drawCommand generates a command over a few keys, so that commands interact: some fail, and some are no-ops.
-func drawCommand(t *rapid.T, depth int) fsm.Command {
+// generateCommand generates a command over a few keys, so that commands interact: some fail, and some are no-ops.
+func generateCommand(t *rapid.T, depth int) fsm.Command {
 	key := rapid.SampledFrom([]string{"a", "b", "c", "A", "deep.d"}).Draw(t, "key")
 	switch kind := rapid.IntRange(0, 13).Draw(t, "kind"); {
 	case kind < 5:
-		return fsm.PutFlag{Scope: dev, Flag: drawFlag(t, key)}
+		return fsm.PutFlag{Scope: dev, Flag: generateFlag(t, key)}
 	case kind == 5:
 		return fsm.DeleteFlag{Scope: dev, Key: key}
 	case kind == 6:
@@ -27,7 +27,7 @@ func drawCommand(t *rapid.T, depth int) fsm.Command {
 	case kind == 9:
 		return fsm.Unkill{Scope: dev, Key: key}
 	case kind == 10:
-		return fsm.PutSegment{Scope: dev, Segment: drawSegment(t, rapid.SampledFrom([]string{"s", "t"}).Draw(t, "segment"))}
+		return fsm.PutSegment{Scope: dev, Segment: generateSegment(t, rapid.SampledFrom([]string{"s", "t"}).Draw(t, "segment"))}
 	case kind == 11:
 		return fsm.DeleteSegment{Scope: dev, Key: rapid.SampledFrom([]string{"s", "t"}).Draw(t, "segment")}
 	case kind == 12:
@@ -37,13 +37,13 @@ func drawCommand(t *rapid.T, depth int) fsm.Command {
 	}
 	var commands []fsm.Command
 	for range rapid.IntRange(1, 4).Draw(t, "size") {
-		commands = append(commands, drawCommand(t, 0))
+		commands = append(commands, generateCommand(t, 0))
 	}
 	return fsm.Batch{Scope: dev, Commands: commands}
 }
 
-// drawRollout generates a valid or invalid rollout command.
-func drawRollout(t *rapid.T, n *node) fsm.Command {
+// generateRolloutCommand generates a valid or invalid rollout command.
+func generateRolloutCommand(t *rapid.T, n *node) fsm.Command {
 	switch rapid.IntRange(0, 5).Draw(t, "rollout") {
 	case 0:
 		of := rapid.SampledFrom([]model.FreezeOf{"", model.OfTenant, model.OfCluster}).Draw(t, "of")
@@ -65,12 +65,12 @@ func drawRollout(t *rapid.T, n *node) fsm.Command {
 		Steps: []model.Step{{SetWeight: &weight}, {Hold: &model.Hold{For: 1000}}}}}
 }
 
-// drawExperiment generates an experiment command.
-func drawExperiment(t *rapid.T) fsm.Command {
+// generateExperimentCommand generates an experiment command.
+func generateExperimentCommand(t *rapid.T) fsm.Command {
 	key := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "experiment")
 	switch rapid.IntRange(0, 4).Draw(t, "kind") {
 	case 0:
-		return outcomeMetric(key)
+		return putMetricCommand(key)
 	case 1:
 		return fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: key, Flag: rapid.SampledFrom([]string{"a", "b", "c"}).Draw(t, "flag"), Metric: "a",
 			Arms: []model.ExperimentArm{{Variant: "on", Weight: 50_000}, {Variant: "off", Weight: 50_000}}}}
@@ -83,7 +83,7 @@ func drawExperiment(t *rapid.T) fsm.Command {
 	return c
 }
 
-func drawFlag(t *rapid.T, key string) *evaluator.Flag {
+func generateFlag(t *rapid.T, key string) *evaluator.Flag {
 	yes, no := evaluator.Bool(true), evaluator.Bool(false)
 	f := &evaluator.Flag{Key: key, Type: evaluator.TypeBoolean, Enabled: rapid.Bool().Draw(t, "on"), Off: "off",
 		Name:     rapid.SampledFrom([]string{"", "one", "two"}).Draw(t, "name"),
@@ -108,7 +108,7 @@ func drawFlag(t *rapid.T, key string) *evaluator.Flag {
 	return f
 }
 
-func drawSegment(t *rapid.T, key string) *evaluator.Segment {
+func generateSegment(t *rapid.T, key string) *evaluator.Segment {
 	s := &evaluator.Segment{Key: key, Include: []string{fmt.Sprint("user-", rapid.IntRange(0, 3).Draw(t, "user"))}}
 	if inner := rapid.SampledFrom([]string{"", "s", "t"}).Draw(t, "inner"); inner != "" {
 		s.Rules = []evaluator.SegmentRule{{If: []evaluator.Clause{{Operator: "segment", Values: []evaluator.Value{evaluator.String(inner)}}}}}
@@ -116,8 +116,8 @@ func drawSegment(t *rapid.T, key string) *evaluator.Segment {
 	return s
 }
 
-// drawLog applies random commands, retries and system commands to n.
-func drawLog(t *rapid.T, n *node, length int) {
+// applyRandomLog applies random commands, retries and system commands to n.
+func applyRandomLog(t *rapid.T, n *node, length int) {
 	var sent []*fsm.Proposal
 	for range length {
 		switch rapid.IntRange(0, 9).Draw(t, "entry") {
@@ -129,15 +129,15 @@ func drawLog(t *rapid.T, n *node, length int) {
 				n.apply(rapid.SampledFrom(sent).Draw(t, "retry"))
 			}
 		case 3:
-			n.apply(n.proposal(drawRollout(t, n)))
+			n.apply(n.proposal(generateRolloutCommand(t, n)))
 		case 4:
-			n.apply(n.proposal(drawExperiment(t)))
+			n.apply(n.proposal(generateExperimentCommand(t)))
 		case 2:
 			n.now += rapid.SampledFrom([]int64{-500, 60_000, 13 * 3600_000}).Draw(t, "time")
 		default:
-			p := n.proposal(drawCommand(t, 1))
+			p := n.proposal(generateCommand(t, 1))
 			if rapid.Bool().Draw(t, "v7") {
-				p.RequestID = uuid7(n.now, n.ids)
+				p.RequestID = uuid7(n.now, n.requestCount)
 			}
 			sent = append(sent, p)
 			n.apply(p)

@@ -26,7 +26,7 @@ func TestReplay_KeepsWritesThatOlderReleaseAccepted(t *testing.T) {
 	n.now = n.store.State().Now()
 	require.NoError(t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RaiseVersion{Version: fsm.StateVersion})}).Err)
 	restarted := fsm.NewStore()
-	require.NoError(t, restarted.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restarted.State())
+	require.NoError(t, restarted.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restarted.State())
 	require.Len(t, restarted.State().Environments(fsm.DefaultTenant), 6, "three of them differ from others in case")
 }

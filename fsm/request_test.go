@@ -21,10 +21,10 @@ func uuid7(ms int64, n int) string {
 
 func TestRetry_ReturnsOriginalRevision(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	first := n.apply(p)
 	require.NoError(t, first.Err)
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout"})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 
 	domain := n.store.State().DomainHash()
 	again := n.apply(p)
@@ -43,7 +43,7 @@ func TestRetry_ReturnsOriginalRevision(t *testing.T) {
 func TestRetry_OfConditionalWriteDoesNotConflict(t *testing.T) {
 	n := newNode(t)
 	none := uint64(0)
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.ExpectedRevision = &none
 	require.NoError(t, n.apply(p).Err)
 	require.NoError(t, n.apply(p).Err)
@@ -51,33 +51,33 @@ func TestRetry_OfConditionalWriteDoesNotConflict(t *testing.T) {
 
 func TestRetry_ReturnsOriginalError(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("payments", ""))
+	n.putFlags(flagServingOn("payments", ""))
 	one := uint64(1)
-	dangling := n.proposal(put(t, needs("checkout", "nothing")))
+	dangling := n.proposal(putFlagCommand(t, flagWithPrerequisites("checkout", "nothing")))
 	conflict := n.proposal(fsm.SetEnabled{Scope: dev, Key: "payments"})
 	conflict.ExpectedRevision = &one
 	missing := n.proposal(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
 	for kind, p := range map[model.Kind]*fsm.Proposal{model.KindInvalid: dangling, model.KindConflict: conflict, model.KindNotFound: missing} {
-		first := n.rejectProposal(kind, p)
-		n.put(boolean("nothing", "")) // the missing flag exists now, but the stored error remains
-		second := n.rejectProposal(kind, p)
+		first := n.requireProposalRejected(kind, p)
+		n.putFlags(flagServingOn("nothing", "")) // the missing flag exists now, but the stored error remains
+		second := n.requireProposalRejected(kind, p)
 		require.True(t, second.Replayed)
 		second.Replayed = false
 		require.EqualExportedValues(t, first, second, "the retry returns the same error")
-		n.do(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
+		n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "nothing"})
 	}
 }
 
 func TestRequestID_ReuseIsRejected(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	require.NoError(t, n.apply(p).Err)
 	other := *p
 	other.Command = n.encode(fsm.DeleteFlag{Scope: dev, Key: "checkout"})
-	n.rejectProposal(model.KindRequestReused, &other)
+	n.requireProposalRejected(model.KindRequestReused, &other)
 	expecting, two := *p, uint64(2)
 	expecting.ExpectedRevision = &two
-	n.rejectProposal(model.KindRequestReused, &expecting)
+	n.requireProposalRejected(model.KindRequestReused, &expecting)
 	elsewhere := other
 	elsewhere.Actor.ID = "bob"
 	require.NoError(t, n.apply(&elsewhere).Err, "ids belong to who sends them")
@@ -85,7 +85,7 @@ func TestRequestID_ReuseIsRejected(t *testing.T) {
 
 func TestRequestID_ExpiresAfterOneDay(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	p.RequestID = uuid7(n.now, 1)
 	require.NoError(t, n.apply(p).Err)
@@ -93,34 +93,34 @@ func TestRequestID_ExpiresAfterOneDay(t *testing.T) {
 	n.now += 24 * 3600 * 1000
 	require.True(t, n.apply(p).Receipt.Replayed, "held for a whole day")
 	n.now += 1000
-	n.do(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}) // evicts
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}) // evicts
 	_, held := n.store.State().StoredOutcome(p)
 	require.False(t, held)
-	n.rejectProposal(model.KindRequestExpired, p)
-	require.True(t, n.eval("checkout").Value.AsBool(), "never executed a second time")
+	n.requireProposalRejected(model.KindRequestExpired, p)
+	require.True(t, n.evaluate("checkout").Value.AsBool(), "never executed a second time")
 }
 
 func TestRequestID_FromFutureIsRejected(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.RequestID = uuid7(n.now+6*60*1000, 1)
-	n.rejectProposal(model.KindInvalid, p)
+	n.requireProposalRejected(model.KindInvalid, p)
 	p.RequestID = uuid7(n.now+4*60*1000, 1)
 	require.NoError(t, n.apply(p).Err)
 }
 
 func TestRequestID_IsRequiredForUsers(t *testing.T) {
 	n := newNode(t)
-	p := n.proposal(put(t, boolean("checkout", "")))
+	p := n.proposal(putFlagCommand(t, flagServingOn("checkout", "")))
 	p.RequestID = ""
-	n.rejectProposal(model.KindInvalid, p)
+	n.requireProposalRejected(model.KindInvalid, p)
 	require.Error(t, n.store.State().Admit(p))
 }
 
 // With a fingerprint, a retry is recognized even if it translates to a different command.
 func TestRetry_IsMatchedByFingerprint(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
+	n.putFlags(flagServingOn("checkout", ""))
 	p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	p.Fingerprint = []byte("sixteen bytes in")
 	first := n.apply(p)
@@ -134,17 +134,17 @@ func TestRetry_IsMatchedByFingerprint(t *testing.T) {
 	require.True(t, second.Receipt.Replayed)
 	second.Receipt.Replayed = false
 	require.Equal(t, first.Receipt, second.Receipt)
-	require.False(t, n.eval("checkout").Value.AsBool(), "it was not switched again")
+	require.False(t, n.evaluate("checkout").Value.AsBool(), "it was not switched again")
 
 	other := *p
 	other.Fingerprint = []byte("sixteen other by")
-	n.rejectProposal(model.KindRequestReused, &other)
+	n.requireProposalRejected(model.KindRequestReused, &other)
 	copied, ok := n.store.State().StoredOutcome(&other)
 	require.True(t, ok)
 	require.Error(t, copied.Err)
 	none := *p
 	none.Fingerprint = nil
-	n.rejectProposal(model.KindRequestReused, &none)
+	n.requireProposalRejected(model.KindRequestReused, &none)
 	short := n.proposal(fsm.SetEnabled{Scope: dev, Key: "checkout"})
 	short.Fingerprint = []byte("short")
 	require.Error(t, n.store.State().Admit(short))
@@ -169,7 +169,7 @@ func TestRetry_ReturnsStoredAPIError(t *testing.T) {
 	require.Equal(t, rows, after, "no row of the change log")
 
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 	require.Equal(t, n.store.State().FullHash(), loaded.State().FullHash())
 	said.Replayed = true
 	for _, store := range []*fsm.Store{n.store, loaded} {
@@ -206,9 +206,9 @@ func TestRequestTable_BoundsErrorText(t *testing.T) {
 	for i := range 1000 {
 		long.Problems = append(long.Problems, model.Problems{{Field: fmt.Sprintf("/rules/%d", i), Code: "rule.bad", Message: "is wrong"}}...)
 	}
-	empty := len(n.save())
+	empty := len(n.saveSnapshot())
 	_, again := reject(long)
-	require.LessOrEqual(t, len(n.save()), empty+1200)
+	require.LessOrEqual(t, len(n.saveSnapshot()), empty+1200)
 	require.True(t, utf8.ValidString(again.Detail))
 	require.Equal(t, strings.Repeat("ä", 254), again.Detail[:508])
 	require.NotEmpty(t, again.Problems)
@@ -226,7 +226,7 @@ func TestRequestTable_BoundsErrorText(t *testing.T) {
 	require.Equal(t, model.KindNotFound, e.Kind)
 	require.Contains(t, e.Detail, "no longer kept")
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 	require.Equal(t, n.store.State().FullHash(), loaded.State().FullHash())
 }
 
@@ -237,7 +237,7 @@ func TestCommit_RetryDropsItsStagedParts(t *testing.T) {
 	for i, name := range []string{"a", "b"} {
 		var commands []fsm.Command
 		for k := range 300 {
-			commands = append(commands, put(t, boolean(fmt.Sprintf("f-%d", k), fmt.Sprintf(`,"description":%q`, strings.Repeat(name, 1000)))))
+			commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("f-%d", k), fmt.Sprintf(`,"description":%q`, strings.Repeat(name, 1000)))))
 		}
 		parts, err := fsm.Split(fsm.Batch{Scope: dev, Since: uint64(i + 1), Commands: commands}, name)
 		require.NoError(t, err)
@@ -250,9 +250,9 @@ func TestCommit_RetryDropsItsStagedParts(t *testing.T) {
 	first := n.apply(commits[0])
 	require.NoError(t, first.Err)
 	require.Equal(t, 300, first.Receipt.Items)
-	saved := len(n.save())
+	saved := len(n.saveSnapshot())
 	second := n.apply(commits[1])
 	require.NoError(t, second.Err)
 	require.True(t, second.Receipt.Replayed)
-	require.Less(t, len(n.save()), saved-200_000, "the parts of the other are gone")
+	require.Less(t, len(n.saveSnapshot()), saved-200_000, "the parts of the other are gone")
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// deletingRevert returns the batch of a revert that deletes a flag.
-func deletingRevert(n *node, key string) fsm.Batch {
+// revertDeletingFlag returns the batch of a revert that deletes a flag.
+func revertDeletingFlag(n *node, key string) fsm.Batch {
 	return fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.DeleteFlag{Key: key}, fsm.Revert{Base: n.env().DeclaredRevision(), To: 2}}}
 }
 
-func sampleRevert(n *node) {
-	n.put(boolean("reverted", ""))
-	n.do(deletingRevert(n, "reverted"))
+func addSampleRevert(n *node) {
+	n.putFlags(flagServingOn("reverted", ""))
+	n.mustApply(revertDeletingFlag(n, "reverted"))
 }
 
 func TestRevert_RejectsOutdatedChangeRequest(t *testing.T) {
@@ -32,14 +32,14 @@ func TestRevert_RejectsOutdatedChangeRequest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.put(boolean("new", ""), boolean("other", ""))
-			id := n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "revert", Commands: deletingRevert(n, "new").Commands})
-			n.do(c.meanwhile)
+			n.putFlags(flagServingOn("new", ""), flagServingOn("other", ""))
+			id := n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "revert", Commands: revertDeletingFlag(n, "new").Commands})
+			n.mustApply(c.meanwhile)
 			if c.want != "" {
-				require.Contains(t, n.reject(model.KindConflict, moved(dev, id, fsm.ChangeActionApply)).Detail, c.want)
+				require.Contains(t, n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, c.want)
 				return
 			}
-			n.do(moved(dev, id, fsm.ChangeActionApply))
+			n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
 			_, exists := n.env().Flag("new")
 			require.False(t, exists)
 		})
@@ -48,16 +48,16 @@ func TestRevert_RejectsOutdatedChangeRequest(t *testing.T) {
 
 // Earlier releases reject an archived event with overrides, so a cluster that can still be downgraded must not write any.
 func TestAudit_OverridesAreRecordedSinceStateVersion4(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
-	n.put(boolean("f", ""))
-	n.do(fsm.Kill{Scope: dev, Key: "f"})
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
+	n.putFlags(flagServingOn("f", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f"})
 	require.Nil(t, n.store.State().NewEvents()[0].Overrides)
 	require.Empty(t, n.store.State().WithNewEpoch("other", "other").Discarded())
-	require.Error(t, n.store.State().CheckSupported(deletingRevert(n, "f")))
+	require.Error(t, n.store.State().CheckSupported(revertDeletingFlag(n, "f")))
 
-	n.raise(4)
-	n.do(fsm.Unkill{Scope: dev, Key: "f"})
+	n.raiseStateVersion(4)
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 	event := n.store.State().NewEvents()[0]
 	require.Contains(t, string(event.Overrides), `"before":[{"flag":"f","owner":"kill"`)
 	decoded, err := model.DecodeWritten(event.Encode(nil))
@@ -67,18 +67,18 @@ func TestAudit_OverridesAreRecordedSinceStateVersion4(t *testing.T) {
 
 func TestWithNewEpoch_RecordsDiscardedPeriod(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("f", ""))
+	n.putFlags(flagServingOn("f", ""))
 	backup := n.store.State()
 	var saved bytes.Buffer
 	require.NoError(t, backup.WithNewEpoch("other", "other").Save(&saved))
 	require.NoError(t, n.store.Load(&saved))
 	n.now += 60_000
-	first := n.do(fsm.Kill{Scope: dev, Key: "f"}).Revision
+	first := n.mustApply(fsm.Kill{Scope: dev, Key: "f"}).Revision
 	want := []model.Discarded{{After: backup.Now(), AfterRevision: backup.Index(), Until: n.store.State().Now(), UntilRevision: first}}
 	n.now += 60_000
-	n.do(fsm.Unkill{Scope: dev, Key: "f"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 
 	again := fsm.NewStore()
-	require.NoError(t, again.Load(bytes.NewReader(n.save())))
+	require.NoError(t, again.Load(bytes.NewReader(n.saveSnapshot())))
 	require.Equal(t, want, again.State().Discarded())
 }

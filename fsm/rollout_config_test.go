@@ -12,23 +12,23 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func configOf(kind, value, more string) string {
+func configJSON(kind, value, more string) string {
 	return fmt.Sprintf(`{"key":"c","kind":"config","type":%q,"value":%s%s}`, kind, value, more)
 }
 
 func valueTarget(t testing.TB, value string) model.PlanTarget {
-	return plan(t, `{"target":{"value":`+value+`}}`).Target
+	return decodePlan(t, `{"target":{"value":`+value+`}}`).Target
 }
 
 // configPlan returns a plan that rolls a value of the config c out to 10% and to 100%, with a manual hold after each.
 func configPlan(t testing.TB, value string) *model.Plan {
-	p := steps(t, `[{"setWeight":10},{"hold":{}},{"setWeight":100},{"hold":{}}]`)
+	p := planWithSteps(t, `[{"setWeight":10},{"hold":{}},{"setWeight":100},{"hold":{}}]`)
 	p.Flag, p.Target = "c", valueTarget(t, value)
 	return p
 }
 
-// configValues returns how many of 1,000 users get each value of the config c, and the value for a caller without a context.
-func configValues(s *evaluator.Snapshot) (users map[string]int, keyless string) {
+// servedConfigValues returns how many of 1,000 users get each value of the config c, and the value for a caller without a context.
+func servedConfigValues(s *evaluator.Snapshot) (users map[string]int, keyless string) {
 	users = map[string]int{}
 	for i := range 1000 {
 		users[string(s.Evaluate("c", &evaluator.Context{TargetingKey: fmt.Sprint("user-", i)}).Value.AppendJSON(nil))]++
@@ -38,17 +38,17 @@ func configValues(s *evaluator.Snapshot) (users map[string]int, keyless string) 
 
 func requireConfigValue(t *testing.T, s *evaluator.Snapshot, value string) {
 	t.Helper()
-	users, keyless := configValues(s)
+	users, keyless := servedConfigValues(s)
 	require.Equal(t, map[string]int{value: 1000}, users)
 	require.Equal(t, value, keyless)
 }
 
-// rollingConfig returns a node whose config c has the value 30, and a rollout of 45 at its first hold.
-func rollingConfig(t *testing.T) (*node, string) {
+// nodeWithConfigRollout returns a node whose config c has the value 30, and a rollout of 45 at its first hold.
+func nodeWithConfigRollout(t *testing.T) (*node, string) {
 	n := newNode(t)
-	n.put(configOf("number", "30", ""))
-	id := n.start(configPlan(t, "45"))
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(configJSON("number", "30", ""))
+	id := n.startRollout(configPlan(t, "45"))
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	return n, id
 }
 
@@ -56,12 +56,12 @@ func TestConfigRollout_ReachesAllUsersForEveryType(t *testing.T) {
 	for _, c := range [][3]string{{"number", "30", "45.5"}, {"boolean", "true", "false"}, {"string", `"30s"`, `""`}, {"object", `{"a":1}`, `{"a":[null,2]}`}} {
 		t.Run(c[0], func(t *testing.T) {
 			n, old, next := newNode(t), c[1], c[2]
-			n.put(configOf(c[0], old, ""))
-			require.False(t, n.do(fsm.StartRollout{Scope: dev, Plan: configPlan(t, old)}).Changed)
+			n.putFlags(configJSON(c[0], old, ""))
+			require.False(t, n.mustApply(fsm.StartRollout{Scope: dev, Plan: configPlan(t, old)}).Changed)
 			before := n.index()
-			id := n.start(configPlan(t, next))
+			id := n.startRollout(configPlan(t, next))
 			started := n.index()
-			users, keyless := configValues(n.env().Snapshot())
+			users, keyless := servedConfigValues(n.env().Snapshot())
 			require.InDelta(t, 100, users[next], 35)
 			require.Equal(t, 1000, users[old]+users[next])
 			require.Equal(t, old, keyless)
@@ -69,24 +69,24 @@ func TestConfigRollout_ReachesAllUsersForEveryType(t *testing.T) {
 			require.Equal(t, evaluator.FirstSchemaVersion, served.SchemaVersion(), "every released SDK can read it")
 
 			loaded := fsm.NewStore()
-			require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
+			require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 			env, _ := loaded.State().Environment(dev.Tenant, dev.Environment)
-			restarted, _ := configValues(env.Snapshot())
+			restarted, _ := servedConfigValues(env.Snapshot())
 			require.Equal(t, users, restarted)
 
-			n.drive(id, model.RolloutActionAdvance)
-			n.move(id, model.RolloutActionPromote)
+			n.transitionAsController(id, model.RolloutActionAdvance)
+			n.transitionRollout(id, model.RolloutActionPromote)
 			requireConfigValue(t, n.env().Snapshot(), next) // at 100%, still under analysis
-			n.drive(id, model.RolloutActionAdvance)
-			n.move(id, model.RolloutActionPromote)
+			n.transitionAsController(id, model.RolloutActionAdvance)
+			n.transitionRollout(id, model.RolloutActionPromote)
 			require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
 			record, _ := n.env().Flag("c")
-			require.Equal(t, decodeFlag(t, configOf(c[0], next, "")).Canonical(), record.Record)
+			require.Equal(t, decodeFlag(t, configJSON(c[0], next, "")).Canonical(), record.Record)
 			require.Empty(t, n.env().Overrides("c"))
 
 			past, err := n.env().Past("c", started)
 			require.NoError(t, err)
-			then, _ := configValues(past)
+			then, _ := servedConfigValues(past)
 			require.Equal(t, users, then)
 			past, err = n.env().Past("c", before)
 			require.NoError(t, err)
@@ -97,7 +97,7 @@ func TestConfigRollout_ReachesAllUsersForEveryType(t *testing.T) {
 
 func TestConfigRollout_RejectsAPlanThatDoesNotFit(t *testing.T) {
 	n := newNode(t)
-	n.put(configOf("number", "30", ""), dark("f"))
+	n.putFlags(configJSON("number", "30", ""), flagServingOff("f"))
 	for field, change := range map[string]func(*model.Plan){
 		"/target/value flag.value.type":  func(p *model.Plan) { p.Target = valueTarget(t, `"45"`) },
 		"/target/value rollout.value":    func(p *model.Plan) { p.Flag = "f" },
@@ -106,79 +106,79 @@ func TestConfigRollout_RejectsAPlanThatDoesNotFit(t *testing.T) {
 	} {
 		p := configPlan(t, "45")
 		change(p)
-		problem := n.reject(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: p}).Problems[0]
+		problem := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: p}).Problems[0]
 		require.Equal(t, field, problem.Field+" "+problem.Code)
 	}
 }
 
 func TestConfigRollout_ProtectsTheValue(t *testing.T) {
-	n, _ := rollingConfig(t)
+	n, _ := nodeWithConfigRollout(t)
 	for _, c := range []fsm.Command{
-		put(t, configOf("number", "60", "")), put(t, configOf("number", "45", "")),
+		putFlagCommand(t, configJSON("number", "60", "")), putFlagCommand(t, configJSON("number", "45", "")),
 		fsm.SetArchived{Scope: dev, Key: "c", Archived: true}, fsm.DeleteFlag{Scope: dev, Key: "c"},
 		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")},
 		fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "c", Action: model.ActionValue, Value: valueTarget(t, "60").Value, Start: model.Instant(n.now + 3_600_000)}},
 	} {
-		n.reject(model.KindConflict, fsm.Batch{Scope: dev, Commands: []fsm.Command{c}})
+		n.requireRejected(model.KindConflict, fsm.Batch{Scope: dev, Commands: []fsm.Command{c}})
 	}
-	before, _ := configValues(n.env().Snapshot())
-	n.put(configOf("number", "30", `,"owner":"search"`))
-	after, _ := configValues(n.env().Snapshot())
+	before, _ := servedConfigValues(n.env().Snapshot())
+	n.putFlags(configJSON("number", "30", `,"owner":"search"`))
+	after, _ := servedConfigValues(n.env().Snapshot())
 	require.Equal(t, before, after)
 }
 
 func TestConfigRollout_EveryStopReturnsToTheStoredValue(t *testing.T) {
 	for name, stop := range map[string]func(*node, string){
-		"rollback": func(n *node, id string) { n.drive(id, model.RolloutActionRollback) },
-		"abort":    func(n *node, id string) { n.move(id, model.RolloutActionAbort) },
-		"kill":     func(n *node, _ string) { n.do(fsm.Kill{Scope: dev, Key: "c", Reason: "incident"}) },
-		"kill all": func(n *node, _ string) { n.do(fsm.KillRollouts{Scope: dev}) },
+		"rollback": func(n *node, id string) { n.transitionAsController(id, model.RolloutActionRollback) },
+		"abort":    func(n *node, id string) { n.transitionRollout(id, model.RolloutActionAbort) },
+		"kill":     func(n *node, _ string) { n.mustApply(fsm.Kill{Scope: dev, Key: "c", Reason: "incident"}) },
+		"kill all": func(n *node, _ string) { n.mustApply(fsm.KillRollouts{Scope: dev}) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, id := rollingConfig(t)
+			n, id := nodeWithConfigRollout(t)
 			stop(n, id)
 			require.True(t, n.rollout(id).Phase.Retriable())
 			requireConfigValue(t, n.env().Snapshot(), "30")
 			require.Empty(t, n.env().Overrides("c"))
-			n.reject(model.KindInvalid, fsm.Kill{Scope: dev, Key: "c"})
+			n.requireRejected(model.KindInvalid, fsm.Kill{Scope: dev, Key: "c"})
 		})
 	}
 }
 
 func TestConfigRollout_RetryStartsFromTheCurrentValue(t *testing.T) {
-	n, id := rollingConfig(t)
-	n.move(id, model.RolloutActionAbort)
-	n.put(configOf("number", "45", ""))
-	require.Contains(t, n.reject(model.KindConflict, rolloutMove(id, model.RolloutActionRetry)).Detail, "has this value already")
-	n.put(configOf("number", "35", ""))
-	n.move(id, model.RolloutActionRetry)
-	users, _ := configValues(n.env().Snapshot())
+	n, id := nodeWithConfigRollout(t)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.putFlags(configJSON("number", "45", ""))
+	require.Contains(t, n.requireRejected(model.KindConflict, rolloutTransition(id, model.RolloutActionRetry)).Detail, "has this value already")
+	n.putFlags(configJSON("number", "35", ""))
+	n.transitionRollout(id, model.RolloutActionRetry)
+	users, _ := servedConfigValues(n.env().Snapshot())
 	require.InDelta(t, 900, users["35"], 35)
 }
 
 func TestConfigRollout_RollbackWindowComparesValues(t *testing.T) {
 	n := newNode(t)
-	n.put(configOf("number", "1", ""))
+	n.putFlags(configJSON("number", "1", ""))
 	start := func(value string) string {
 		p := configPlan(t, value)
 		p.RollbackWindow = &model.RollbackWindow{Landings: 5}
-		return n.start(p)
+		return n.startRollout(p)
 	}
 	for _, value := range []string{"2", "3", "4"} {
 		id := start(value)
 		require.True(t, n.rollout(id).Phase.Live(), value)
-		n.move(id, model.RolloutActionPromoteFull)
+		n.transitionRollout(id, model.RolloutActionPromoteFull)
 	}
 	require.Equal(t, model.PhaseCompleted, n.rollout(start("3")).Phase)
 }
 
 func TestConfigRollout_ApplyKeepsTheCompletedValue(t *testing.T) {
 	n := newNode(t)
-	files := fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, configOf("number", "30", ""))}}
+	files := fsm.Content{Flags: []*evaluator.Flag{decodeFlag(t, configJSON("number", "30", ""))}}
 	n.applyFiles(files, false)
-	id := n.start(configPlan(t, "45"))
+	id := n.startRollout(configPlan(t, "45"))
 	n.applyFiles(files, false)
-	n.move(id, model.RolloutActionPromoteFull)
+	n.transitionRollout(id, model.RolloutActionPromoteFull)
 	n.applyFiles(files, false)
 	requireConfigValue(t, n.env().Snapshot(), "45")
 	n.applyFiles(files, true)
@@ -186,30 +186,30 @@ func TestConfigRollout_ApplyKeepsTheCompletedValue(t *testing.T) {
 }
 
 func TestConfigRollout_PromotionCopiesOnlyTheStoredValue(t *testing.T) {
-	n, id := rollingConfig(t)
+	n, id := nodeWithConfigRollout(t)
 	staging := model.Scope{Tenant: dev.Tenant, Environment: "staging"}
 	promote := fsm.OpenPromotion{Scope: staging, Source: dev.Environment, Type: fsm.PromotionSelective, ConfigIDs: []string{"c"}}
-	n.carry(promote)
-	requireConfigValue(t, n.at(staging).Snapshot(), "30")
-	n.move(id, model.RolloutActionPromoteFull)
+	n.runPromotion(promote)
+	requireConfigValue(t, n.envAt(staging).Snapshot(), "30")
+	n.transitionRollout(id, model.RolloutActionPromoteFull)
 
-	n.do(fsm.StartRollout{Scope: staging, Plan: configPlan(t, "60")})
-	blocked := n.opened("ann", staging, promote)
-	n.as("ann", moved(staging, blocked, fsm.ChangeActionValidate))
+	n.mustApply(fsm.StartRollout{Scope: staging, Plan: configPlan(t, "60")})
+	blocked := n.openChangeAsUser("ann", staging, promote)
+	n.mustApplyAsUser("ann", changeTransition(staging, blocked, fsm.ChangeActionValidate))
 	require.Equal(t, fsm.ChangeInvalid, n.change(staging, blocked).Status)
 
-	n.do(fsm.Kill{Scope: staging, Key: "c"})
-	n.carry(promote)
-	requireConfigValue(t, n.at(staging).Snapshot(), "45")
+	n.mustApply(fsm.Kill{Scope: staging, Key: "c"})
+	n.runPromotion(promote)
+	requireConfigValue(t, n.envAt(staging).Snapshot(), "45")
 }
 
 func TestConfigRollout_OpensTheGateOfAnotherRollout(t *testing.T) {
-	n, config := rollingConfig(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, `[{"gates":[{"name":"config","rollout":{"flag":"c"}}]},{"setWeight":10},{"hold":{}}]`))
-	require.False(t, n.judgeGates(id).Open())
-	n.move(config, model.RolloutActionPromoteFull)
-	require.True(t, n.judgeGates(id).Open())
-	n.put(configOf("number", "30", ""))
-	require.False(t, n.judgeGates(id).Open())
+	n, config := nodeWithConfigRollout(t)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, `[{"gates":[{"name":"config","rollout":{"flag":"c"}}]},{"setWeight":10},{"hold":{}}]`))
+	require.False(t, n.evaluateGates(id).Open())
+	n.transitionRollout(config, model.RolloutActionPromoteFull)
+	require.True(t, n.evaluateGates(id).Open())
+	n.putFlags(configJSON("number", "30", ""))
+	require.False(t, n.evaluateGates(id).Open())
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// answered stores one measurement with its raw response, and returns the new log rows.
-func (n *node) answered(id string, raw []byte) []model.Written {
+// recordRawMeasurement stores one measurement with its raw response, and returns the new log rows.
+func (n *node) recordRawMeasurement(id string, raw []byte) []model.Written {
 	n.t.Helper()
 	c := fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: []model.MetricMeasured{{Run: n.rollout(id).OpenRuns()[0].ID,
 		Query: "q", Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}, Raw: model.NewRawResponse(raw)}}}}}
@@ -23,7 +23,7 @@ func (n *node) answered(id string, raw []byte) []model.Written {
 	return n.store.State().RolloutLog().NewEvents()
 }
 
-func (n *node) saved() []byte {
+func (n *node) snapshotBytes() []byte {
 	n.t.Helper()
 	var b bytes.Buffer
 	require.NoError(n.t, n.store.State().Save(&b))
@@ -33,16 +33,16 @@ func (n *node) saved() []byte {
 // Every event and measurement is published as a hash-chained row with its full record.
 func TestRolloutLog_HasEveryEventAndResponse(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
+	n.putFlags(flagServingOff("f"))
 	var rows []model.Written
 	keep := func() { rows = append(rows, n.store.State().RolloutLog().NewEvents()...) }
-	id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	keep()
-	n.answered(id, []byte(`{"value":[1,"0"]}`))
+	n.recordRawMeasurement(id, []byte(`{"value":[1,"0"]}`))
 	keep()
-	n.drive(id, model.RolloutActionAdvance)
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	keep()
-	n.move(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionAbort)
 	keep()
 
 	var said []string
@@ -64,11 +64,11 @@ func TestRolloutLog_HasEveryEventAndResponse(t *testing.T) {
 			[]any{m.Attempt, m.Run, m.Kind, m.Metric, m.Query, m.Weight, m.Measurement.Verdict})
 	}
 	require.Equal(t, []string{"rollout.start", "rollout.measured", "rollout.advance", "rollout.abort"}, said)
-	require.NoError(t, model.VerifyAudit("", audits(rows)))
+	require.NoError(t, model.VerifyAudit("", auditEvents(rows)))
 	require.Equal(t, n.rollout(id).Head(), model.ChainEvents(records), "the events of the log are those of the rollout")
 }
 
-func audits(rows []model.Written) (out []model.Audit) {
+func auditEvents(rows []model.Written) (out []model.Audit) {
 	for _, row := range rows {
 		out = append(out, row.Audit)
 	}
@@ -81,34 +81,34 @@ func TestRolloutLog_ResponsesAreNotRetained(t *testing.T) {
 		t.Skip("long, and no two goroutines in it")
 	}
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	answer := []byte(strings.Repeat("answer ", model.MaxRawResponse))
 	for range 300 {
-		n.answered(id, answer)
+		n.recordRawMeasurement(id, answer)
 	}
-	before := n.saved()
+	before := n.snapshotBytes()
 	require.NotContains(t, string(before), "answer answer")
 	for range 3000 {
-		rows := n.answered(id, answer)
+		rows := n.recordRawMeasurement(id, answer)
 		require.Len(t, rows, 1)
 		require.Contains(t, string(rows[0].Record), `"size":`+fmt.Sprint(len(answer)))
 		require.Less(t, len(rows[0].Record), 2*model.MaxRawResponse)
 	}
-	after := n.saved()
+	after := n.snapshotBytes()
 	require.InDelta(t, len(before), len(after), 3000, "numbers have a few digits more")
 }
 
 func TestRolloutLog_ContinuesAfterSnapshot(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	for range 600 {
-		n.answered(id, []byte("1"))
+		n.recordRawMeasurement(id, []byte("1"))
 	}
 	seq, head := n.store.State().RolloutLog().AuditHead()
 	store := fsm.NewStore()
-	require.NoError(t, store.Load(bytes.NewReader(n.saved())))
+	require.NoError(t, store.Load(bytes.NewReader(n.snapshotBytes())))
 	log := store.State().RolloutLog()
 	again, hash := log.AuditHead()
 	require.Equal(t, []any{seq, head}, []any{again, hash})
@@ -118,17 +118,17 @@ func TestRolloutLog_ContinuesAfterSnapshot(t *testing.T) {
 	require.Equal(t, seq, rows[len(rows)-1].Seq)
 	require.NoError(t, model.VerifyAudit(log.AuditBefore(), rows))
 	n.store = store
-	next := n.answered(id, []byte("1"))
+	next := n.recordRawMeasurement(id, []byte("1"))
 	require.Equal(t, seq+1, next[0].Seq)
-	require.NoError(t, model.VerifyAudit(head, audits(next)))
+	require.NoError(t, model.VerifyAudit(head, auditEvents(next)))
 }
 
 func TestMeasured_DroppedAndOversizedResponses(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
 	late := n.rollout(id).OpenRuns()[0].ID
-	n.move(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionAbort)
 	measured := func(raw *model.RawResponse) fsm.Measured {
 		return fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: dev, ID: id, Metrics: []model.MetricMeasured{
 			{Run: late, Measurement: model.Measurement{Verdict: model.VerdictFailed}, Raw: raw}}}}}

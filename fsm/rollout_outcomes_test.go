@@ -10,92 +10,92 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const comparing = `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":"1h"},{"setWeight":100},{"hold":"1h"}],
+const outcomePlanJSON = `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":"1h"},{"setWeight":100},{"hold":"1h"}],
 	"analysis":{"background":{"metrics":[{"name":"errors","interval":"10s","outcomes":{"metric":"errors"}}]}}}`
 
-// compared returns a rollout with an outcome metric.
-func compared(t *testing.T) (*node, string) {
+// nodeWithOutcomeRollout returns a rollout with an outcome metric.
+func nodeWithOutcomeRollout(t *testing.T) (*node, string) {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000}})
-	return n, n.start(plan(t, comparing))
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000}})
+	return n, n.startRollout(decodePlan(t, outcomePlanJSON))
 }
 
-func (n *node) count(id string, attempt int, seq uint64, until, people int64) fsm.Outcome {
+func (n *node) recordRolloutOutcomes(id string, attempt int, seq uint64, until, people int64) fsm.Outcome {
 	return n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: n.encode(fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: attempt, Blocks: []model.OutcomeBlock{
 		{Metric: "errors", Seq: seq, Until: until, Arms: []model.OutcomeCount{{People: people}, {People: 1}}, Evidence: []model.OutcomeEvidence{{Worse: 5}}}}})})
 }
 
 func TestRecordOutcomes_CountsRolloutUsersPerWeight(t *testing.T) {
-	n, id := compared(t)
-	require.Equal(t, "experiment/rollout/"+id, n.eval("f").Label, "programs report whom they show a variant")
+	n, id := nodeWithOutcomeRollout(t)
+	require.Equal(t, "experiment/rollout/"+id, n.evaluate("f").Label, "programs report whom they show a variant")
 	first := n.now + 1
 	n.now += 10
-	require.NoError(t, n.count(id, 1, 1, first, 9).Err)
-	require.NoError(t, n.count(id, 1, 1, first, 9).Err, "it came already")
-	require.ErrorContains(t, n.count(id, 1, 3, first, 9).Err, "is missing before block")
-	n.move(id, model.RolloutActionPromote)
-	n.move(id, model.RolloutActionPromote)
-	require.NoError(t, n.count(id, 1, 2, first+1, 7).Err, "some are counted after the weight changed")
+	require.NoError(t, n.recordRolloutOutcomes(id, 1, 1, first, 9).Err)
+	require.NoError(t, n.recordRolloutOutcomes(id, 1, 1, first, 9).Err, "it came already")
+	require.ErrorContains(t, n.recordRolloutOutcomes(id, 1, 3, first, 9).Err, "is missing before block")
+	n.transitionRollout(id, model.RolloutActionPromote)
+	n.transitionRollout(id, model.RolloutActionPromote)
+	require.NoError(t, n.recordRolloutOutcomes(id, 1, 2, first+1, 7).Err, "some are counted after the weight changed")
 	r := n.rollout(id)
 	require.Equal(t, []int64{16, 2}, r.Rounds[0].People)
-	require.NoError(t, n.count(id, 1, 3, n.now+1000, 0).Err)
+	require.NoError(t, n.recordRolloutOutcomes(id, 1, 3, n.now+1000, 0).Err)
 	r = n.rollout(id)
 	require.Equal(t, []int64{0, 1}, r.Rounds[1].People)
 	require.EqualValues(t, 0, r.Compared[0].Arms[0].People, "another weight selects other users")
 	require.EqualValues(t, 15, r.Compared[0].Evidence[0].Worse.Most, "what was proven stays proven")
 
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 
-	n.move(id, model.RolloutActionAbort)
-	n.move(id, model.RolloutActionRetry)
-	require.NoError(t, n.count(id, 1, 1, n.now+1000, 9).Err, "of the attempt before")
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionRetry)
+	require.NoError(t, n.recordRolloutOutcomes(id, 1, 1, n.now+1000, 9).Err, "of the attempt before")
 	require.Zero(t, n.rollout(id).Compared[0].Seq)
 }
 
 func TestRecordOutcomes_KeepsTheTotalsOfTheCurrentWeight(t *testing.T) {
-	n, id := compared(t)
+	n, id := nodeWithOutcomeRollout(t)
 	report := func(round int, seq uint64, verdicts ...model.OutcomeVerdict) fsm.RecordOutcomes {
 		return fsm.RecordOutcomes{Scope: dev, Rollout: id, Attempt: 1, Weight: &model.WeightReport{Round: round, Exposed: []int64{90, 10},
 			Blocks: []model.OutcomeBlock{{Metric: "errors", Seq: seq, Until: n.now + 1, Arms: []model.OutcomeCount{{People: 9}, {People: 1}}, Verdicts: verdicts}}}}
 	}
 	totals := func() *model.MetricOutcomes { return &n.rollout(id).AtWeight.Metrics[0] }
 	harm := model.OutcomeVerdict{Arm: 1, Worse: true}
-	require.ErrorContains(t, oldNode(t).store.State().CheckSupported(report(1, 1)), "it needs cluster version 5")
-	require.NoError(t, n.asSystem(report(1, 1, harm)))
-	require.NoError(t, n.asSystem(report(1, 1)), "a repetition")
-	require.ErrorContains(t, n.asSystem(report(1, 3)), "is missing before block")
+	require.ErrorContains(t, nodeAtOldestVersion(t).store.State().CheckSupported(report(1, 1)), "it needs cluster version 5")
+	require.NoError(t, n.applyAsSystem(report(1, 1, harm)))
+	require.NoError(t, n.applyAsSystem(report(1, 1)), "a repetition")
+	require.ErrorContains(t, n.applyAsSystem(report(1, 3)), "is missing before block")
 	require.EqualValues(t, 9, totals().Arms[0].People)
 
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 
-	n.move(id, model.RolloutActionPromote)
-	n.move(id, model.RolloutActionPromote)
-	require.NoError(t, n.asSystem(report(1, 1)), "of the previous weight")
+	n.transitionRollout(id, model.RolloutActionPromote)
+	n.transitionRollout(id, model.RolloutActionPromote)
+	require.NoError(t, n.applyAsSystem(report(1, 1)), "of the previous weight")
 	require.Zero(t, totals().Arms[0].People)
 	require.Empty(t, n.rollout(id).AtWeight.Exposed)
 	require.NotNil(t, totals().Decision(harm))
 
-	n.move(id, model.RolloutActionAbort)
-	n.move(id, model.RolloutActionRetry)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionRetry)
 	require.Nil(t, totals().Decision(harm))
 }
 
 func TestCheckSupported_OutcomePlansNeedNewerVersion(t *testing.T) {
-	n := oldNode(t)
-	require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: plan(t, comparing)}), "it needs cluster version 3")
+	n := nodeAtOldestVersion(t)
+	require.ErrorContains(t, n.store.State().CheckSupported(fsm.StartRollout{Scope: dev, Plan: decodePlan(t, outcomePlanJSON)}), "it needs cluster version 3")
 }
 
-// sampleCompared adds a rollout with recorded outcomes to the sample log.
-func sampleCompared(n *node) {
-	n.put(dark("compared"))
-	p := plan(n.t, comparing)
+// addSampleOutcomeRollout adds a rollout with recorded outcomes to the sample log.
+func addSampleOutcomeRollout(n *node) {
+	n.putFlags(flagServingOff("compared"))
+	p := decodePlan(n.t, outcomePlanJSON)
 	p.Flag, p.Name = "compared", "compared"
-	id := n.start(p)
+	id := n.startRollout(p)
 	n.now += 10
-	require.NoError(n.t, n.count(id, 1, 1, n.now, 9).Err)
+	require.NoError(n.t, n.recordRolloutOutcomes(id, 1, 1, n.now, 9).Err)
 }

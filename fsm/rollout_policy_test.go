@@ -12,27 +12,27 @@ import (
 // A policy can forbid an increase from 0 to 100 % in one step, by any command.
 func TestMaxStep_RejectsLargeRolloutSteps(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
+	n.putFlags(flagServingOff("f"))
 	limit := 50_000
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: &limit}})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{MaxStep: &limit}})
 	for list, field := range map[string]string{
 		`[{"setWeight":100},{"hold":"1h"}]`:                                               "/steps/0/setWeight",
 		`[{"setWeight":10},{"hold":"1h"},{"setWeight":70},{"hold":"1h"}]`:                 "/steps/2/setWeight",
 		`[{"setWeight":10},{"hold":"1h"}]`:                                                "/steps",
 		`[{"setWeight":50},{"hold":"1h"},{"setWeight":5},{"setWeight":60},{"hold":"1h"}]`: "/steps/3/setWeight",
 	} {
-		e := n.reject(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: steps(t, list)})
+		e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, list)})
 		require.Equal(t, field, e.Problems[0].Field, list)
 		require.Equal(t, "policy.max-step", e.Problems[0].Code)
 	}
-	n.reject(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none","blueGreen":{}}`)})
-	id := n.start(steps(t, `[{"setWeight":10},{"hold":"1h"},{"setWeight":60},{"hold":"1h"}]`))
-	n.reject(model.KindInvalid, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "in a hurry"})
-	n.move(id, model.RolloutActionAbort)
+	n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none","blueGreen":{}}`)})
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"1h"},{"setWeight":60},{"hold":"1h"}]`))
+	n.requireRejected(model.KindInvalid, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "in a hurry"})
+	n.transitionRollout(id, model.RolloutActionAbort)
 
 	protected := true
-	n.do(fsm.SetPolicy{Scope: dev, Reset: true, Policy: model.Policy{Protected: &protected}})
-	e := n.reject(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: steps(t, `[{"setWeight":10},{"hold":"1h"}]`)})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Reset: true, Policy: model.Policy{Protected: &protected}})
+	e := n.requireRejected(model.KindInvalid, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":10},{"hold":"1h"}]`)})
 	require.Equal(t, "/analysis", e.Problems[0].Field)
-	n.start(watched(t, 0, `[{"setWeight":10},{"hold":"1h"}]`))
+	n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"1h"}]`))
 }

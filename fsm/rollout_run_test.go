@@ -40,11 +40,11 @@ func TestAnalysis_MetricPhases(t *testing.T) {
 		{"no limit", model.Metric{Interval: 1000, ConsecutiveErrorLimit: &off}, model.MetricState{Errors: 50, ConsecutiveErrors: 50}, model.RunRunning},
 		{"one inconclusive answer", model.Metric{Interval: 1000}, model.MetricState{Count: 1, Inconclusive: 1}, model.RunInconclusive},
 		{"count reached", model.Metric{}, model.MetricState{Count: 1, Successful: 1}, model.RunSuccessful},
-		{"no data for an hour", model.Metric{Interval: 1000}, model.MetricState{NoData: 9, NoDataSince: start - 3_600_000}, model.RunNoData},
-		{"no data for less", model.Metric{Interval: 1000}, model.MetricState{NoData: 9, NoDataSince: start - 3_599_999}, model.RunRunning},
+		{"no data for an hour", model.Metric{Interval: 1000}, model.MetricState{NoData: 9, NoDataSince: startMillis - 3_600_000}, model.RunNoData},
+		{"no data for less", model.Metric{Interval: 1000}, model.MetricState{NoData: 9, NoDataSince: startMillis - 3_599_999}, model.RunRunning},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, reason := c.state.Evaluate(&c.metric, start)
+			got, reason := c.state.Evaluate(&c.metric, startMillis)
 			require.Equal(t, c.want, got)
 			require.NotEmpty(t, reason)
 		})
@@ -56,14 +56,14 @@ func TestAnalysis_RunEndsWithWorstMetric(t *testing.T) {
 	two := `{"name":"other","interval":"10s","failureCondition":"result > 1","prometheus":{"address":"http://p","query":"{{args.cohort}}"}}`
 	begin := func(dry string) (*node, string) {
 		n := newNode(t)
-		n.put(dark("f"))
-		return n, n.start(plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":{}}],
-			"analysis":{"dryRun":[`+dry+`],"background":{"metrics":[`+metric+`,`+two+`]}}}`))
+		n.putFlags(flagServingOff("f"))
+		return n, n.startRollout(decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":{}}],
+			"analysis":{"dryRun":[`+dry+`],"background":{"metrics":[`+errorMetricJSON+`,`+two+`]}}}`))
 	}
 	n, id := begin("")
-	n.measure(id, model.VerdictSuccessful)
+	n.recordVerdicts(id, model.VerdictSuccessful)
 	require.Equal(t, model.RunPending, n.rollout(id).Runs[0].Phase)
-	n.measure(id, model.VerdictFailed)
+	n.recordVerdicts(id, model.VerdictFailed)
 	run := n.rollout(id).Runs[0]
 	require.Equal(t, model.RunFailed, run.Phase)
 	require.Equal(t, model.RunCancelled, run.Metrics[1].Phase, "not measured is not successful")
@@ -75,7 +75,7 @@ func TestAnalysis_RunEndsWithWorstMetric(t *testing.T) {
 	require.Zero(t, n.rollout(id).Runs[0].Metrics[1].Count, "an answer that comes after the end counts for nothing")
 
 	n, id = begin(`"errors"`)
-	n.measure(id, model.VerdictFailed)
+	n.recordVerdicts(id, model.VerdictFailed)
 	run = n.rollout(id).Runs[0]
 	require.Equal(t, model.RunFailed, run.Metrics[0].Phase)
 	require.Equal(t, model.RunPending, run.Phase, "a dry metric reports and decides nothing")
@@ -85,11 +85,11 @@ func TestAnalysis_RunEndsWithWorstMetric(t *testing.T) {
 func TestAnalysis_CompletionWithoutMeasurementsCancelsRun(t *testing.T) {
 	for verdict, want := range map[model.Verdict]model.RunPhase{model.VerdictSuccessful: model.RunSuccessful, model.VerdictNoData: model.RunCancelled} {
 		n := newNode(t)
-		n.put(dark("f"))
-		id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":{}}]`))
-		n.drive(id, model.RolloutActionAdvance)
-		n.measure(id, verdict)
-		n.move(id, model.RolloutActionPromote)
+		n.putFlags(flagServingOff("f"))
+		id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":{}}]`))
+		n.transitionAsController(id, model.RolloutActionAdvance)
+		n.recordVerdicts(id, verdict)
+		n.transitionRollout(id, model.RolloutActionPromote)
 		require.Equal(t, want, n.rollout(id).Runs[0].Phase)
 	}
 }
@@ -97,39 +97,39 @@ func TestAnalysis_CompletionWithoutMeasurementsCancelsRun(t *testing.T) {
 // Elapsed time never replaces evidence, and each weight increase needs new evidence.
 func TestHold_NeedsEvidenceSinceLastIncrease(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":"10s"},{"setWeight":20},{"hold":"10s"}]`))
-	n.drive(id, model.RolloutActionAdvance)
-	n.now += 60 * second
-	require.Contains(t, n.rejectProposal(model.KindIllegal, n.byController(id, model.RolloutActionAdvance, "")).Detail, "errors")
-	n.measure(id, model.VerdictSuccessful)
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"10s"},{"setWeight":20},{"hold":"10s"}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.now += 60 * secondMillis
+	require.Contains(t, n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail, "errors")
+	n.recordVerdicts(id, model.VerdictSuccessful)
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.Percent(20_000), n.rollout(id).Weight)
-	n.drive(id, model.RolloutActionAdvance)
-	n.now += 60 * second
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.now += 60 * secondMillis
 	require.Equal(t, []string{"errors"}, n.rollout(id).EvidenceMissing())
-	n.measure(id, model.VerdictSuccessful)
-	n.drive(id, model.RolloutActionComplete)
+	n.recordVerdicts(id, model.VerdictSuccessful)
+	n.transitionAsController(id, model.RolloutActionComplete)
 	require.Equal(t, 1, n.rollout(id).RunCount, "one run for the whole rollout")
 }
 
 // Resuming after an inconclusive result resets the counters.
 func TestResume_AfterInconclusiveRestartsMeasurement(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(watched(t, 0, `[{"setWeight":10},{"hold":"10s"}]`))
-	n.drive(id, model.RolloutActionAdvance)
-	n.measure(id, model.VerdictInconclusive)
-	require.NoError(t, n.apply(n.byController(id, model.RolloutActionHold, model.ReasonInconclusive)).Err)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":10},{"hold":"10s"}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.recordVerdicts(id, model.VerdictInconclusive)
+	require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionHold, model.ReasonInconclusive)).Err)
 	require.True(t, n.rollout(id).NeedsHuman())
-	n.rejectProposal(model.KindIllegal, n.byController(id, model.RolloutActionHold, model.ReasonInconclusive))
-	n.rejectProposal(model.KindIllegal, n.byController(id, model.RolloutActionContinue, ""))
+	n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionHold, model.ReasonInconclusive))
+	n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionContinue, ""))
 	end := n.rollout(id).HoldEnd
-	n.now += 30 * second
-	n.move(id, model.RolloutActionResume)
+	n.now += 30 * secondMillis
+	n.transitionRollout(id, model.RolloutActionResume)
 	r := n.rollout(id)
 	require.Equal(t, model.PhaseHolding, r.Phase)
 	require.Equal(t, 2, r.RunCount)
 	require.Zero(t, r.OpenRuns()[0].Metrics[0].Count)
-	require.Greater(t, r.HoldEnd, end+29*second)
+	require.Greater(t, r.HoldEnd, end+29*secondMillis)
 }

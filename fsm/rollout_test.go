@@ -12,39 +12,39 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const second = int64(1000)
+const secondMillis = int64(1000)
 
-// dark returns a flag that serves off to all users. Its rollouts release on.
-func dark(key string) string {
+// flagServingOff returns a flag that serves off to all users. Its rollouts release on.
+func flagServingOff(key string) string {
 	return fmt.Sprintf(`{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 		"off":"off","default":{"variant":"off"}}`, key)
 }
 
-func plan(t testing.TB, body string) *model.Plan {
+func decodePlan(t testing.TB, body string) *model.Plan {
 	t.Helper()
 	p := &model.Plan{}
 	require.NoError(t, json.Unmarshal([]byte(body), p, json.RejectUnknownMembers(true)))
 	return p
 }
 
-// steps is a plan for the flag f without gates.
-func steps(t testing.TB, list string) *model.Plan {
+// planWithSteps is a plan for the flag f without gates.
+func planWithSteps(t testing.TB, list string) *model.Plan {
 	t.Helper()
-	return plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":`+list+`}`)
+	return decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":`+list+`}`)
 }
 
-const metric = `{"name":"errors","interval":"10s","failureCondition":"result > 0.1","prometheus":{"address":"http://p:9090","query":"q{{args.cohort}}"}}`
+const errorMetricJSON = `{"name":"errors","interval":"10s","failureCondition":"result > 0.1","prometheus":{"address":"http://p:9090","query":"q{{args.cohort}}"}}`
 
-// watched returns a plan for the flag f with one background metric that starts at the given step.
-func watched(t testing.TB, from int, list string) *model.Plan {
+// planWithMetric returns a plan for the flag f with one background metric that starts at the given step.
+func planWithMetric(t testing.TB, from int, list string) *model.Plan {
 	t.Helper()
-	return plan(t, fmt.Sprintf(`{"name":"p","flag":"f","target":{"variant":"on"},"steps":%s,
-		"analysis":{"background":{"startingStep":%d,"metrics":[%s]}}}`, list, from, metric))
+	return decodePlan(t, fmt.Sprintf(`{"name":"p","flag":"f","target":{"variant":"on"},"steps":%s,
+		"analysis":{"background":{"startingStep":%d,"metrics":[%s]}}}`, list, from, errorMetricJSON))
 }
 
-func (n *node) start(p *model.Plan) string {
+func (n *node) startRollout(p *model.Plan) string {
 	n.t.Helper()
-	out := n.do(fsm.StartRollout{Scope: dev, Plan: p})
+	out := n.mustApply(fsm.StartRollout{Scope: dev, Plan: p})
 	require.True(n.t, out.Changed)
 	return model.RolloutID(p.Name, out.Revision)
 }
@@ -56,13 +56,13 @@ func (n *node) rollout(id string) *model.Rollout {
 	return r
 }
 
-func (n *node) move(id string, m model.RolloutAction) fsm.Receipt {
+func (n *node) transitionRollout(id string, m model.RolloutAction) fsm.Receipt {
 	n.t.Helper()
-	return n.do(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "because"})
+	return n.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "because"})
 }
 
-// byController returns the controller's proposal for an action, fenced by the rollout's current state.
-func (n *node) byController(id string, m model.RolloutAction, pause model.Reason) *fsm.Proposal {
+// controllerProposal returns the controller's proposal for an action, fenced by the rollout's current state.
+func (n *node) controllerProposal(id string, m model.RolloutAction, pause model.Reason) *fsm.Proposal {
 	n.t.Helper()
 	r := n.rollout(id)
 	revision := r.Revision
@@ -70,14 +70,14 @@ func (n *node) byController(id string, m model.RolloutAction, pause model.Reason
 		Command: n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Seq: r.Seq + 1, Pause: pause, Reason: "as told"})}
 }
 
-func (n *node) drive(id string, m model.RolloutAction) {
+func (n *node) transitionAsController(id string, m model.RolloutAction) {
 	n.t.Helper()
-	out := n.apply(n.byController(id, m, ""))
+	out := n.apply(n.controllerProposal(id, m, ""))
 	require.NoError(n.t, out.Err)
 	require.True(n.t, out.Receipt.Changed)
 }
 
-func (n *node) measure(id string, verdicts ...model.Verdict) {
+func (n *node) recordVerdicts(id string, verdicts ...model.Verdict) {
 	n.t.Helper()
 	for _, v := range verdicts {
 		r := n.rollout(id)
@@ -89,7 +89,7 @@ func (n *node) measure(id string, verdicts ...model.Verdict) {
 	}
 }
 
-func (n *node) share(key string) float64 {
+func (n *node) percentServedOn(key string) float64 {
 	on := 0
 	live, _ := n.store.Live(dev.Tenant, dev.Environment)
 	for i := range 10_000 {
@@ -100,7 +100,7 @@ func (n *node) share(key string) float64 {
 	return float64(on) / 100
 }
 
-func kinds(r *model.Rollout) (out []string) {
+func eventKinds(r *model.Rollout) (out []string) {
 	for _, e := range r.History() {
 		out = append(out, e.Kind)
 	}
@@ -109,49 +109,49 @@ func kinds(r *model.Rollout) (out []string) {
 
 func TestRollout_HoldAbortAndRetryFromFirstStep(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, `[{"setWeight":50},{"hold":"3s"}]`))
-	require.InDelta(t, 50, n.share("f"), 1.5)
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":"3s"}]`))
+	require.InDelta(t, 50, n.percentServedOn("f"), 1.5)
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.PhaseHolding, n.rollout(id).Phase)
 	declared := n.env().DeclaredHash()
 
-	n.move(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionAbort)
 	require.Equal(t, model.PhaseAborted, n.rollout(id).Phase)
-	require.Zero(t, n.share("f"))
+	require.Zero(t, n.percentServedOn("f"))
 	require.Empty(t, n.env().Overrides("f"))
 	require.Equal(t, declared, n.env().DeclaredHash(), "a rollout never edits what was declared")
 
-	n.move(id, model.RolloutActionRetry)
+	n.transitionRollout(id, model.RolloutActionRetry)
 	require.Equal(t, 2, n.rollout(id).Attempt)
-	n.drive(id, model.RolloutActionAdvance)
-	n.rejectProposal(model.KindIllegal, n.byController(id, model.RolloutActionComplete, ""))
-	n.now += 3 * second
-	n.drive(id, model.RolloutActionComplete)
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.requireProposalRejected(model.KindIllegal, n.controllerProposal(id, model.RolloutActionComplete, ""))
+	n.now += 3 * secondMillis
+	n.transitionAsController(id, model.RolloutActionComplete)
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
 	require.Empty(t, n.env().Overrides("f"))
 	record, _ := n.env().Flag("f")
 	require.Equal(t, "on", record.Flag().Default.Variant)
-	require.Equal(t, []string{"step", "holding", "aborted", "step", "holding", "step", "completed"}, kinds(n.rollout(id)))
+	require.Equal(t, []string{"step", "holding", "aborted", "step", "holding", "step", "completed"}, eventKinds(n.rollout(id)))
 }
 
 // Promote ends an analysis early and records the override. A full promote completes an aborted rollout.
 func TestRollout_PromoteOverridesAnalysis(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	long := `{"analysis":{"metrics":[` + metric + `]}}`
-	id := n.start(plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"hold":"24h"},`+long+`,{"hold":{}},`+long+`]}`))
-	n.move(id, model.RolloutActionPromote)
+	n.putFlags(flagServingOff("f"))
+	long := `{"analysis":{"metrics":[` + errorMetricJSON + `]}}`
+	id := n.startRollout(decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"hold":"24h"},`+long+`,{"hold":{}},`+long+`]}`))
+	n.transitionRollout(id, model.RolloutActionPromote)
 	require.Len(t, n.rollout(id).OpenRuns(), 1)
-	n.move(id, model.RolloutActionPromote)
+	n.transitionRollout(id, model.RolloutActionPromote)
 	r := n.rollout(id)
 	require.Equal(t, model.PhasePaused, r.Phase)
 	require.Equal(t, model.ReasonHold, r.Reason)
 	require.Equal(t, model.RunOverridden, r.Runs[0].Phase)
 	require.Equal(t, "ann", r.Runs[0].By.ID)
-	n.move(id, model.RolloutActionAbort)
-	n.reject(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
-	n.move(id, model.RolloutActionPromoteFull)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
+	n.transitionRollout(id, model.RolloutActionPromoteFull)
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
 	require.Equal(t, 1, n.rollout(id).RunCount)
 	rows := n.store.State().Audit(0, 1000)
@@ -161,16 +161,16 @@ func TestRollout_PromoteOverridesAnalysis(t *testing.T) {
 // An illegal action changes nothing, and a repeated one is a no-op.
 func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
+	n.putFlags(flagServingOff("f"))
 	before := n.store.State().DomainHash()
-	id := n.start(steps(t, `[{"setWeight":10},{"hold":{}}]`))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":{}}]`))
 	require.NotEqual(t, before, n.store.State().DomainHash())
-	n.apply(n.byController(id, model.RolloutActionRollback, ""))
+	n.apply(n.controllerProposal(id, model.RolloutActionRollback, ""))
 	require.Equal(t, before, n.store.State().DomainHash(), "the declaration is the last known good")
 	seq, _ := n.store.State().AuditHead()
 	for range 5 {
-		require.NoError(t, n.apply(n.byController(id, model.RolloutActionRollback, "")).Err)
-		require.False(t, n.move(id, model.RolloutActionAbort).Changed)
+		require.NoError(t, n.apply(n.controllerProposal(id, model.RolloutActionRollback, "")).Err)
+		require.False(t, n.transitionRollout(id, model.RolloutActionAbort).Changed)
 	}
 	again, _ := n.store.State().AuditHead()
 	require.Equal(t, seq, again)
@@ -179,48 +179,48 @@ func TestRollout_RepeatedAbortIsIdempotent(t *testing.T) {
 	require.Len(t, n.rollout(id).History(), 2)
 	for _, m := range []model.RolloutAction{model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionSkip, model.RolloutActionApprove} {
 		if m != model.RolloutActionPause {
-			require.Contains(t, n.reject(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "x"}).Detail, "rolled_back")
+			require.Contains(t, n.requireRejected(model.KindIllegal, fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "x"}).Detail, "rolled_back")
 		}
 	}
 }
 
 func TestRollout_RejectsStaleAndFencedActions(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, `[{"setWeight":10},{"hold":"1s"},{"setWeight":20},{"hold":"1s"}]`))
-	old := n.byController(id, model.RolloutActionAdvance, "")
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"1s"},{"setWeight":20},{"hold":"1s"}]`))
+	old := n.controllerProposal(id, model.RolloutActionAdvance, "")
 	n.term++
-	n.rejectProposal(model.KindFenced, old)
-	stale := n.byController(id, model.RolloutActionAdvance, "")
-	n.drive(id, model.RolloutActionAdvance)
-	n.rejectProposal(model.KindConflict, stale)
-	misnumbered := n.byController(id, model.RolloutActionAdvance, "")
+	n.requireProposalRejected(model.KindFenced, old)
+	stale := n.controllerProposal(id, model.RolloutActionAdvance, "")
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.requireProposalRejected(model.KindConflict, stale)
+	misnumbered := n.controllerProposal(id, model.RolloutActionAdvance, "")
 	misnumbered.Command = n.encode(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRollback, Seq: n.rollout(id).Seq + 2})
-	require.Contains(t, n.rejectProposal(model.KindConflict, misnumbered).Detail, "this is action 4")
-	unfenced := n.byController(id, model.RolloutActionAdvance, "")
+	require.Contains(t, n.requireProposalRejected(model.KindConflict, misnumbered).Detail, "this is action 4")
+	unfenced := n.controllerProposal(id, model.RolloutActionAdvance, "")
 	unfenced.ControllerTerm = 0
-	n.rejectProposal(model.KindInvalid, unfenced)
-	early := n.byController(id, model.RolloutActionAdvance, "")
-	require.Contains(t, n.rejectProposal(model.KindIllegal, early).Detail, "not done")
-	raced := n.byController(id, model.RolloutActionAdvance, "")
-	n.move(id, model.RolloutActionAbort)
-	n.now += 10 * second
-	n.rejectProposal(model.KindConflict, raced)
-	require.Zero(t, n.share("f"))
+	n.requireProposalRejected(model.KindInvalid, unfenced)
+	early := n.controllerProposal(id, model.RolloutActionAdvance, "")
+	require.Contains(t, n.requireProposalRejected(model.KindIllegal, early).Detail, "not done")
+	raced := n.controllerProposal(id, model.RolloutActionAdvance, "")
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.now += 10 * secondMillis
+	n.requireProposalRejected(model.KindConflict, raced)
+	require.Zero(t, n.percentServedOn("f"))
 	signIn := n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAdvance, Seq: 1})
-	n.rejectProposal(model.KindDenied, signIn)
+	n.requireProposalRejected(model.KindDenied, signIn)
 }
 
 func TestRollout_ControlsItsRuleExclusively(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	p := steps(t, `[{"setWeight":50},{"hold":{}}]`)
-	id := n.start(p)
-	require.Contains(t, n.reject(model.KindConflict, fsm.StartRollout{Scope: dev, Plan: p}).Detail, "rollout/"+id)
-	n.reject(model.KindConflict, fsm.DeleteFlag{Scope: dev, Key: "f"})
-	n.reject(model.KindConflict, put(t, boolean("f", "")))
-	n.do(put(t, dark("f")[:len(dark("f"))-1]+`,"description":"everything else may change"}`))
-	out := n.do(fsm.StartRollout{Scope: dev, Plan: p, Supersede: true})
+	n.putFlags(flagServingOff("f"))
+	p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+	id := n.startRollout(p)
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.StartRollout{Scope: dev, Plan: p}).Detail, "rollout/"+id)
+	n.requireRejected(model.KindConflict, fsm.DeleteFlag{Scope: dev, Key: "f"})
+	n.requireRejected(model.KindConflict, putFlagCommand(t, flagServingOn("f", "")))
+	n.mustApply(putFlagCommand(t, flagServingOff("f")[:len(flagServingOff("f"))-1]+`,"description":"everything else may change"}`))
+	out := n.mustApply(fsm.StartRollout{Scope: dev, Plan: p, Supersede: true})
 	require.Equal(t, model.PhaseSuperseded, n.rollout(id).Phase)
 	require.Len(t, n.env().Overrides("f"), 1)
 	require.Equal(t, "rollout/"+model.RolloutID("p", out.Revision), n.env().Overrides("f")[0].Owner)
@@ -228,56 +228,56 @@ func TestRollout_ControlsItsRuleExclusively(t *testing.T) {
 
 func TestKill_AbortsRolloutPermanently(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"), dark("g"))
-	id := n.start(steps(t, `[{"setWeight":50},{"hold":{}}]`))
-	n.do(fsm.Kill{Scope: dev, Key: "f", Reason: "incident"})
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "incident"})
 	require.Equal(t, model.PhaseAborted, n.rollout(id).Phase)
-	require.Equal(t, "kill", n.eval("f").Label)
-	n.do(fsm.Unkill{Scope: dev, Key: "f"})
+	require.Equal(t, "kill", n.evaluate("f").Label)
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 	require.Empty(t, n.env().Overrides("f"))
-	require.Zero(t, n.share("f"))
+	require.Zero(t, n.percentServedOn("f"))
 
-	p := steps(t, `[{"setWeight":50},{"hold":{}}]`)
-	first := n.start(p)
+	p := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`)
+	first := n.startRollout(p)
 	p2 := *p
 	p2.Flag, p2.Name = "g", "q"
-	second := n.start(&p2)
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-	n.do(fsm.KillRollouts{Scope: dev, Reason: "all of it"})
+	second := n.startRollout(&p2)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+	n.mustApply(fsm.KillRollouts{Scope: dev, Reason: "all of it"})
 	require.Equal(t, model.PhaseAborted, n.rollout(first).Phase)
 	require.Equal(t, model.PhaseAborted, n.rollout(second).Phase)
-	require.Zero(t, n.share("f")+n.share("g"))
-	require.False(t, n.do(fsm.KillRollouts{Scope: dev}).Changed)
+	require.Zero(t, n.percentServedOn("f")+n.percentServedOn("g"))
+	require.False(t, n.mustApply(fsm.KillRollouts{Scope: dev}).Changed)
 }
 
 // A freeze blocks weight increases and stops the hold timers.
 func TestFreeze_BlocksIncreasesAndExtendsHolds(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, `[{"setWeight":10},{"hold":"60s"}]`))
-	n.drive(id, model.RolloutActionAdvance)
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	end := n.rollout(id).HoldEnd
-	n.do(fsm.Freeze{Scope: dev, Reason: "incident 7", For: model.Duration(7 * 60 * second)})
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "incident 7", For: model.Duration(7 * 60 * secondMillis)})
 	frozenAt := n.now
-	n.now += 120 * second
-	require.Contains(t, n.rejectProposal(model.KindFrozen, n.byController(id, model.RolloutActionAdvance, "")).Detail, "incident 7")
-	n.reject(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
-	n.reject(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: steps(t, `[{"setWeight":10},{"hold":"60s"}]`)})
-	n.now = frozenAt + 8*60*second
-	n.put(dark("other")) // any entry advances the time
+	n.now += 120 * secondMillis
+	require.Contains(t, n.requireProposalRejected(model.KindFrozen, n.controllerProposal(id, model.RolloutActionAdvance, "")).Detail, "incident 7")
+	n.requireRejected(model.KindFrozen, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
+	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: planWithSteps(t, `[{"setWeight":10},{"hold":"60s"}]`)})
+	n.now = frozenAt + 8*60*secondMillis
+	n.putFlags(flagServingOff("other")) // any entry advances the time
 	require.Nil(t, n.env().Frozen(), "it ends by itself")
-	require.Equal(t, end+7*60*second, n.rollout(id).HoldEnd)
-	require.Equal(t, []string{"step", "holding", "caught_up"}, kinds(n.rollout(id)))
+	require.Equal(t, end+7*60*secondMillis, n.rollout(id).HoldEnd)
+	require.Equal(t, []string{"step", "holding", "caught_up"}, eventKinds(n.rollout(id)))
 }
 
 // Users keep the candidate when the weight increases, and rings take precedence.
 func TestRollout_IncreaseKeepsExposedUsers(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.do(putSegment(t, `{"key":"staff","include":["user-7"]}`))
-	p := steps(t, `[{"setRing":"internal"},{"hold":"1s"},{"setWeight":10},{"hold":"1s"},{"setWeight":40},{"hold":"1s"}]`)
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["user-7"]}`))
+	p := planWithSteps(t, `[{"setRing":"internal"},{"hold":"1s"},{"setWeight":10},{"hold":"1s"},{"setWeight":40},{"hold":"1s"}]`)
 	p.Strategy, p.Rings = model.StrategyRings, []model.PlanRing{{Name: "internal", Segments: []string{"staff"}}}
-	id := n.start(p)
+	id := n.startRollout(p)
 	in := func() map[int]bool {
 		out := map[int]bool{}
 		live, _ := n.store.Live(dev.Tenant, dev.Environment)
@@ -289,11 +289,11 @@ func TestRollout_IncreaseKeepsExposedUsers(t *testing.T) {
 		return out
 	}
 	require.Equal(t, map[int]bool{7: true}, in())
-	n.reject(model.KindConflict, fsm.DeleteSegment{Scope: dev, Key: "staff"})
+	n.requireRejected(model.KindConflict, fsm.DeleteSegment{Scope: dev, Key: "staff"})
 	before := in()
 	for range 4 {
-		n.drive(id, model.RolloutActionAdvance)
-		n.now += 2 * second
+		n.transitionAsController(id, model.RolloutActionAdvance)
+		n.now += 2 * secondMillis
 		now := in()
 		for user := range before {
 			require.True(t, now[user], "user-%d was in and is out", user)
@@ -306,37 +306,37 @@ func TestRollout_IncreaseKeepsExposedUsers(t *testing.T) {
 // Blue-green switches between 0 and 100 % without changing the definition.
 func TestRollout_BlueGreenSwitchesAtomically(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.do(putSegment(t, `{"key":"staff","include":["user-7"]}`))
-	id := n.start(plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none",
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["user-7"]}`))
+	id := n.startRollout(decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"strategy":"blueGreen","analysis":"none",
 		"blueGreen":{"preview":{"segments":["staff"]},"wayBack":"1h","previewOnAbort":"keep"}}`))
-	require.InDelta(t, 0.01, n.share("f"), 0.001)
-	n.drive(id, model.RolloutActionAdvance)
+	require.InDelta(t, 0.01, n.percentServedOn("f"), 0.001)
+	n.transitionAsController(id, model.RolloutActionAdvance)
 	require.Equal(t, model.ReasonApproval, n.rollout(id).Reason)
-	n.reject(model.KindDenied, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
+	n.requireRejected(model.KindDenied, fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
 	p := n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionApprove})
 	p.Actor.ID = "bob"
 	require.NoError(t, n.apply(p).Err)
-	require.InDelta(t, 100, n.share("f"), 0)
+	require.InDelta(t, 100, n.percentServedOn("f"), 0)
 	record, _ := n.env().Flag("f")
 	require.Equal(t, "off", record.Flag().Default.Variant)
-	n.drive(id, model.RolloutActionAdvance)
-	n.move(id, model.RolloutActionAbort)
-	require.InDelta(t, 0.01, n.share("f"), 0.001, "the preview keeps the candidate")
-	n.move(id, model.RolloutActionDismiss)
-	require.Zero(t, n.share("f"))
-	require.False(t, n.move(id, model.RolloutActionDismiss).Changed)
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	require.InDelta(t, 0.01, n.percentServedOn("f"), 0.001, "the preview keeps the candidate")
+	n.transitionRollout(id, model.RolloutActionDismiss)
+	require.Zero(t, n.percentServedOn("f"))
+	require.False(t, n.transitionRollout(id, model.RolloutActionDismiss).Changed)
 
-	n.move(id, model.RolloutActionRetry)
-	n.move(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionRetry)
+	n.transitionRollout(id, model.RolloutActionAbort)
 	require.True(t, n.rollout(id).Previewed)
-	require.Contains(t, n.reject(model.KindConflict, fsm.DeleteFlag{Scope: dev, Key: "f"}).Detail, "dismiss that first")
-	n.move(id, model.RolloutActionPromoteFull) // its own preview does not block it
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.DeleteFlag{Scope: dev, Key: "f"}).Detail, "dismiss that first")
+	n.transitionRollout(id, model.RolloutActionPromoteFull) // its own preview does not block it
 	require.Equal(t, model.PhaseCompleted, n.rollout(id).Phase)
 	require.Empty(t, n.rollout(id).Cause)
 	require.Empty(t, n.env().Overrides("f"))
 	require.Empty(t, n.env().LiveRollouts())
-	require.InDelta(t, 100, n.share("f"), 0)
+	require.InDelta(t, 100, n.percentServedOn("f"), 0)
 }
 
 // A rollout to a recently completed variant completes immediately.
@@ -344,14 +344,14 @@ func TestRollout_RollbackWindowSkipsSteps(t *testing.T) {
 	n := newNode(t)
 	flag := `{"key":"f","type":"string","enabled":true,"variants":[{"key":"v1","value":"1"},{"key":"v2","value":"2"},{"key":"v3","value":"3"},
 		{"key":"v4","value":"4"},{"key":"v5","value":"5"}],"off":"v1","default":{"variant":"v1"}}`
-	n.put(flag)
+	n.putFlags(flag)
 	to := func(v string) model.Phase {
-		p := steps(t, `[{"setWeight":10},{"hold":{}}]`)
+		p := planWithSteps(t, `[{"setWeight":10},{"hold":{}}]`)
 		p.Target.Variant, p.RollbackWindow = v, &model.RollbackWindow{Landings: 2}
-		id := n.start(p)
+		id := n.startRollout(p)
 		phase := n.rollout(id).Phase
 		if phase.Live() {
-			n.move(id, model.RolloutActionPromoteFull)
+			n.transitionRollout(id, model.RolloutActionPromoteFull)
 		}
 		return phase
 	}
@@ -364,22 +364,22 @@ func TestRollout_RollbackWindowSkipsSteps(t *testing.T) {
 	}
 	require.Equal(t, model.PhaseProgressing, to("v3"), "v4, v2, v5 lie between")
 
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "f"})
-	n.put(flag)
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"})
+	n.putFlags(flag)
 	require.Equal(t, model.PhaseProgressing, to("v5"), "it was completed on another flag of that name")
 }
 
 // Rollouts, overrides and freezes survive a snapshot byte for byte.
 func TestRollout_SurvivesSnapshot(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"), dark("g"))
-	id := n.start(watched(t, 0, `[{"setWeight":12.5},{"hold":"60s"}]`))
-	n.measure(id, model.VerdictSuccessful, model.VerdictFailed)
-	n.do(fsm.Freeze{Scope: dev, Reason: "later", For: 60_000})
-	p := steps(t, `[{"setWeight":50},{"hold":"3s"}]`)
+	n.putFlags(flagServingOff("f"), flagServingOff("g"))
+	id := n.startRollout(planWithMetric(t, 0, `[{"setWeight":12.5},{"hold":"60s"}]`))
+	n.recordVerdicts(id, model.VerdictSuccessful, model.VerdictFailed)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "later", For: 60_000})
+	p := planWithSteps(t, `[{"setWeight":50},{"hold":"3s"}]`)
 	p.Flag = "g"
-	n.reject(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: p})
-	saved := n.save()
+	n.requireRejected(model.KindFrozen, fsm.StartRollout{Scope: dev, Plan: p})
+	saved := n.saveSnapshot()
 	other := fsm.NewStore()
 	require.NoError(t, other.Load(bytesReader(saved)))
 	require.Equal(t, n.store.State().FullHash(), other.State().FullHash())
@@ -398,37 +398,37 @@ func TestRollout_SurvivesSnapshot(t *testing.T) {
 // After a kill has ended a rollout, an unkill must serve the definition from before the rollout.
 func TestRollout_CannotCompleteOnKilledFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	id := n.start(steps(t, `[{"setWeight":50},{"hold":{}}]`))
-	n.do(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
+	n.putFlags(flagServingOff("f"))
+	id := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
 	full := fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "the wrong one"}
-	require.Contains(t, n.reject(model.KindInvalid, full).Problems.Error(), "unkill it first")
-	n.do(fsm.Unkill{Scope: dev, Key: "f"})
-	require.Zero(t, n.share("f"))
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "f"})
-	require.Contains(t, n.reject(model.KindNotFound, full).Detail, "no flag")
+	require.Contains(t, n.requireRejected(model.KindInvalid, full).Problems.Error(), "unkill it first")
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+	require.Zero(t, n.percentServedOn("f"))
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"})
+	require.Contains(t, n.requireRejected(model.KindNotFound, full).Detail, "no flag")
 }
 
 func TestDeleteSegment_RejectsSegmentThatRolloutNeeds(t *testing.T) {
 	deleteStaff := fsm.DeleteSegment{Scope: dev, Key: "staff"}
 	started := func(t *testing.T, fields string) (*node, string) {
 		n := newNode(t)
-		n.put(dark("f"))
-		n.do(putSegment(t, `{"key":"staff","include":["user-7"]}`))
-		return n, n.start(plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none",`+fields+`}`))
+		n.putFlags(flagServingOff("f"))
+		n.mustApply(putSegmentCommand(t, `{"key":"staff","include":["user-7"]}`))
+		return n, n.startRollout(decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none",`+fields+`}`))
 	}
 	t.Run("ring of a later step", func(t *testing.T) {
 		n, id := started(t, `"strategy":"rings","rings":[{"name":"staff","segments":["staff"]}],
 			"steps":[{"hold":{}},{"setRing":"staff"},{"hold":{}}]`)
-		require.Contains(t, n.reject(model.KindConflict, deleteStaff).Detail, id+" needs it")
-		n.move(id, model.RolloutActionAbort)
-		n.do(deleteStaff)
+		require.Contains(t, n.requireRejected(model.KindConflict, deleteStaff).Detail, id+" needs it")
+		n.transitionRollout(id, model.RolloutActionAbort)
+		n.mustApply(deleteStaff)
 	})
 	t.Run("preview of an aborted rollout", func(t *testing.T) {
 		n, id := started(t, `"strategy":"blueGreen","blueGreen":{"preview":{"segments":["staff"]},"wayBack":"1h","previewOnAbort":"keep"}`)
-		n.move(id, model.RolloutActionAbort)
-		require.Contains(t, n.reject(model.KindConflict, deleteStaff).Detail, "dismiss that first")
-		n.move(id, model.RolloutActionDismiss)
-		n.do(deleteStaff)
+		n.transitionRollout(id, model.RolloutActionAbort)
+		require.Contains(t, n.requireRejected(model.KindConflict, deleteStaff).Detail, "dismiss that first")
+		n.transitionRollout(id, model.RolloutActionDismiss)
+		n.mustApply(deleteStaff)
 	})
 }

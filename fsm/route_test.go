@@ -12,27 +12,27 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// shop returns a route that maps the flag button to three versions of the shop.
-func shop() *model.RoutePlan {
+// shopRoutePlan returns a route that maps the flag button to three versions of the shop.
+func shopRoutePlan() *model.RoutePlan {
 	return &model.RoutePlan{Key: "shop", Flag: "button", User: "cookie:uid",
 		Targets: []model.RouteTarget{{Variant: "red", Target: "v1"}, {Variant: "blue", Target: "v2"}}}
 }
 
-func routed(t testing.TB) *node {
+func nodeWithRoute(t testing.TB) *node {
 	n := newNode(t)
-	n.put(coloured("button"))
-	n.do(fsm.PutRoute{Scope: dev, Plan: shop()})
+	n.putFlags(flagServingRed("button"))
+	n.mustApply(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()})
 	return n
 }
 
-func (n *node) route() *model.Route {
+func (n *node) shopRoute() *model.Route {
 	n.t.Helper()
 	r, ok := n.env().Route("shop")
 	require.True(n.t, ok)
 	return r
 }
 
-func reported(o model.RouteOutput) fsm.ReportRoutes {
+func reportRouteCommand(o model.RouteOutput) fsm.ReportRoutes {
 	return fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{{Route: "shop", RouteOutput: o}}}
 }
 
@@ -48,25 +48,25 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 		shares string
 	}{
 		{"one variant", func(*node) {}, "[{v1 100%}]"},
-		{"a split; green has no target of its own", func(n *node) { n.put(blue(20_000)) }, "[{v1 80%} {v2 20%}]"},
-		{"a split that grew and shrank", func(n *node) { n.put(blue(20_000)); n.put(blue(70_000)); n.put(blue(35_000)) }, "[{v1 65%} {v2 35%}]"},
+		{"a split; green has no target of its own", func(n *node) { n.putFlags(blue(20_000)) }, "[{v1 80%} {v2 20%}]"},
+		{"a split that grew and shrank", func(n *node) { n.putFlags(blue(20_000)); n.putFlags(blue(70_000)); n.putFlags(blue(35_000)) }, "[{v1 65%} {v2 35%}]"},
 		{"an experiment", func(n *node) {
-			n.do(outcomeMetric("sales"))
-			n.do(outcomeMetric("errors"))
-			n.do(fsm.PutExperiment{Scope: dev, Plan: colours()})
-			n.do(moveTo(model.ExperimentStart))
+			n.mustApply(putMetricCommand("sales"))
+			n.mustApply(putMetricCommand("errors"))
+			n.mustApply(fsm.PutExperiment{Scope: dev, Plan: colorExperimentPlan()})
+			n.mustApply(experimentTransition(model.ExperimentStart))
 		}, "[{v1 70%} {v2 30%}]"},
-		{"a kill", func(n *node) { n.put(blue(50_000)); n.do(fsm.Kill{Scope: dev, Key: "button"}) }, "[{v1 100%}]"},
+		{"a kill", func(n *node) { n.putFlags(blue(50_000)); n.mustApply(fsm.Kill{Scope: dev, Key: "button"}) }, "[{v1 100%}]"},
 		{"a prerequisite that no user meets", func(n *node) {
-			n.put(coloured("base"))
-			n.put(`{"key":"button","type":"string","enabled":true,"off":"blue","prerequisites":[{"flag":"base","variants":["green"]}],
+			n.putFlags(flagServingRed("base"))
+			n.putFlags(`{"key":"button","type":"string","enabled":true,"off":"blue","prerequisites":[{"flag":"base","variants":["green"]}],
 				"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`)
 		}, "[{v2 100%}]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := routed(t)
+			n := nodeWithRoute(t)
 			c.do(n)
-			split, _, err := n.route().DesiredSplit(n.env().Snapshot())
+			split, _, err := n.shopRoute().DesiredSplit(n.env().Snapshot())
 			require.NoError(t, err)
 			require.Equal(t, c.shares, fmt.Sprint(split.Shares()))
 			for i := range 2000 {
@@ -75,7 +75,7 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 				for split.Pieces[at].From > evaluator.Bucket(split.Salt, user) {
 					at--
 				}
-				want := n.route().Target(n.env().Snapshot().Evaluate("button", evaluator.NewContext(user)).Variant)
+				want := n.shopRoute().Target(n.env().Snapshot().Evaluate("button", evaluator.NewContext(user)).Variant)
 				require.Equal(t, want, split.Pieces[at].Target, user)
 			}
 		})
@@ -84,17 +84,17 @@ func TestRoute_MatchesFlagEvaluation(t *testing.T) {
 
 // Deleting the flag must not redirect traffic. The route reports that it has no split.
 func TestRoute_ReportsMissingFlag(t *testing.T) {
-	n := routed(t)
-	n.do(fsm.SetArchived{Scope: dev, Key: "button", Archived: true})
-	_, _, err := n.route().DesiredSplit(n.env().Snapshot())
+	n := nodeWithRoute(t)
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "button", Archived: true})
+	_, _, err := n.shopRoute().DesiredSplit(n.env().Snapshot())
 	require.EqualError(t, err, `flag "button" is archived, so the last split stays`)
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "button"})
-	_, _, err = n.route().DesiredSplit(n.env().Snapshot())
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "button"})
+	_, _, err = n.shopRoute().DesiredSplit(n.env().Snapshot())
 	require.EqualError(t, err, `flag "button" is missing, so the last split stays`)
 }
 
 func TestPutRoute_Validation(t *testing.T) {
-	n := routed(t)
+	n := nodeWithRoute(t)
 	for field, change := range map[string]func(p *model.RoutePlan){
 		"/flag":              func(p *model.RoutePlan) { p.Flag = "none" },
 		"/user":              func(p *model.RoutePlan) { p.User = "" },
@@ -102,86 +102,86 @@ func TestPutRoute_Validation(t *testing.T) {
 		"/targets/1/variant": func(p *model.RoutePlan) { p.Targets[1].Variant = "pink" },
 		"/targets/0/target":  func(p *model.RoutePlan) { p.Targets[0].Target = "v1;v2" },
 	} {
-		plan := shop()
+		plan := shopRoutePlan()
 		change(plan)
-		e := n.reject(model.KindInvalid, fsm.PutRoute{Scope: dev, Plan: plan})
+		e := n.requireRejected(model.KindInvalid, fsm.PutRoute{Scope: dev, Plan: plan})
 		require.Equal(t, field, e.Problems[0].Field)
 	}
-	n.reject(model.KindNotFound, fsm.DeleteRoute{Scope: dev, Key: "none"})
-	n.reject(model.KindNotFound, fsm.DeleteRoute{Scope: dev, Key: "shop", Output: "none"})
+	n.requireRejected(model.KindNotFound, fsm.DeleteRoute{Scope: dev, Key: "none"})
+	n.requireRejected(model.KindNotFound, fsm.DeleteRoute{Scope: dev, Key: "shop", Output: "none"})
 }
 
 // Reports are stored with the route without changing its revision, and an output can be removed.
 func TestReportRoutes_StoresOutputStatus(t *testing.T) {
-	n := routed(t)
-	revision := n.route().Revision
-	n.do(reported(model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}))
-	n.do(reported(model.RouteOutput{Name: "web-0", Kind: "haproxy", Problem: "the socket is not there"}))
-	before := n.route()
+	n := nodeWithRoute(t)
+	revision := n.shopRoute().Revision
+	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}))
+	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-0", Kind: "haproxy", Problem: "the socket is not there"}))
+	before := n.shopRoute()
 	n.now += 1000
-	n.do(reported(model.RouteOutput{Name: "web-0", Kind: "haproxy", Problem: "the socket is not there"}))
-	require.Same(t, before, n.route(), "the same again changes nothing")
-	require.Equal(t, revision, n.route().Revision)
-	require.Equal(t, []string{"web-0", "web-1"}, []string{n.route().Outputs[0].Name, n.route().Outputs[1].Name})
-	n.do(fsm.DeleteRoute{Scope: dev, Key: "shop", Output: "web-0"})
-	require.Len(t, n.route().Outputs, 1)
+	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-0", Kind: "haproxy", Problem: "the socket is not there"}))
+	require.Same(t, before, n.shopRoute(), "the same again changes nothing")
+	require.Equal(t, revision, n.shopRoute().Revision)
+	require.Equal(t, []string{"web-0", "web-1"}, []string{n.shopRoute().Outputs[0].Name, n.shopRoute().Outputs[1].Name})
+	n.mustApply(fsm.DeleteRoute{Scope: dev, Key: "shop", Output: "web-0"})
+	require.Len(t, n.shopRoute().Outputs, 1)
 
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
-	n.do(fsm.DeleteRoute{Scope: dev, Key: "shop"})
-	n.do(reported(model.RouteOutput{Name: "web-1", Kind: "haproxy"}))
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
+	n.mustApply(fsm.DeleteRoute{Scope: dev, Key: "shop"})
+	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-1", Kind: "haproxy"}))
 	require.Empty(t, n.env().Routes())
 }
 
-// sampleRoutes has every command of routes.
-func sampleRoutes(n *node) {
-	n.do(fsm.PutRoute{Scope: dev, Plan: shop()})
-	again := shop()
+// addSampleRoutes has every command of routes.
+func addSampleRoutes(n *node) {
+	n.mustApply(fsm.PutRoute{Scope: dev, Plan: shopRoutePlan()})
+	again := shopRoutePlan()
 	again.Key = "again"
-	n.do(fsm.PutRoute{Scope: dev, Plan: again})
-	n.do(fsm.DeleteRoute{Scope: dev, Key: "again"})
-	n.do(reported(model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: 1, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}))
+	n.mustApply(fsm.PutRoute{Scope: dev, Plan: again})
+	n.mustApply(fsm.DeleteRoute{Scope: dev, Key: "again"})
+	n.mustApply(reportRouteCommand(model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: 1, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}))
 }
 
 // Protection covers routes as it does flags.
 func TestRoute_NeedsChangeRequestWhenProtected(t *testing.T) {
 	n := newNode(t)
 	put := func(target string) fsm.Command {
-		plan := shop()
+		plan := shopRoutePlan()
 		plan.Targets[0].Target = target
 		return fsm.PutRoute{Scope: production, Plan: plan}
 	}
-	n.do(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: ptr(false)}})
-	n.do(fsm.PutFlag{Scope: production, Flag: decodeFlag(t, coloured("button"))})
-	n.do(put("v1"))
-	n.do(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: ptr(true), RequiredApprovals: ptr(0)}})
-	operator := n.grantToken("op", model.Grant{Role: model.RoleOperator, Owner: "olga"})
+	n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: ptr(false)}})
+	n.mustApply(fsm.PutFlag{Scope: production, Flag: decodeFlag(t, flagServingRed("button"))})
+	n.mustApply(put("v1"))
+	n.mustApply(fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: ptr(true), RequiredApprovals: ptr(0)}})
+	operator := n.createToken("op", model.Grant{Role: model.RoleOperator, Owner: "olga"})
 	for _, c := range []fsm.Command{put("v3"), fsm.DeleteRoute{Scope: production, Key: "shop"}} {
-		p := n.by(operator, c)
+		p := n.proposalFrom(operator, c)
 		p.Comment = "emergency"
-		n.rejectProposal(model.KindProtected, p)
+		n.requireProposalRejected(model.KindProtected, p)
 	}
 
-	first := n.opened("ann", production, fsm.OpenChange{Scope: production, Title: "a", Commands: []fsm.Command{put("v3")}})
-	second := n.opened("bob", production, fsm.OpenChange{Scope: production, Title: "b", Commands: []fsm.Command{put("v4")}})
-	n.as("ann", moved(production, first, fsm.ChangeActionApply))
-	e := n.rejectProposal(model.KindConflict, n.by(user("bob"), moved(production, second, fsm.ChangeActionApply)))
+	first := n.openChangeAsUser("ann", production, fsm.OpenChange{Scope: production, Title: "a", Commands: []fsm.Command{put("v3")}})
+	second := n.openChangeAsUser("bob", production, fsm.OpenChange{Scope: production, Title: "b", Commands: []fsm.Command{put("v4")}})
+	n.mustApplyAsUser("ann", changeTransition(production, first, fsm.ChangeActionApply))
+	e := n.requireProposalRejected(model.KindConflict, n.proposalFrom(userActor("bob"), changeTransition(production, second, fsm.ChangeActionApply)))
 	require.Contains(t, e.Problems.Error(), `route "shop" was changed by ann`)
 }
 
 func TestRoute_MatchesApplyOnlyWhileFlagIsOn(t *testing.T) {
 	for _, off := range []fsm.Command{fsm.Kill{Scope: dev, Key: "button"}, fsm.SetEnabled{Scope: dev, Key: "button"}} {
-		n, plan := routed(t), shop()
+		n, plan := nodeWithRoute(t), shopRoutePlan()
 		plan.Matches = []model.RouteMatch{{On: "X-Canary", Value: "always", Variant: "blue"}}
-		n.do(fsm.PutRoute{Scope: dev, Plan: plan})
+		n.mustApply(fsm.PutRoute{Scope: dev, Plan: plan})
 		matches := func() []model.TargetMatch {
-			split, err := n.route().Split(n.env().Snapshot())
+			split, err := n.shopRoute().Split(n.env().Snapshot())
 			require.NoError(t, err)
 			return split.Matches
 		}
 		require.Equal(t, []model.TargetMatch{{On: "X-Canary", Value: "always", Target: "v2"}}, matches())
-		n.do(off)
+		n.mustApply(off)
 		require.Empty(t, matches(), off.Verb())
 	}
 }
@@ -196,10 +196,10 @@ func TestRoute_ReportsUnsupportedTargeting(t *testing.T) {
 		`"default":{"split":{"weights":[{"variant":"red","weight":90000},{"variant":"green","weight":10000}]}}}`: "variant green has no target, so it goes to v1",
 		`"default":{"variant":"blue"},"prerequisites":[{"flag":"base","variants":["green"]}]}`:                   "all requests go to v1, because a prerequisite of the flag fails for a request without attributes",
 	} {
-		n := routed(t)
-		n.put(coloured("base"))
-		n.put(button + rest)
-		split, err := n.route().Split(n.env().Snapshot())
+		n := nodeWithRoute(t)
+		n.putFlags(flagServingRed("base"))
+		n.putFlags(button + rest)
+		split, err := n.shopRoute().Split(n.env().Snapshot())
 		require.NoError(t, err)
 		require.Equal(t, want, split.Note)
 	}
@@ -207,10 +207,10 @@ func TestRoute_ReportsUnsupportedTargeting(t *testing.T) {
 
 func TestRoute_CountsRequestsAtIntervalOfTrafficMetric(t *testing.T) {
 	for interval, want := range map[string]model.Duration{"2s": 2000, "1h": model.SlowestCount} {
-		n := routed(t)
-		require.Zero(t, shop().CountEvery(n.env().LiveRollouts()))
-		n.start(plan(t, `{"name":"p","flag":"button","target":{"variant":"blue"},"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":
+		n := nodeWithRoute(t)
+		require.Zero(t, shopRoutePlan().CountEvery(n.env().LiveRollouts()))
+		n.startRollout(decodePlan(t, `{"name":"p","flag":"button","target":{"variant":"blue"},"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":
 			{"metrics":[{"name":"errors","interval":"`+interval+`","failureCondition":"result > 0.1","traffic":{"route":"shop"}}]}}}`))
-		require.Equal(t, want, shop().CountEvery(n.env().LiveRollouts()), interval)
+		require.Equal(t, want, shopRoutePlan().CountEvery(n.env().LiveRollouts()), interval)
 	}
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// schedule creates a schedule and returns its ID.
-func (n *node) schedule(s model.Schedule) string {
+// createSchedule creates a schedule and returns its ID.
+func (n *node) createSchedule(s model.Schedule) string {
 	n.t.Helper()
-	n.do(fsm.PutSchedule{Scope: dev, Schedule: &s})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &s})
 	return model.ScheduleID(n.store.State().Index(), 1)
 }
 
-func (n *node) scheduled(id string) model.Override {
+func (n *node) scheduleOverride(id string) model.Override {
 	n.t.Helper()
 	for _, x := range n.env().Scheduled() {
 		if x.Schedule.ID == id {
@@ -28,14 +28,14 @@ func (n *node) scheduled(id string) model.Override {
 	return model.Override{}
 }
 
-func (n *node) until(minutes int, flag, id string) {
+func (n *node) advanceScheduleAt(minutes int, flag, id string) {
 	n.t.Helper()
-	n.now = start + int64(minutes)*60_000
+	n.now = startMillis + int64(minutes)*60_000
 	require.NoError(n.t, n.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem},
 		Command: n.encode(fsm.AdvanceSchedule{Scope: dev, Flag: flag, ID: id})}).Err)
 }
 
-func (n *node) variant(flag string) (string, evaluator.Reason) {
+func (n *node) variantAndReason(flag string) (string, evaluator.Reason) {
 	live, _ := n.store.Live(dev.Tenant, dev.Environment)
 	r := live.Snapshot().Evaluate(flag, evaluator.NewContext("user"))
 	return r.Variant, r.Reason
@@ -47,36 +47,36 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 		schedule model.Schedule
 		served   func(n *node) bool
 	}{
-		"enable": {model.Schedule{Flag: "dark", Action: model.ActionEnable}, func(n *node) bool { v, _ := n.variant("dark"); return v == "on" }},
+		"enable": {model.Schedule{Flag: "dark", Action: model.ActionEnable}, func(n *node) bool { v, _ := n.variantAndReason("dark"); return v == "on" }},
 		"disable": {model.Schedule{Flag: "a", Action: model.ActionDisable}, func(n *node) bool {
-			_, reason := n.variant("a")
+			_, reason := n.variantAndReason("a")
 			return reason == evaluator.ReasonDisabled
 		}},
-		"value": {model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off"}, func(n *node) bool { v, _ := n.variant("a"); return v == "off" }},
+		"value": {model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off"}, func(n *node) bool { v, _ := n.variantAndReason("a"); return v == "off" }},
 		"config": {model.Schedule{Flag: "timeout", Action: model.ActionValue, Value: &value}, func(n *node) bool {
 			live, _ := n.store.Live(dev.Tenant, dev.Environment)
 			return live.Snapshot().Evaluate("timeout", evaluator.NewContext("u")).Value == value
 		}},
 		"percentage": {model.Schedule{Flag: "a", Action: model.ActionPercentage, Weight: 25_000}, func(n *node) bool {
-			off := len(n.served("a"))
+			off := len(n.usersServedOff("a"))
 			return off > 700 && off < 800
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.put(boolean("a", ""), `{"key":"dark","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
+			n.putFlags(flagServingOn("a", ""), `{"key":"dark","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`,
 				`{"key":"timeout","kind":"config","type":"string","value":"180s"}`)
 			declared := n.env().DeclaredHash()
-			c.schedule.Start = at(10)
-			id := n.schedule(c.schedule)
+			c.schedule.Start = instantAfterMinutes(10)
+			id := n.createSchedule(c.schedule)
 			require.False(t, c.served(n))
-			require.Equal(t, "waiting", new(n.scheduled(id)).ScheduleStatus())
-			n.until(9, c.schedule.Flag, id)
+			require.Equal(t, "waiting", new(n.scheduleOverride(id)).ScheduleStatus())
+			n.advanceScheduleAt(9, c.schedule.Flag, id)
 			require.False(t, c.served(n), "too early")
-			n.until(10, c.schedule.Flag, id)
+			n.advanceScheduleAt(10, c.schedule.Flag, id)
 			require.True(t, c.served(n))
-			require.Equal(t, "active", new(n.scheduled(id)).ScheduleStatus())
-			n.do(fsm.DropSchedule{Scope: dev, Flag: c.schedule.Flag, ID: id})
+			require.Equal(t, "active", new(n.scheduleOverride(id)).ScheduleStatus())
+			n.mustApply(fsm.DropSchedule{Scope: dev, Flag: c.schedule.Flag, ID: id})
 			require.False(t, c.served(n))
 			require.Equal(t, declared, n.env().DeclaredHash(), "the flag stays as it was written")
 		})
@@ -85,29 +85,29 @@ func TestSchedule_EveryActionUsesOverride(t *testing.T) {
 
 func TestSchedule_WindowStartsAndEndsOnce(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
+	n.putFlags(flagServingOn("a", ""))
 	declared := n.env().DeclaredHash()
-	id := n.schedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: at(10), End: at(20)})
-	n.until(10, "a", id)
-	require.Len(t, n.served("a"), 1000)
-	n.until(20, "a", id)
-	require.Empty(t, n.served("a"))
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(10), End: instantAfterMinutes(20)})
+	n.advanceScheduleAt(10, "a", id)
+	require.Len(t, n.usersServedOff("a"), 1000)
+	n.advanceScheduleAt(20, "a", id)
+	require.Empty(t, n.usersServedOff("a"))
 	revision := n.env().Revision()
-	n.until(30, "a", id)
+	n.advanceScheduleAt(30, "a", id)
 	require.Equal(t, revision, n.env().Revision(), "nothing is left")
-	require.Equal(t, "ended", new(n.scheduled(id)).ScheduleStatus())
+	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
 
-	missed := n.schedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: at(40), End: at(50)})
-	n.until(60, "a", missed)
-	require.Empty(t, n.served("a"))
-	require.Len(t, n.scheduled(missed).Progress.Runs, 2, "both ends are on record")
+	missed := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(40), End: instantAfterMinutes(50)})
+	n.advanceScheduleAt(60, "a", missed)
+	require.Empty(t, n.usersServedOff("a"))
+	require.Len(t, n.scheduleOverride(missed).Progress.Runs, 2, "both ends are on record")
 	require.Equal(t, declared, n.env().DeclaredHash())
 }
 
 func TestSchedule_RecurringTimesComeFromLog(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	id := n.schedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Cron: "* * * * *", Zone: "UTC"})
+	n.putFlags(flagServingOn("a", ""))
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Cron: "* * * * *", Zone: "UTC"})
 	move := func(c fsm.AdvanceSchedule) {
 		t.Helper()
 		c.Scope, c.Flag, c.ID = dev, "a", id
@@ -116,114 +116,114 @@ func TestSchedule_RecurringTimesComeFromLog(t *testing.T) {
 	due, ok := n.env().NextSchedule()
 	require.True(t, ok)
 	require.True(t, due.At.IsZero(), "the leader says when it comes first")
-	move(fsm.AdvanceSchedule{Next: at(10)})
-	require.Empty(t, n.served("a"))
-	n.now = start + 13*60_000
-	move(fsm.AdvanceSchedule{Due: at(10), At: at(13), Next: at(14), Skipped: 3})
-	require.Len(t, n.served("a"), 1000)
-	p := n.scheduled(id).Progress
-	require.Equal(t, at(14), p.Next)
+	move(fsm.AdvanceSchedule{Next: instantAfterMinutes(10)})
+	require.Empty(t, n.usersServedOff("a"))
+	n.now = startMillis + 13*60_000
+	move(fsm.AdvanceSchedule{Due: instantAfterMinutes(10), At: instantAfterMinutes(13), Next: instantAfterMinutes(14), Skipped: 3})
+	require.Len(t, n.usersServedOff("a"), 1000)
+	p := n.scheduleOverride(id).Progress
+	require.Equal(t, instantAfterMinutes(14), p.Next)
 	require.Equal(t, 3, p.Runs[0].Skipped)
-	require.Equal(t, at(13), p.Runs[1].At)
+	require.Equal(t, instantAfterMinutes(13), p.Runs[1].At)
 	revision := n.env().Revision()
-	move(fsm.AdvanceSchedule{Due: at(10), At: at(13), Next: at(14), Skipped: 3})
+	move(fsm.AdvanceSchedule{Due: instantAfterMinutes(10), At: instantAfterMinutes(13), Next: instantAfterMinutes(14), Skipped: 3})
 	require.Equal(t, revision, n.env().Revision(), "a second leader that saw the same comes too late")
 }
 
 func TestSchedule_LaterReplacesEarlier(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	off := n.schedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: at(10)})
-	on := n.schedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Start: at(20)})
-	n.until(10, "a", off)
-	_, reason := n.variant("a")
+	n.putFlags(flagServingOn("a", ""))
+	off := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
+	on := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(20)})
+	n.advanceScheduleAt(10, "a", off)
+	_, reason := n.variantAndReason("a")
 	require.Equal(t, evaluator.ReasonDisabled, reason)
-	n.until(20, "a", on)
-	v, _ := n.variant("a")
+	n.advanceScheduleAt(20, "a", on)
+	v, _ := n.variantAndReason("a")
 	require.Equal(t, "on", v)
-	require.Equal(t, "ended", new(n.scheduled(off)).ScheduleStatus())
+	require.Equal(t, "ended", new(n.scheduleOverride(off)).ScheduleStatus())
 }
 
 func TestSchedule_YieldsToControllingOwner(t *testing.T) {
 	n := newNode(t)
-	n.put(dark("f"))
-	s := model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "on", Start: at(10)}
-	waits := n.schedule(s)
-	rollout := n.start(steps(t, `[{"setWeight":50},{"hold":{}}]`))
-	err := n.reject(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: &s})
+	n.putFlags(flagServingOff("f"))
+	s := model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "on", Start: instantAfterMinutes(10)}
+	waits := n.createSchedule(s)
+	rollout := n.startRollout(planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`))
+	err := n.requireRejected(model.KindConflict, fsm.PutSchedule{Scope: dev, Schedule: &s})
 	require.ErrorContains(t, err, "rollout/"+rollout)
-	n.until(10, "f", waits)
-	run := n.scheduled(waits).Progress.Runs[0]
+	n.advanceScheduleAt(10, "f", waits)
+	run := n.scheduleOverride(waits).Progress.Runs[0]
 	require.Equal(t, 1, run.Skipped)
 	require.Contains(t, run.Why, "rollout/"+rollout)
 }
 
 func TestSchedule_PermanentRunWritesDefinition(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	id := n.schedule(model.Schedule{Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: at(10), Land: true})
-	n.until(10, "a", id)
+	n.putFlags(flagServingOn("a", ""))
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionPercentage, Weight: 25_000, Start: instantAfterMinutes(10), Land: true})
+	n.advanceScheduleAt(10, "a", id)
 	f, _ := n.env().Flag("a")
 	require.Equal(t, 25_000, f.Flag().Default.Split.Weights[0].Weight)
-	require.Equal(t, "ended", new(n.scheduled(id)).ScheduleStatus())
-	id = n.schedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: at(20), Land: true})
-	n.until(20, "a", id)
+	require.Equal(t, "ended", new(n.scheduleOverride(id)).ScheduleStatus())
+	id = n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(20), Land: true})
+	n.advanceScheduleAt(20, "a", id)
 	f, _ = n.env().Flag("a")
 	require.False(t, f.Flag().Enabled)
 }
 
 func TestSchedule_ResumeAppliesLatestMissedRun(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	id := n.schedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: at(10)})
-	n.do(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id})
-	n.until(15, "a", id)
-	v, _ := n.variant("a")
+	n.putFlags(flagServingOn("a", ""))
+	id := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
+	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id})
+	n.advanceScheduleAt(15, "a", id)
+	v, _ := n.variantAndReason("a")
 	require.Equal(t, "on", v)
-	n.do(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id, Running: true})
-	_, reason := n.variant("a")
+	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id, Running: true})
+	_, reason := n.variantAndReason("a")
 	require.Equal(t, evaluator.ReasonDisabled, reason)
-	n.reject(model.KindIllegal, fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id})
+	n.requireRejected(model.KindIllegal, fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: id})
 }
 
 func TestKill_SuspendsSchedulesUntilResumed(t *testing.T) {
 	for name, kill := range map[string]fsm.Command{"one flag": fsm.Kill{Scope: dev, Key: "a"}, "all rollouts": fsm.KillRollouts{Scope: dev}} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.put(boolean("a", ""))
-			active := n.schedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: at(1)})
-			waiting := n.schedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: at(10)})
-			n.until(1, "a", active)
-			n.do(kill)
-			n.do(fsm.Unkill{Scope: dev, Key: "a"})
-			n.until(20, "a", waiting)
-			require.Empty(t, n.served("a"), "the declaration")
+			n.putFlags(flagServingOn("a", ""))
+			active := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionValue, Variant: "off", Start: instantAfterMinutes(1)})
+			waiting := n.createSchedule(model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantAfterMinutes(10)})
+			n.advanceScheduleAt(1, "a", active)
+			n.mustApply(kill)
+			n.mustApply(fsm.Unkill{Scope: dev, Key: "a"})
+			n.advanceScheduleAt(20, "a", waiting)
+			require.Empty(t, n.usersServedOff("a"), "the declaration")
 			for _, id := range []string{active, waiting} {
-				require.Equal(t, "suspended", new(n.scheduled(id)).ScheduleStatus())
+				require.Equal(t, "suspended", new(n.scheduleOverride(id)).ScheduleStatus())
 			}
-			n.do(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: active, Running: true})
-			require.Len(t, n.served("a"), 1000)
+			n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "a", ID: active, Running: true})
+			require.Len(t, n.usersServedOff("a"), 1000)
 		})
 	}
 }
 
 func TestPutSchedule_InvalidScheduleReportsField(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), `{"key":"timeout","kind":"config","type":"string","value":"180s"}`)
+	n.putFlags(flagServingOn("a", ""), `{"key":"timeout","kind":"config","type":"string","value":"180s"}`)
 	number := evaluator.Number(1)
 	for field, s := range map[string]model.Schedule{
-		"/schedule/startTime":        {Flag: "a", Action: model.ActionEnable, Start: at(-1)},
-		"/schedule/endTime":          {Flag: "a", Action: model.ActionEnable, Start: at(2), End: at(1)},
-		"/schedule/action":           {Flag: "timeout", Action: model.ActionEnable, Start: at(1)},
-		"/schedule/targetValue":      {Flag: "timeout", Action: model.ActionValue, Value: &number, Start: at(1)},
-		"/schedule/targetPercentage": {Flag: "a", Action: model.ActionPercentage, Weight: 100_001, Start: at(1)},
+		"/schedule/startTime":        {Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(-1)},
+		"/schedule/endTime":          {Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(2), End: instantAfterMinutes(1)},
+		"/schedule/action":           {Flag: "timeout", Action: model.ActionEnable, Start: instantAfterMinutes(1)},
+		"/schedule/targetValue":      {Flag: "timeout", Action: model.ActionValue, Value: &number, Start: instantAfterMinutes(1)},
+		"/schedule/targetPercentage": {Flag: "a", Action: model.ActionPercentage, Weight: 100_001, Start: instantAfterMinutes(1)},
 		"/schedule/cron":             {Flag: "a", Action: model.ActionEnable, Cron: "@daily"},
 		"/schedule/land":             {Flag: "a", Action: model.ActionEnable, Cron: "0 1 * * *", Land: true},
-		"/schedule/rule":             {Flag: "a", Action: model.ActionValue, Variant: "on", Rule: "none", Start: at(1)},
-		"/schedule/id":               {ID: "mine", Flag: "a", Action: model.ActionEnable, Start: at(1)},
+		"/schedule/rule":             {Flag: "a", Action: model.ActionValue, Variant: "on", Rule: "none", Start: instantAfterMinutes(1)},
+		"/schedule/id":               {ID: "mine", Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(1)},
 	} {
 		before := n.store.State().DomainHash()
-		err := n.reject(model.KindInvalid, fsm.PutSchedule{Scope: dev, Schedule: &s})
+		err := n.requireRejected(model.KindInvalid, fsm.PutSchedule{Scope: dev, Schedule: &s})
 		require.Equal(t, field, err.Problems[0].Field)
 		require.Equal(t, before, n.store.State().DomainHash())
 	}
@@ -232,10 +232,10 @@ func TestPutSchedule_InvalidScheduleReportsField(t *testing.T) {
 // An archived flag is not served, so its schedule would have no effect.
 func TestPutSchedule_RejectsArchivedFlag(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	n.do(fsm.SetArchived{Scope: dev, Key: "a", Archived: true})
-	launch := fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionEnable, Start: at(10)}}
-	require.Contains(t, n.reject(model.KindInvalid, launch).Problems.Error(), "unarchive it first")
-	n.do(fsm.SetArchived{Scope: dev, Key: "a"})
-	n.do(launch)
+	n.putFlags(flagServingOn("a", ""))
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "a", Archived: true})
+	launch := fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionEnable, Start: instantAfterMinutes(10)}}
+	require.Contains(t, n.requireRejected(model.KindInvalid, launch).Problems.Error(), "unarchive it first")
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "a"})
+	n.mustApply(launch)
 }

@@ -11,15 +11,15 @@ import (
 // Older servers would exit on a definition that they cannot decode, so it is rejected until all are upgraded.
 func TestCheckSupported_NewFlagFeaturesNeedTheirVersion(t *testing.T) {
 	const early = `[{"attribute":"targetingKey","operator":"share","values":["20%"],"salt":"early"}]`
-	flag := put(t, boolean("checkout", `,"rules":[{"id":"r","if":`+early+`,"then":{"variant":"on"}}]`))
-	segment := putSegment(t, `{"key":"early","rules":[{"if":`+early+`}]}`)
-	passes := put(t, boolean("tried", `,"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"on","weight":10000},{"weight":90000}]}}}]`))
-	n := oldNode(t)
-	for _, c := range []fsm.Command{flag, segment, passes, fsm.Batch{Scope: dev, Commands: []fsm.Command{put(t, boolean("plain", "")), flag}}} {
+	flag := putFlagCommand(t, flagServingOn("checkout", `,"rules":[{"id":"r","if":`+early+`,"then":{"variant":"on"}}]`))
+	segment := putSegmentCommand(t, `{"key":"early","rules":[{"if":`+early+`}]}`)
+	passes := putFlagCommand(t, flagServingOn("tried", `,"rules":[{"id":"r","then":{"split":{"weights":[{"variant":"on","weight":10000},{"weight":90000}]}}}]`))
+	n := nodeAtOldestVersion(t)
+	for _, c := range []fsm.Command{flag, segment, passes, fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("plain", "")), flag}}} {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "it needs cluster version 3, and version 1 is in force", c.Verb())
 	}
-	n.raise(3)
-	n.do(flag)
-	n.do(segment)
-	n.do(passes)
+	n.raiseStateVersion(3)
+	n.mustApply(flag)
+	n.mustApply(segment)
+	n.mustApply(passes)
 }

@@ -17,10 +17,10 @@ func TestScopeRules_DecideEveryVerb(t *testing.T) {
 	}
 }
 
-// careless is a command that changes a flag other than its target.
-type careless struct{ SetEnabled }
+// offTargetCommand is a command that changes a flag other than its target.
+type offTargetCommand struct{ SetEnabled }
 
-func (c careless) apply(d *draft) error { return Kill{Scope: c.Scope, Key: "theirs"}.apply(d) }
+func (c offTargetCommand) apply(d *draft) error { return Kill{Scope: c.Scope, Key: "theirs"}.apply(d) }
 
 func TestScope_ChecksChangesThatACommandDoesNotName(t *testing.T) {
 	s, dev := *NewStore().State(), model.Scope{Tenant: DefaultTenant, Environment: "dev"}
@@ -36,7 +36,7 @@ func TestScope_ChecksChangesThatACommandDoesNotName(t *testing.T) {
 		require.NoError(t, s.executeCommand(&Proposal{Actor: model.Actor{Kind: model.ActorSystem}}, c).Err)
 	}
 	token, _ := s.Token("scoped000000")
-	out := s.executeCommand(&Proposal{Actor: token.Actor("", "")}, careless{SetEnabled{Scope: dev, Key: "mine"}})
+	out := s.executeCommand(&Proposal{Actor: token.Actor("", "")}, offTargetCommand{SetEnabled{Scope: dev, Key: "mine"}})
 	require.ErrorContains(t, out.Err, `flag "theirs" (no owner) is outside your scope (key:mine)`)
 }
 

@@ -10,12 +10,12 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// teamNode returns a node with team approval, in which payments owns the segment vip and the flag f.
-func teamNode(t *testing.T, flags ...string) *node {
+// nodeWithTeamApproval returns a node with team approval, in which payments owns the segment vip and the flag f.
+func nodeWithTeamApproval(t *testing.T, flags ...string) *node {
 	n := newNode(t)
-	n.do(putSegment(t, ownedBy("payments", segmentOf("vip"))))
-	n.put(append(flags, ownedBy("payments", dark("f")))...)
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
+	n.mustApply(putSegmentCommand(t, ownedBy("payments", segmentJSON("vip"))))
+	n.putFlags(append(flags, ownedBy("payments", flagServingOff("f")))...)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true)}})
 	return n
 }
 
@@ -28,67 +28,67 @@ func (n *node) notifiedOwners() []string {
 }
 
 func TestTeamApproval_CoversRings(t *testing.T) {
-	n := teamNode(t, ownedBy("search", dark("rank")))
-	n.do(ringRollout(t, dev, "rank", "vip"))
-	require.Contains(t, n.reject(model.KindProtected, addToVIP).Detail, `flag "rank" (owner search) uses segment "vip"`)
-	id := n.opened("ann", dev, requestOf(addToVIP))
-	require.Contains(t, n.reject(model.KindState, moved(dev, id, fsm.ChangeActionApply)).Detail, "its team must approve")
-	n.allow(n.scoped("search", model.RoleApprover, "owner:search"), moved(dev, id, fsm.ChangeActionApprove))
-	n.do(moved(dev, id, fsm.ChangeActionApply))
+	n := nodeWithTeamApproval(t, ownedBy("search", flagServingOff("rank")))
+	n.mustApply(ringRolloutCommand(t, dev, "rank", "vip"))
+	require.Contains(t, n.requireRejected(model.KindProtected, addToVIP).Detail, `flag "rank" (owner search) uses segment "vip"`)
+	id := n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
+	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, "its team must approve")
+	n.mustApplyAs(n.createScopedToken("search", model.RoleApprover, "owner:search"), changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
 }
 
 func TestTeamApproval_DoesNotShrinkWithTheAuthor(t *testing.T) {
-	for name, flag := range map[string]string{"owned": ownedBy("search", inSegments("rank", "vip")), "without an owner": inSegments("rank", "vip")} {
+	for name, flag := range map[string]string{"owned": ownedBy("search", flagUsingSegments("rank", "vip")), "without an owner": flagUsingSegments("rank", "vip")} {
 		t.Run(name, func(t *testing.T) {
-			n := teamNode(t, flag)
-			colleague, editor := n.scoped("colleague", model.RoleEditor, "key:*"), n.scoped("editor", model.RoleEditor, "owner:payments")
-			id := n.openedBy(colleague, dev, requestOf(fsm.SetEnabled{Scope: dev, Key: "f"}))
-			n.allow(editor, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{addToVIP}})
-			n.allow(colleague, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{addToVIP, fsm.SetEnabled{Scope: dev, Key: "f"}}})
-			require.Contains(t, n.reject(model.KindState, moved(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank"`)
+			n := nodeWithTeamApproval(t, flag)
+			colleague, editor := n.createScopedToken("colleague", model.RoleEditor, "key:*"), n.createScopedToken("editor", model.RoleEditor, "owner:payments")
+			id := n.openChangeAs(colleague, dev, changeRequestCommand(fsm.SetEnabled{Scope: dev, Key: "f"}))
+			n.mustApplyAs(editor, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{addToVIP}})
+			n.mustApplyAs(colleague, fsm.EditChange{Scope: dev, ID: id, Commands: []fsm.Command{addToVIP, fsm.SetEnabled{Scope: dev, Key: "f"}}})
+			require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank"`)
 		})
 	}
-	n := teamNode(t, ownedBy("search", inSegments("rank", "vip")))
-	n.rejectProposal(model.KindProtected, n.by(n.scoped("both", model.RoleEditor, "owner:payments", "owner:search"), addToVIP))
+	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")))
+	n.requireProposalRejected(model.KindProtected, n.proposalFrom(n.createScopedToken("both", model.RoleEditor, "owner:payments", "owner:search"), addToVIP))
 }
 
 func TestTeamApproval_FollowsTheEffect(t *testing.T) {
-	n := teamNode(t, ownedBy("search", inSegments("rank", "vip")))
+	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")))
 	described := func(text string) fsm.Command {
-		return putSegment(t, `{"description":"`+text+`",`+ownedBy("payments", segmentOf("vip"))[1:])
+		return putSegmentCommand(t, `{"description":"`+text+`",`+ownedBy("payments", segmentJSON("vip"))[1:])
 	}
-	n.do(described("direct"))
+	n.mustApply(described("direct"))
 	require.Equal(t, []string{"payments"}, n.notifiedOwners())
-	n.do(moved(dev, n.opened("ann", dev, requestOf(described("requested"))), fsm.ChangeActionApply))
+	n.mustApply(changeTransition(dev, n.openChangeAsUser("ann", dev, changeRequestCommand(described("requested"))), fsm.ChangeActionApply))
 	// Otherwise an editor could give the segment to search, and then edit it alone.
-	n.reject(model.KindProtected, putSegment(t, ownedBy("search", segmentOf("vip"))))
+	n.requireRejected(model.KindProtected, putSegmentCommand(t, ownedBy("search", segmentJSON("vip"))))
 }
 
 func TestTeamApproval_FollowsReferencesThatPromotionAdds(t *testing.T) {
-	n := teamNode(t, ownedBy("search", dark("rank")))
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true), AllowFrom: &[]string{"staging"}}})
-	n.do(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "vip", Owner: "payments", Include: []string{"added"}}})
-	n.putIn(staging, ownedBy("search", inSegments("rank", "vip")))
-	id := n.opened("ann", dev, promote(staging, dev, fsm.PromotionSelective, "rank"))
-	n.do(moved(dev, id, fsm.ChangeActionValidate))
-	require.Contains(t, n.reject(model.KindState, moved(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank" (owner search) uses segment "vip"`)
+	n := nodeWithTeamApproval(t, ownedBy("search", flagServingOff("rank")))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(true), AllowFrom: &[]string{"staging"}}})
+	n.mustApply(fsm.PutSegment{Scope: staging, Segment: &evaluator.Segment{Key: "vip", Owner: "payments", Include: []string{"added"}}})
+	n.putFlagsIn(staging, ownedBy("search", flagUsingSegments("rank", "vip")))
+	id := n.openChangeAsUser("ann", dev, promotionCommand(staging, dev, fsm.PromotionSelective, "rank"))
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionValidate))
+	require.Contains(t, n.requireRejected(model.KindState, changeTransition(dev, id, fsm.ChangeActionApply)).Detail, `flag "rank" (owner search) uses segment "vip"`)
 }
 
 func TestOwnersOf_IncludesAffectedTeams(t *testing.T) {
-	n := teamNode(t, ownedBy("search", inSegments("rank", "vip")), ownedBy("ads", dark("banner")))
+	n := nodeWithTeamApproval(t, ownedBy("search", flagUsingSegments("rank", "vip")), ownedBy("ads", flagServingOff("banner")))
 	both := []string{"payments", "search"}
-	id := n.opened("ann", dev, requestOf(addToVIP))
+	id := n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
 	require.Equal(t, both, n.notifiedOwners())
-	n.do(moved(dev, id, fsm.ChangeActionCancel))
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionCancel))
 	require.Equal(t, both, n.notifiedOwners())
 
-	id = n.opened("ann", dev, requestOf(addToVIP))
+	id = n.openChangeAsUser("ann", dev, changeRequestCommand(addToVIP))
 	opening := n.store.State().NewEvents()[0].Audit
-	n.as("bob", moved(dev, id, fsm.ChangeActionApprove))
-	n.do(moved(dev, id, fsm.ChangeActionApply))
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApprove))
+	n.mustApply(changeTransition(dev, id, fsm.ChangeActionApply))
 	require.Equal(t, both, n.store.State().OwnersOf(&opening), "the notifier can lag behind")
 
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(false)}})
-	n.do(fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"later"}})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{TeamApproval: new(false)}})
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "vip", Add: []string{"later"}})
 	require.Equal(t, both, n.notifiedOwners())
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func staff(n *node) []string {
+func staffMembers(n *node) []string {
 	n.t.Helper()
 	r, ok := n.env().Segment("staff")
 	require.True(n.t, ok)
@@ -26,19 +26,19 @@ func TestEditMembers_AddsAndRemovesKeys(t *testing.T) {
 	edit := func(add, remove []string) fsm.EditMembers {
 		return fsm.EditMembers{Scope: dev, Key: "staff", Add: add, Remove: remove}
 	}
-	n.reject(model.KindNotFound, edit([]string{"ann"}, nil))
-	n.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "staff", Name: "Staff", Include: []string{"ann", "bob"}, Exclude: []string{"eve"}}})
-	n.do(edit([]string{"cid", "ann", "cid", "dan"}, []string{"bob"}))
-	require.Equal(t, []string{"ann", "cid", "dan"}, staff(n))
+	n.requireRejected(model.KindNotFound, edit([]string{"ann"}, nil))
+	n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "staff", Name: "Staff", Include: []string{"ann", "bob"}, Exclude: []string{"eve"}}})
+	n.mustApply(edit([]string{"cid", "ann", "cid", "dan"}, []string{"bob"}))
+	require.Equal(t, []string{"ann", "cid", "dan"}, staffMembers(n))
 	before := n.env().Revision()
-	n.do(edit([]string{"ann"}, []string{"nobody"}))
+	n.mustApply(edit([]string{"ann"}, []string{"nobody"}))
 	require.Equal(t, before, n.env().Revision(), "nothing changed")
-	require.Contains(t, n.reject(model.KindInvalid, edit([]string{"eve"}, nil)).Error(), "both lists")
+	require.Contains(t, n.requireRejected(model.KindInvalid, edit([]string{"eve"}, nil)).Error(), "both lists")
 	for _, wrong := range []fsm.EditMembers{edit(nil, nil), edit([]string{"x"}, []string{"x"}), edit([]string{"y", "x"}, []string{"x"}),
 		edit([]string{"x"}, []string{"y", "x"}), edit([]string{""}, nil)} {
-		n.reject(model.KindInvalid, wrong)
+		n.requireRejected(model.KindInvalid, wrong)
 	}
-	require.Equal(t, []string{"ann", "cid", "dan"}, staff(n))
+	require.Equal(t, []string{"ann", "cid", "dan"}, staffMembers(n))
 }
 
 // The size of the log entry does not depend on the size of the segment.
@@ -51,15 +51,15 @@ func TestEditMembers_CarriesOnlyEditedKeys(t *testing.T) {
 	parts, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: s}, "large")
 	require.NoError(t, err)
 	for _, part := range parts {
-		n.do(part)
+		n.mustApply(part)
 	}
-	n.do(fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"one-more"}})
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"one-more"}})
 	require.Less(t, len(n.log[len(n.log)-1].Data), 300)
-	require.Len(t, staff(n), 20_001)
+	require.Len(t, staffMembers(n), 20_001)
 }
 
 func TestEditMembers_NeedsStateVersion3(t *testing.T) {
-	require.Error(t, oldNode(t).store.State().CheckSupported(fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
+	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
 }
 
 // A long list is edited without decoding it. The stored data, evaluations and errors match those of a full write.
@@ -73,8 +73,8 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 			want.Include = append(want.Include, fmt.Sprint("user-", i))
 		}
 		want.Include = append(want.Include, odd...)
-		n.do(fsm.PutSegment{Scope: dev, Segment: want})
-		n.put(`{"key":"in","type":"boolean","enabled":true,"variants":[{"key":"true","value":true},{"key":"false","value":false}],
+		n.mustApply(fsm.PutSegment{Scope: dev, Segment: want})
+		n.putFlags(`{"key":"in","type":"boolean","enabled":true,"variants":[{"key":"true","value":true},{"key":"false","value":false}],
 			"rules":[{"id":"a","if":[{"operator":"segment","values":["staff"]}],"then":{"variant":"true"}}],"default":{"variant":"false"}}`)
 		for range 200 {
 			keys := []string{odd[random.IntN(len(odd))], want.Include[0], want.Include[len(want.Include)-1], fmt.Sprint("user-", random.IntN(5000))}
@@ -87,7 +87,7 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 				}
 			}
 			before := n.env().Revision()
-			changed := n.do(edit).Changed
+			changed := n.mustApply(edit).Changed
 			want = edit.On(want)
 			stored, _ := n.env().Segment("staff")
 			require.Equal(t, string(want.Canonical()), string(stored.Record))
@@ -104,17 +104,17 @@ func TestEditMembers_LongListMatchesShortList(t *testing.T) {
 			}
 		}
 		for _, wrong := range append([]string{"", fmt.Sprintf("%513d", 1)}, want.Exclude...) {
-			n.reject(model.KindInvalid, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{wrong}})
+			n.requireRejected(model.KindInvalid, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{wrong}})
 		}
-		n.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.EditMembers{Key: "staff", Add: []string{"x"}}, fsm.EditMembers{Key: "staff", Add: []string{"y"}}}})
+		n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{fsm.EditMembers{Key: "staff", Add: []string{"x"}}, fsm.EditMembers{Key: "staff", Add: []string{"y"}}}})
 		served, _, _ := n.env().Snapshot().Segment("staff")
 		require.Contains(t, string(served.Record()), `"x","y"]`)
-		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.save())), "the hashes follow from the records")
+		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())), "the hashes follow from the records")
 	}
 }
 
-// longStaff returns a node with a segment of the given size.
-func longStaff(t *testing.T, keys int) (*node, *evaluator.Segment) {
+// nodeWithStaffSegment returns a node with a segment of the given size.
+func nodeWithStaffSegment(t *testing.T, keys int) (*node, *evaluator.Segment) {
 	t.Helper()
 	n, s := newNode(t), &evaluator.Segment{Key: "staff"}
 	for i := range keys {
@@ -123,27 +123,27 @@ func longStaff(t *testing.T, keys int) (*node, *evaluator.Segment) {
 	parts, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: s}, "long")
 	require.NoError(t, err)
 	for _, part := range parts {
-		n.do(part)
+		n.mustApply(part)
 	}
 	return n, s
 }
 
-func swapMember(i int) fsm.EditMembers {
+func swapMemberCommand(i int) fsm.EditMembers {
 	return fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{fmt.Sprint("new-", i)}, Remove: []string{fmt.Sprint("user-", i)}}
 }
 
 func TestWholeRecord_RebuildsEveryVersionFromDeltas(t *testing.T) {
-	n, want := longStaff(t, 15_000)
+	n, want := nodeWithStaffSegment(t, 15_000)
 	rows, whole := slices.Clone(n.store.State().NewEvents()), 0 // newest first
 	restarted := fsm.NewStore()
 	for i := range 1100 {
 		if i%500 == 0 {
-			require.NoError(t, restarted.Load(bytes.NewReader(n.save())))
+			require.NoError(t, restarted.Load(bytes.NewReader(n.saveSnapshot())))
 		}
-		n.do(swapMember(i))
+		n.mustApply(swapMemberCommand(i))
 		restarted.Apply(n.log[len(n.log)-1:])
 		require.Equal(t, n.store.State().FullHash(), restarted.State().FullHash())
-		want.Include = append(want.Include[1:], swapMember(i).Add...)
+		want.Include = append(want.Include[1:], swapMemberCommand(i).Add...)
 		row := n.store.State().NewEvents()[0]
 		require.Equal(t, rows[0].After, row.Before)
 		require.Equal(t, model.RecordHash(row.Record), row.After)
@@ -164,16 +164,16 @@ func TestWholeRecord_RebuildsEveryVersionFromDeltas(t *testing.T) {
 }
 
 func TestEditMembers_ComparesByContent(t *testing.T) {
-	n, want := longStaff(t, 1100)
+	n, want := nodeWithStaffSegment(t, 1100)
 	stored := func(scope model.Scope) []byte {
 		t.Helper()
-		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.save())))
-		return n.at(scope).Segments()[0].Record
+		require.NoError(t, fsm.NewStore().Load(bytes.NewReader(n.saveSnapshot())))
+		return n.envAt(scope).Segments()[0].Record
 	}
 	versions := map[uint64][]byte{}
 	for i := range 30 {
-		want = swapMember(i).On(want)
-		versions[n.do(swapMember(i)).Revision] = want.Canonical()
+		want = swapMemberCommand(i).On(want)
+		versions[n.mustApply(swapMemberCommand(i)).Revision] = want.Canonical()
 	}
 	history := n.env().History(model.ObjectSegment, "staff")
 	require.Len(t, history, 20)
@@ -183,23 +183,23 @@ func TestEditMembers_ComparesByContent(t *testing.T) {
 		require.Equal(t, versions[v.Revision], then.Record)
 	}
 	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{Segments: []*evaluator.Segment{want}}, true))
-	require.False(t, n.do(fsm.PutSegment{Scope: dev, Segment: want}).Changed)
+	require.False(t, n.mustApply(fsm.PutSegment{Scope: dev, Segment: want}).Changed)
 
-	n.carry(promote(dev, staging, fsm.PromotionFull))
+	n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull))
 	require.Equal(t, want.Canonical(), stored(staging))
-	require.Equal(t, n.env().DeclaredHash(), n.at(staging).DeclaredHash())
-	require.Empty(t, fsm.Compare(n.env(), n.at(staging)).Entries)
+	require.Equal(t, n.env().DeclaredHash(), n.envAt(staging).DeclaredHash())
+	require.Empty(t, fsm.Compare(n.env(), n.envAt(staging)).Entries)
 
 	tester := fsm.EditMembers{Scope: staging, Key: "staff", Add: []string{"tester"}}
-	n.do(tester)
-	differs := fsm.Compare(n.env(), n.at(staging)).Entries[0]
+	n.mustApply(tester)
+	differs := fsm.Compare(n.env(), n.envAt(staging)).Entries[0]
 	require.Equal(t, [][]byte{want.Canonical(), tester.On(want).Canonical()}, [][]byte{differs.Source, differs.Target})
-	n.do(moved(staging, n.carry(promote(dev, staging, fsm.PromotionFull)), fsm.ChangeActionRollback))
+	n.mustApply(changeTransition(staging, n.runPromotion(promotionCommand(dev, staging, fsm.PromotionFull)), fsm.ChangeActionRollback))
 	require.Equal(t, tester.On(want).Canonical(), stored(staging))
 
-	n.do(fsm.DeleteSegment{Scope: dev, Key: "staff"})
-	require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
-	n.do(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "staff", Revision: history[9].Revision})
+	n.mustApply(fsm.DeleteSegment{Scope: dev, Key: "staff"})
+	require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectSegment, Key: "staff", Revision: history[9].Revision})
 	require.Equal(t, history[9].Record, stored(dev))
 }
 

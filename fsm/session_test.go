@@ -10,32 +10,32 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const hour = 3_600_000
+const hourMillis = 3_600_000
 
-// opens returns a command that opens a session for an actor's token.
-func opens(a model.Actor, name string) fsm.OpenSession {
-	return fsm.OpenSession{Tenant: dev.Tenant, Token: a.Token, ID: tokenID(name), Digest: tokenDigest(name), Name: name, For: hour}
+// openSessionCommand returns a command that opens a session for an actor's token.
+func openSessionCommand(a model.Actor, name string) fsm.OpenSession {
+	return fsm.OpenSession{Tenant: dev.Tenant, Token: a.Token, ID: tokenID(name), Digest: tokenDigest(name), Name: name, For: hourMillis}
 }
 
-func closes(a model.Actor, name string) fsm.CloseSession {
+func closeSessionCommand(a model.Actor, name string) fsm.CloseSession {
 	return fsm.CloseSession{Tenant: dev.Tenant, Token: a.Token, ID: tokenID(name)}
 }
 
-// sampleSessions uses every command of sessions.
-func (n *node) sampleSessions() {
-	ann := n.grantToken("sessions", model.Grant{Role: model.RoleEditor})
-	once := opens(ann, "once")
+// addSampleSessions uses every command of sessions.
+func (n *node) addSampleSessions() {
+	ann := n.createToken("sessions", model.Grant{Role: model.RoleEditor})
+	once := openSessionCommand(ann, "once")
 	once.Once = true
-	require.NoError(n.t, n.apply(n.by(ann, once)).Err)
-	page := opens(ann, "page")
+	require.NoError(n.t, n.apply(n.proposalFrom(ann, once)).Err)
+	page := openSessionCommand(ann, "page")
 	page.Instead = once.ID
-	require.NoError(n.t, n.apply(n.by(ann, page)).Err)
-	require.NoError(n.t, n.apply(n.by(ann, opens(ann, "other"))).Err)
-	require.NoError(n.t, n.apply(n.by(ann, closes(ann, "other"))).Err)
-	require.NoError(n.t, n.signIn(person("pat", model.RoleViewer)))
+	require.NoError(n.t, n.apply(n.proposalFrom(ann, page)).Err)
+	require.NoError(n.t, n.apply(n.proposalFrom(ann, openSessionCommand(ann, "other"))).Err)
+	require.NoError(n.t, n.apply(n.proposalFrom(ann, closeSessionCommand(ann, "other"))).Err)
+	require.NoError(n.t, n.signIn(signInCommand("pat", model.RoleViewer)))
 }
 
-func (n *node) sessions(a model.Actor) (names []string) {
+func (n *node) sessionNames(a model.Actor) (names []string) {
 	t, ok := n.store.State().Token(a.Token)
 	require.True(n.t, ok)
 	for _, s := range t.Sessions {
@@ -46,80 +46,80 @@ func (n *node) sessions(a model.Actor) (names []string) {
 
 func TestSession_BelongsToOwnToken(t *testing.T) {
 	n := newNode(t)
-	ann, bob := n.grantToken("ann", model.Grant{Role: model.RoleViewer}), n.grantToken("bob", model.Grant{Role: model.RoleAdmin})
-	require.NoError(t, n.apply(n.by(ann, opens(ann, "laptop"))).Err)
-	require.Equal(t, []string{"laptop"}, n.sessions(ann))
+	ann, bob := n.createToken("ann", model.Grant{Role: model.RoleViewer}), n.createToken("bob", model.Grant{Role: model.RoleAdmin})
+	require.NoError(t, n.apply(n.proposalFrom(ann, openSessionCommand(ann, "laptop"))).Err)
+	require.Equal(t, []string{"laptop"}, n.sessionNames(ann))
 
-	n.rejectProposal(model.KindDenied, n.by(bob, opens(ann, "stolen")))
-	n.rejectProposal(model.KindDenied, n.by(bob, closes(ann, "laptop")))
-	backend := n.grantToken("backend", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}})
-	n.rejectProposal(model.KindDenied, n.by(backend, opens(backend, "program")))
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(bob, openSessionCommand(ann, "stolen")))
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(bob, closeSessionCommand(ann, "laptop")))
+	backend := n.createToken("backend", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}})
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(backend, openSessionCommand(backend, "program")))
 
-	require.NoError(t, n.apply(n.by(ann, closes(ann, "laptop"))).Err)
-	again := n.apply(n.by(ann, closes(ann, "laptop")))
+	require.NoError(t, n.apply(n.proposalFrom(ann, closeSessionCommand(ann, "laptop"))).Err)
+	again := n.apply(n.proposalFrom(ann, closeSessionCommand(ann, "laptop")))
 	require.NoError(t, again.Err)
 	require.False(t, again.Receipt.Changed)
-	require.Empty(t, n.sessions(ann))
+	require.Empty(t, n.sessionNames(ann))
 }
 
 func TestSession_LimitedToTwentyPerToken(t *testing.T) {
 	n := newNode(t)
-	ann := n.grantToken("ann", model.Grant{Role: model.RoleViewer})
+	ann := n.createToken("ann", model.Grant{Role: model.RoleViewer})
 	for i := range 21 {
-		require.NoError(t, n.apply(n.by(ann, opens(ann, fmt.Sprintf("s%02d", i)))).Err)
+		require.NoError(t, n.apply(n.proposalFrom(ann, openSessionCommand(ann, fmt.Sprintf("s%02d", i)))).Err)
 	}
-	names := n.sessions(ann)
+	names := n.sessionNames(ann)
 	require.Len(t, names, 20)
 	require.Equal(t, "s01", names[0], "the oldest made room")
-	n.now += hour
-	require.NoError(t, n.apply(n.by(ann, opens(ann, "later"))).Err)
-	require.Equal(t, []string{"later"}, n.sessions(ann), "what has ended is forgotten")
+	n.now += hourMillis
+	require.NoError(t, n.apply(n.proposalFrom(ann, openSessionCommand(ann, "later"))).Err)
+	require.Equal(t, []string{"later"}, n.sessionNames(ann), "what has ended is forgotten")
 }
 
 func TestSession_ExchangeWorksOnce(t *testing.T) {
 	n := newNode(t)
-	ann := n.grantToken("ann", model.Grant{Role: model.RoleViewer})
-	link := opens(ann, "link")
+	ann := n.createToken("ann", model.Grant{Role: model.RoleViewer})
+	link := openSessionCommand(ann, "link")
 	link.Once = true
-	require.NoError(t, n.apply(n.by(ann, link)).Err)
-	page := opens(ann, "page")
+	require.NoError(t, n.apply(n.proposalFrom(ann, link)).Err)
+	page := openSessionCommand(ann, "page")
 	page.Instead = link.ID
-	require.NoError(t, n.apply(n.by(ann, page)).Err)
-	require.Equal(t, []string{"page"}, n.sessions(ann))
+	require.NoError(t, n.apply(n.proposalFrom(ann, page)).Err)
+	require.Equal(t, []string{"page"}, n.sessionNames(ann))
 
-	second := opens(ann, "second")
+	second := openSessionCommand(ann, "second")
 	second.Instead = link.ID
-	refused := n.rejectProposal(model.KindNotFound, n.by(ann, second))
+	refused := n.requireProposalRejected(model.KindNotFound, n.proposalFrom(ann, second))
 	require.Contains(t, refused.Detail, "hoist ui")
-	require.Equal(t, []string{"page"}, n.sessions(ann))
+	require.Equal(t, []string{"page"}, n.sessionNames(ann))
 }
 
 func TestSession_LifetimeIsLimited(t *testing.T) {
 	n := newNode(t)
-	ann := n.grantToken("ann", model.Grant{Role: model.RoleViewer})
+	ann := n.createToken("ann", model.Grant{Role: model.RoleViewer})
 	for _, lasts := range []model.Duration{0, fsm.SessionLifetime + 1} {
-		c := opens(ann, "laptop")
+		c := openSessionCommand(ann, "laptop")
 		c.For = lasts
-		n.rejectProposal(model.KindInvalid, n.by(ann, c))
+		n.requireProposalRejected(model.KindInvalid, n.proposalFrom(ann, c))
 	}
 }
 
 func TestSession_ExpiresWithItsParent(t *testing.T) {
 	n := newNode(t)
-	ann := n.grantToken("ann", model.Grant{Role: model.RoleEditor})
+	ann := n.createToken("ann", model.Grant{Role: model.RoleEditor})
 	sessions := func() []fsm.Session {
 		token, _ := n.store.State().Token(ann.Token)
 		return token.Sessions
 	}
-	require.NoError(t, n.apply(n.by(ann, opens(ann, "first"))).Err)
+	require.NoError(t, n.apply(n.proposalFrom(ann, openSessionCommand(ann, "first"))).Err)
 	first := sessions()[0]
 
-	second := opens(ann, "second")
-	second.For, second.Until = 2*hour, first.Expires
-	require.NoError(t, n.apply(n.by(ann, second)).Err)
+	second := openSessionCommand(ann, "second")
+	second.For, second.Until = 2*hourMillis, first.Expires
+	require.NoError(t, n.apply(n.proposalFrom(ann, second)).Err)
 	require.Equal(t, first.Expires, sessions()[1].Expires)
 
-	late := opens(ann, "late")
+	late := openSessionCommand(ann, "late")
 	late.Until = first.OpenedAt
-	require.ErrorContains(t, n.apply(n.by(ann, late)).Err, "sign in again")
+	require.ErrorContains(t, n.apply(n.proposalFrom(ann, late)).Err, "sign in again")
 }

@@ -22,8 +22,8 @@ func TestSettingsHash_RejectsOutdatedWrites(t *testing.T) {
 	}
 	for _, write := range writes {
 		read := n.store.State().SettingsHash(n.env())
-		n.put(boolean("flag-"+read[:8], ""))
-		require.True(t, n.do(write(read)).Changed, "a flag does not change the hash")
-		n.reject(model.KindConflict, write(read))
+		n.putFlags(flagServingOn("flag-"+read[:8], ""))
+		require.True(t, n.mustApply(write(read)).Changed, "a flag does not change the hash")
+		n.requireRejected(model.KindConflict, write(read))
 	}
 }

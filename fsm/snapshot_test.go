@@ -19,13 +19,13 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-var update = flag.Bool("update", false, "write the samples of this state version anew")
+var updateSamples = flag.Bool("update", false, "write the samples of this state version anew")
 
 func TestLoad_CorruptSnapshotKeepsOldState(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	n.do(fsm.Kill{Scope: dev, Key: "checkout"})
-	saved := n.save()
+	n.putFlags(flagServingOn("checkout", ""))
+	n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
+	saved := n.saveSnapshot()
 	store := fsm.NewStore()
 	require.NoError(t, store.Load(bytes.NewReader(saved)))
 	state := store.State()
@@ -41,7 +41,7 @@ func TestLoad_CorruptSnapshotKeepsOldState(t *testing.T) {
 // A snapshot with a valid checksum is still rejected if its records do not match the header's hash.
 func TestLoad_RejectsHashMismatch(t *testing.T) {
 	n := newNode(t)
-	saved := n.save()
+	saved := n.saveSnapshot()
 	hash := []byte(n.store.State().FullHash())
 	at := bytes.Index(saved, hash)
 	require.Positive(t, at)
@@ -50,18 +50,18 @@ func TestLoad_RejectsHashMismatch(t *testing.T) {
 }
 
 func TestLoad_NewerFormatSuggestsUpgrade(t *testing.T) {
-	saved := newNode(t).save()
+	saved := newNode(t).saveSnapshot()
 	saved[len("HOISTFSM")] = 2
 	require.ErrorContains(t, fsm.NewStore().Load(bytes.NewReader(saved)), "start a newer release")
 }
 
 func TestLoad_KeepsTombstones(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	at := n.store.State().Index()
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "a"})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
 	e, _ := restored.State().Environment("default", "dev")
 	d, ok := e.Snapshot().Since(at)
 	require.True(t, ok)
@@ -69,90 +69,90 @@ func TestLoad_KeepsTombstones(t *testing.T) {
 	require.Empty(t, d.Flags)
 }
 
-// sampleLog builds a log with every command of the newest state version. The samples of released versions are never regenerated.
-func sampleLog(t *testing.T) *node {
+// buildSampleLog builds a log with every command of the newest state version. The samples of released versions are never regenerated.
+func buildSampleLog(t *testing.T) *node {
 	n := newNode(t)
-	n.do(fsm.CreateTenant{Tenant: "acme", Name: "Acme"})
-	n.do(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
-	n.do(putSegment(t, `{"key":"beta","include":["user-7"],"rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`))
-	n.put(boolean("payments", `,"owner":"team","tags":["x","y"],"metadata":{"tier":1}`), needs("checkout", "payments"),
+	n.mustApply(fsm.CreateTenant{Tenant: "acme", Name: "Acme"})
+	n.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
+	n.mustApply(putSegmentCommand(t, `{"key":"beta","include":["user-7"],"rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`))
+	n.putFlags(flagServingOn("payments", `,"owner":"team","tags":["x","y"],"metadata":{"tier":1}`), flagWithPrerequisites("checkout", "payments"),
 		`{"key":"timeout","kind":"config","type":"string","value":"180s"}`,
 		`{"key":"search","type":"string","clientVisible":true,"enabled":true,"variants":[{"key":"new","value":"n"},{"key":"old"}],"off":"old",
 			"rules":[{"id":"beta","if":[{"operator":"segment","values":["beta"]}],"then":{"split":{"weights":[{"variant":"new","weight":25000},{"variant":"old","weight":75000}]}}}],
 			"default":{"variant":"old"}}`)
 	payments, _ := n.env().Flag("payments")
-	n.do(fsm.SetEnabled{Scope: dev, Key: "payments"})
-	n.do(fsm.SetArchived{Scope: dev, Key: "timeout", Archived: true})
-	n.do(fsm.Kill{Scope: dev, Key: "search", Reason: "errors"})
-	n.do(fsm.Kill{Scope: dev, Key: "checkout"})
-	n.do(fsm.Unkill{Scope: dev, Key: "checkout"})
-	n.do(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "payments", Revision: payments.Revision})
-	n.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{put(t, boolean("x", "")), putSegment(t, segmentOf("y"))}})
-	n.put(boolean("timed", ""))
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "x"})
-	n.do(fsm.DeleteSegment{Scope: dev, Key: "y"})
-	stage := fsm.Stage{Scope: dev, Change: "small", Commands: []fsm.Command{put(t, boolean("staged", ""))}}
-	n.do(stage)
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "payments"})
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "timeout", Archived: true})
+	n.mustApply(fsm.Kill{Scope: dev, Key: "search", Reason: "errors"})
+	n.mustApply(fsm.Kill{Scope: dev, Key: "checkout"})
+	n.mustApply(fsm.Unkill{Scope: dev, Key: "checkout"})
+	n.mustApply(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "payments", Revision: payments.Revision})
+	n.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("x", "")), putSegmentCommand(t, segmentJSON("y"))}})
+	n.putFlags(flagServingOn("timed", ""))
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "x"})
+	n.mustApply(fsm.DeleteSegment{Scope: dev, Key: "y"})
+	stage := fsm.Stage{Scope: dev, Change: "small", Commands: []fsm.Command{putFlagCommand(t, flagServingOn("staged", ""))}}
+	n.mustApply(stage)
 	committed := sha256.Sum256(append(make([]byte, 32), n.encode(stage)...))
-	n.do(fsm.Commit{Scope: dev, Change: "small", Parts: 1, Hash: hex.EncodeToString(committed[:])})
-	n.do(fsm.Stage{Scope: dev, Change: "open", Commands: []fsm.Command{put(t, boolean("open", ""))}})
-	n.do(fsm.Stage{Scope: dev, Change: "cut", Fragment: []byte{1, 6, 0}}) // both stay uncommitted
-	n.do(fsm.PutSchedule{Scope: dev, Schedule: scheduleOf("payments")})
-	n.do(fsm.PutSchedule{Scope: dev, Schedule: scheduleOf("timed")})
-	n.do(fsm.DropSchedule{Scope: dev, Flag: "timed"})
-	n.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionDisable, Cron: "0 9 * * *", Zone: "Europe/Berlin"}})
-	n.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionPercentage, Weight: 250, Start: at(5), End: at(6)}})
-	n.do(fsm.SwitchSchedule{Scope: dev, Flag: "timed", ID: model.ScheduleID(n.store.State().Index(), 1)})
-	n.put(dark("f"), dark("g"), dark("h"))
-	id := n.start(watched(t, 1, `[{"setWeight":12.5},{"hold":"1h"},{"setWeight":50},{"approval":{"count":2}}]`))
-	n.drive(id, model.RolloutActionAdvance)
-	n.measure(id, model.VerdictSuccessful, model.VerdictNoData)
-	n.answered(id, []byte("sample"))
-	completed, ended := steps(t, `[{"setWeight":50},{"hold":{}}]`), steps(t, `[{"setWeight":5},{"hold":{}}]`)
+	n.mustApply(fsm.Commit{Scope: dev, Change: "small", Parts: 1, Hash: hex.EncodeToString(committed[:])})
+	n.mustApply(fsm.Stage{Scope: dev, Change: "open", Commands: []fsm.Command{putFlagCommand(t, flagServingOn("open", ""))}})
+	n.mustApply(fsm.Stage{Scope: dev, Change: "cut", Fragment: []byte{1, 6, 0}}) // both stay uncommitted
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("payments")})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: twoLevelSchedule("timed")})
+	n.mustApply(fsm.DropSchedule{Scope: dev, Flag: "timed"})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionDisable, Cron: "0 9 * * *", Zone: "Europe/Berlin"}})
+	n.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "timed", Action: model.ActionPercentage, Weight: 250, Start: instantAfterMinutes(5), End: instantAfterMinutes(6)}})
+	n.mustApply(fsm.SwitchSchedule{Scope: dev, Flag: "timed", ID: model.ScheduleID(n.store.State().Index(), 1)})
+	n.putFlags(flagServingOff("f"), flagServingOff("g"), flagServingOff("h"))
+	id := n.startRollout(planWithMetric(t, 1, `[{"setWeight":12.5},{"hold":"1h"},{"setWeight":50},{"approval":{"count":2}}]`))
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.recordVerdicts(id, model.VerdictSuccessful, model.VerdictNoData)
+	n.recordRawMeasurement(id, []byte("sample"))
+	completed, ended := planWithSteps(t, `[{"setWeight":50},{"hold":{}}]`), planWithSteps(t, `[{"setWeight":5},{"hold":{}}]`)
 	completed.Name, completed.Flag, ended.Name, ended.Flag = "completed", "g", "ended", "h"
-	n.move(n.start(completed), model.RolloutActionPromoteFull)
-	n.start(ended)
-	n.do(fsm.KillRollouts{Scope: model.Scope{Tenant: dev.Tenant, Environment: "staging"}})
-	n.do(fsm.Freeze{Scope: dev, Reason: "sample", For: 60_000})
-	n.do(fsm.Unfreeze{Scope: dev})
-	n.reject(model.KindNotFound, fsm.DeleteFlag{Scope: dev, Key: "x"})
-	n.sampleTokens()
+	n.transitionRollout(n.startRollout(completed), model.RolloutActionPromoteFull)
+	n.startRollout(ended)
+	n.mustApply(fsm.KillRollouts{Scope: model.Scope{Tenant: dev.Tenant, Environment: "staging"}})
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "sample", For: 60_000})
+	n.mustApply(fsm.Unfreeze{Scope: dev})
+	n.requireRejected(model.KindNotFound, fsm.DeleteFlag{Scope: dev, Key: "x"})
+	n.addSampleTokens()
 	system := model.Actor{Kind: model.ActorSystem}
 	require.NoError(t, n.apply(&fsm.Proposal{Actor: system, Command: n.encode(fsm.RaiseVersion{Version: 1})}).Err)
 	require.NoError(t, n.apply(&fsm.Proposal{Actor: system, Command: n.encode(fsm.Checksum{Index: 4096, Hash: "00"})}).Err)
 	n.now += 3_600_000
 	require.NoError(t, n.apply(&fsm.Proposal{Actor: system, Command: n.encode(fsm.AdvanceSchedule{Scope: dev, Flag: "payments"})}).Err)
-	n.do(fsm.Freeze{Scope: dev, Reason: "sample again"})
-	n.do(fsm.Freeze{Scope: dev, Of: model.OfCluster, Kind: model.FreezeWindow, Reason: "sample everywhere", For: 1000})
-	n.do(fsm.Unfreeze{Scope: dev, Of: model.OfCluster})
-	of := n.do(fsm.PutBudget{Scope: dev, Budget: budget()}).Revision
-	require.NoError(t, n.burn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "sample"}).Err)
-	require.NoError(t, n.burn(of, model.Burn{Tier: model.BurnPage, Numbers: "sample", Long: 3_600_000}).Err)
-	n.do(fsm.Unfreeze{Scope: dev})
-	heard := told(t, `[{"setWeight":5},{"hold":{}}]`)
+	n.mustApply(fsm.Freeze{Scope: dev, Reason: "sample again"})
+	n.mustApply(fsm.Freeze{Scope: dev, Of: model.OfCluster, Kind: model.FreezeWindow, Reason: "sample everywhere", For: 1000})
+	n.mustApply(fsm.Unfreeze{Scope: dev, Of: model.OfCluster})
+	of := n.mustApply(fsm.PutBudget{Scope: dev, Budget: errorBudget()}).Revision
+	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnExhausted, Numbers: "sample"}).Err)
+	require.NoError(t, n.reportBurn(of, model.Burn{Tier: model.BurnPage, Numbers: "sample", Long: 3_600_000}).Err)
+	n.mustApply(fsm.Unfreeze{Scope: dev})
+	heard := notifyingPlan(t, `[{"setWeight":5},{"hold":{}}]`)
 	heard.Name, heard.Flag = "heard", "g"
 	heard.Target.Variant = "off"
-	n.start(heard)
+	n.startRollout(heard)
 	r, _ := n.store.State().Receiver("releases")
-	n.settle(fsm.DeliveryResult{To: "releases", Through: r.Waiting()[0].Seq}, fsm.DeliveryResult{To: "alerts", Why: "sample"})
-	sampleChanges(n)
-	n.do(fsm.Freeze{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Of: model.OfTenant, Reason: "sample of a tenant"})
+	n.recordDeliveries(fsm.DeliveryResult{To: "releases", Through: r.Waiting()[0].Seq}, fsm.DeliveryResult{To: "alerts", Why: "sample"})
+	addSampleChanges(n)
+	n.mustApply(fsm.Freeze{Scope: model.Scope{Tenant: "acme", Environment: "qa"}, Of: model.OfTenant, Reason: "sample of a tenant"})
 	refused, _ := fsm.NewRecordRejection(dev.Tenant, &model.Error{Kind: model.KindState, Op: "promotion.approve", Target: "p", Detail: "it is a draft", State: "DRAFT",
 		Allowed: []string{"validate"}, Problems: model.Problems{{Field: "/a", Code: "b", Message: "c"}}})
 	copied := n.proposal(refused)
 	copied.Fingerprint = []byte("sixteen bytes in")
-	n.rejectProposal(model.KindState, copied)
-	n.do(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{put(t, boolean("filed", ""))}})
-	n.use(fsm.RecordUse{Flags: []string{"filed"}, Whole: true})
-	sampleExperiments(n)
-	sampleCompared(n)
-	sampleDecision(n)
-	sampleGates(n)
-	sampleCounters(n)
-	sampleRoutes(n)
-	n.sampleSessions()
-	n.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "members", Include: []string{"ann"}}})
-	n.do(fsm.EditMembers{Scope: dev, Key: "members", Add: []string{"bob"}, Remove: []string{"ann"}})
+	n.requireProposalRejected(model.KindState, copied)
+	n.mustApply(fsm.Batch{Scope: dev, Files: true, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("filed", ""))}})
+	n.recordUse(fsm.RecordUse{Flags: []string{"filed"}, Whole: true})
+	addSampleExperiments(n)
+	addSampleOutcomeRollout(n)
+	addSampleDecision(n)
+	addSampleGates(n)
+	addSampleCounters(n)
+	addSampleRoutes(n)
+	n.addSampleSessions()
+	n.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "members", Include: []string{"ann"}}})
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "members", Add: []string{"bob"}, Remove: []string{"ann"}})
 	long := &evaluator.Segment{Key: "long"}
 	for i := range 1100 {
 		long.Include = append(long.Include, fmt.Sprintf("%0120d", i))
@@ -162,32 +162,32 @@ func sampleLog(t *testing.T) *node {
 	for _, part := range parts {
 		c, err := fsm.DecodeCommand(part)
 		require.NoError(n.t, err)
-		n.do(c)
+		n.mustApply(c)
 	}
-	n.do(fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"bob"}, Remove: long.Include[:1]})
-	n.do(fsm.CreateEnvironment{Tenant: branch.Tenant, Environment: branch.Environment})
-	n.do(fsm.PutFlag{Scope: branch, Flag: decodeFlag(n.t, boolean("short", ""))})
-	n.do(dropBranch)
-	sampleLaunches(n)
-	sampleTemplates(n)
-	sampleRevert(n)
-	sampleGuards(n)
-	sampleScopes(n)
-	sampleValueSchemas(n)
-	sampleOffboarding(n)
-	sampleReviewers(n)
-	n.fillShop()
-	n.do(dropShop)
-	require.NoError(t, n.tell(fsm.EnqueueNotifications{Next: 7, Notices: []fsm.AddressedNotification{{To: []string{"releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 6,
+	n.mustApply(fsm.EditMembers{Scope: dev, Key: "long", Add: []string{"bob"}, Remove: long.Include[:1]})
+	n.mustApply(fsm.CreateEnvironment{Tenant: branchEnv.Tenant, Environment: branchEnv.Environment})
+	n.mustApply(fsm.PutFlag{Scope: branchEnv, Flag: decodeFlag(n.t, flagServingOn("short", ""))})
+	n.mustApply(deleteBranchEnv)
+	addSampleLaunches(n)
+	addSampleTemplates(n)
+	addSampleRevert(n)
+	addSampleGuards(n)
+	addSampleScopes(n)
+	addSampleValueSchemas(n)
+	addSampleOffboarding(n)
+	addSampleReviewers(n)
+	n.createShopTenant()
+	n.mustApply(deleteShopTenant)
+	require.NoError(t, n.enqueueNotifications(fsm.EnqueueNotifications{Next: 7, Notices: []fsm.AddressedNotification{{To: []string{"releases"}, Notice: fsm.Notification{Kind: "flag.killed", At: 5, Revision: 6,
 		Tenant: dev.Tenant, Environment: dev.Environment, Subject: "flag/search", Data: []byte(`{"count":1}`)}}}}).Err)
-	sampleNotificationTargets(n)
+	addSampleNotificationTargets(n)
 	return n
 }
 
 // The log and snapshot of each state version must yield the same hash in every later release.
 func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 	dir := "testdata"
-	if *update {
+	if *updateSamples {
 		writeSample(t, dir)
 	}
 	for version := fsm.OldestStateVersion; version <= fsm.StateVersion; version++ {
@@ -202,7 +202,7 @@ func TestSamples_ReplayEveryStateVersion(t *testing.T) {
 		require.NoError(t, loaded.Load(bytes.NewReader(snapshot)))
 		require.Equal(t, string(hash), replayed.State().FullHash())
 		if version < 4 {
-			sameState(t, replayed.State(), loaded.State())
+			requireSameState(t, replayed.State(), loaded.State())
 			continue
 		}
 		// The snapshot holds error messages in the wording of the release that wrote it, and a replay has today's.
@@ -218,7 +218,7 @@ const newestReleasedStateVersion = 5
 
 func writeSample(t *testing.T, dir string) {
 	require.Greater(t, fsm.StateVersion, newestReleasedStateVersion, "the samples of a released state version are final: raise StateVersion")
-	n := sampleLog(t)
+	n := buildSampleLog(t)
 	var log bytes.Buffer
 	for _, e := range n.log {
 		fmt.Fprintf(&log, "%d %d %x\n", e.Index, e.Term, e.Data)
@@ -226,7 +226,7 @@ func writeSample(t *testing.T, dir string) {
 	require.NoError(t, os.MkdirAll(dir, 0o755))
 	base := filepath.Join(dir, fmt.Sprintf("v%d.", fsm.StateVersion))
 	require.NoError(t, os.WriteFile(base+"log", log.Bytes(), 0o644))
-	require.NoError(t, os.WriteFile(base+"snapshot", n.save(), 0o644))
+	require.NoError(t, os.WriteFile(base+"snapshot", n.saveSnapshot(), 0o644))
 	require.NoError(t, os.WriteFile(base+"hash", []byte(n.store.State().FullHash()), 0o644))
 }
 
@@ -249,7 +249,7 @@ func parseLog(t *testing.T, text []byte) []fsm.Entry {
 }
 
 func FuzzLoad(f *testing.F) {
-	f.Add(newNode(f).save())
+	f.Add(newNode(f).saveSnapshot())
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		_ = fsm.NewStore().Load(bytes.NewReader(data))
 	})
@@ -261,20 +261,20 @@ func TestLoad_ManyItemsWithOverrides(t *testing.T) {
 	parts, err := fsm.Split(bigBatch(t), "change")
 	require.NoError(t, err)
 	for _, c := range parts {
-		n.do(c)
+		n.mustApply(c)
 	}
 	for _, key := range []string{"flag-000", "flag-255", "flag-256", "flag-300", "flag-599", "last"} {
-		n.do(fsm.Kill{Scope: dev, Key: key})
+		n.mustApply(fsm.Kill{Scope: dev, Key: key})
 	}
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "flag-100"})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "flag-100"})
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 	live, ok := restored.Live(dev.Tenant, dev.Environment)
 	require.True(t, ok)
 	require.Equal(t, n.env().Snapshot().Len(), live.Snapshot().Len())
 	for _, key := range []string{"flag-000", "flag-001", "flag-256"} {
-		require.Equal(t, n.eval(key), live.Snapshot().Evaluate(key, &evaluator.Context{TargetingKey: "user-1"}), key)
+		require.Equal(t, n.evaluate(key), live.Snapshot().Evaluate(key, &evaluator.Context{TargetingKey: "user-1"}), key)
 	}
 }
 
@@ -285,7 +285,7 @@ func withChecksum(saved []byte) *bytes.Reader {
 }
 
 func TestLoad_RejectsUnknownStateVersion(t *testing.T) {
-	saved := newNode(t).save()
+	saved := newNode(t).saveSnapshot()
 	at := bytes.Index(saved, []byte(clusterID)) + len(clusterID) + 2 // the index and the term take one byte each
 	require.EqualValues(t, fsm.StateVersion, saved[at])
 	for _, version := range []byte{fsm.OldestStateVersion - 1, fsm.StateVersion + 1} {
@@ -296,9 +296,9 @@ func TestLoad_RejectsUnknownStateVersion(t *testing.T) {
 
 func TestLoad_RejectsChangeRequestWithoutBatch(t *testing.T) {
 	n := newNode(t)
-	commands := []fsm.Command{put(t, boolean("a", ""))}
-	n.opened("ann", dev, fsm.OpenChange{Scope: dev, Title: "add a", Commands: commands})
-	saved := n.save()
+	commands := []fsm.Command{putFlagCommand(t, flagServingOn("a", ""))}
+	n.openChangeAsUser("ann", dev, fsm.OpenChange{Scope: dev, Title: "add a", Commands: commands})
+	saved := n.saveSnapshot()
 	batch := n.encode(devBatch(commands...))
 	at := bytes.Index(saved, batch)
 	require.Positive(t, at)

@@ -23,19 +23,19 @@ import (
 func bigBatch(t testing.TB) fsm.Batch {
 	var commands []fsm.Command
 	for i := range 600 {
-		commands = append(commands, put(t, boolean(fmt.Sprintf("flag-%03d", i), fmt.Sprintf(`,"description":%q`, strings.Repeat("d", 500)))))
+		commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("flag-%03d", i), fmt.Sprintf(`,"description":%q`, strings.Repeat("d", 500)))))
 	}
 	members := make([]string, 20_000)
 	for i := range members {
 		members[i] = fmt.Sprintf("user-%d", i)
 	}
 	commands = append(commands, fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "beta", Include: members}},
-		put(t, inSegments("last", "beta")))
+		putFlagCommand(t, flagUsingSegments("last", "beta")))
 	return fsm.Batch{Scope: dev, Commands: commands}
 }
 
 func TestSplit_KeepsSmallWriteWhole(t *testing.T) {
-	c := put(t, boolean("checkout", ""))
+	c := putFlagCommand(t, flagServingOn("checkout", ""))
 	parts, err := fsm.Split(c, "change")
 	require.NoError(t, err)
 	require.Equal(t, []fsm.Command{c}, parts)
@@ -56,17 +56,17 @@ func TestSplit_LargeWriteCommitsAtomically(t *testing.T) {
 		require.Equal(t, domain, n.store.State().DomainHash(), "invisible until the commit")
 	}
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
 
-	receipt := n.do(parts[len(parts)-1])
+	receipt := n.mustApply(parts[len(parts)-1])
 	require.True(t, receipt.Changed)
 	require.Equal(t, 601, n.env().Snapshot().Len())
 	require.Equal(t, receipt.Revision, n.env().Snapshot().Revision())
-	require.False(t, n.eval("last").Value.AsBool(), "user-1 is in the segment")
+	require.False(t, n.evaluate("last").Value.AsBool(), "user-1 is in the segment")
 	restored.Apply(n.log)
-	sameState(t, n.store.State(), restored.State())
+	requireSameState(t, n.store.State(), restored.State())
 
-	n.reject(model.KindNotFound, parts[len(parts)-1]) // a write can be committed only once
+	n.requireRejected(model.KindNotFound, parts[len(parts)-1]) // a write can be committed only once
 }
 
 func TestSplit_FragmentsOversizedFlag(t *testing.T) {
@@ -78,9 +78,9 @@ func TestSplit_FragmentsOversizedFlag(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, len(parts), 2)
 	for _, c := range parts {
-		n.do(c)
+		n.mustApply(c)
 	}
-	require.Equal(t, *text("c"), n.eval("page").Value)
+	require.Equal(t, *text("c"), n.evaluate("page").Value)
 }
 
 func TestCommit_RejectsMismatchedParts(t *testing.T) {
@@ -88,18 +88,18 @@ func TestCommit_RejectsMismatchedParts(t *testing.T) {
 	parts, err := fsm.Split(bigBatch(t), "change")
 	require.NoError(t, err)
 	commit := parts[len(parts)-1].(fsm.Commit)
-	n.reject(model.KindNotFound, commit)
-	n.do(parts[0])
-	require.False(t, n.do(parts[0]).Changed, "a part sent twice is staged once")
-	n.reject(model.KindConflict, commit)
-	n.reject(model.KindConflict, parts[2])
+	n.requireRejected(model.KindNotFound, commit)
+	n.mustApply(parts[0])
+	require.False(t, n.mustApply(parts[0]).Changed, "a part sent twice is staged once")
+	n.requireRejected(model.KindConflict, commit)
+	n.requireRejected(model.KindConflict, parts[2])
 	for _, c := range parts[1 : len(parts)-1] {
-		n.do(c)
+		n.mustApply(c)
 	}
 	wrong := commit
 	wrong.Hash = strings.Repeat("0", 64)
-	n.reject(model.KindConflict, wrong)
-	n.do(commit)
+	n.requireRejected(model.KindConflict, wrong)
+	n.mustApply(commit)
 }
 
 func TestStage_ExpiresAfterTenMinutes(t *testing.T) {
@@ -107,22 +107,22 @@ func TestStage_ExpiresAfterTenMinutes(t *testing.T) {
 	parts, err := fsm.Split(bigBatch(t), "change")
 	require.NoError(t, err)
 	for _, c := range parts[:len(parts)-1] {
-		n.do(c)
+		n.mustApply(c)
 	}
 	n.now += 10*60*1000 + 1
-	n.reject(model.KindNotFound, parts[len(parts)-1])
+	n.requireRejected(model.KindNotFound, parts[len(parts)-1])
 }
 
 func TestCommit_DanglingReferenceStoresNothing(t *testing.T) {
 	n := newNode(t)
 	b := bigBatch(t)
-	b.Commands = append(b.Commands, put(t, needs("checkout", "nothing")))
+	b.Commands = append(b.Commands, putFlagCommand(t, flagWithPrerequisites("checkout", "nothing")))
 	parts, err := fsm.Split(b, "change")
 	require.NoError(t, err)
 	for _, c := range parts[:len(parts)-1] {
-		n.do(c)
+		n.mustApply(c)
 	}
-	n.reject(model.KindInvalid, parts[len(parts)-1])
+	n.requireRejected(model.KindInvalid, parts[len(parts)-1])
 	require.Zero(t, n.env().Snapshot().Len())
 }
 
@@ -133,25 +133,25 @@ func TestStage_LimitsConcurrentWrites(t *testing.T) {
 	stage := parts[0].(fsm.Stage)
 	for i := range 8 {
 		stage.Change = fmt.Sprint("change-", i)
-		n.do(stage)
+		n.mustApply(stage)
 	}
 	stage.Change = "change-8"
-	n.reject(model.KindConflict, stage)
+	n.requireRejected(model.KindConflict, stage)
 }
 
 // A second put of a flag in one write is based on the first, not on the version at staging time.
 func TestCommit_AppliesTwoPutsOfOneFlagInOrder(t *testing.T) {
 	three := func(a, b, c int) fsm.Command {
-		return put(t, fmt.Sprintf(`{"key":"f","type":"boolean","variants":[{"key":"a"},{"key":"b","value":true},{"key":"c","value":false}],
+		return putFlagCommand(t, fmt.Sprintf(`{"key":"f","type":"boolean","variants":[{"key":"a"},{"key":"b","value":true},{"key":"c","value":false}],
 			"default":{"split":{"weights":[{"variant":"a","weight":%d},{"variant":"b","weight":%d},{"variant":"c","weight":%d}]}}}`, a, b, c))
 	}
 	commands := []fsm.Command{three(20_000, 30_000, 50_000), three(40_000, 30_000, 30_000)}
 	staged, direct := newNode(t), newNode(t)
-	direct.do(fsm.Batch{Scope: dev, Commands: commands})
+	direct.mustApply(fsm.Batch{Scope: dev, Commands: commands})
 	stage := fsm.Stage{Scope: dev, Change: "change", Commands: commands}
-	staged.do(stage)
+	staged.mustApply(stage)
 	hash := sha256.Sum256(append(make([]byte, 32), staged.encode(stage)...))
-	staged.do(fsm.Commit{Scope: dev, Change: "change", Parts: 1, Hash: hex.EncodeToString(hash[:])})
+	staged.mustApply(fsm.Commit{Scope: dev, Change: "change", Parts: 1, Hash: hex.EncodeToString(hash[:])})
 	require.Equal(t, direct.env().DeclaredHash(), staged.env().DeclaredHash())
 }
 
@@ -159,21 +159,21 @@ func TestCommit_AppliesTwoPutsOfOneFlagInOrder(t *testing.T) {
 func TestCommit_EqualsBatchDespiteInterveningWrites(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		staged, direct := newNode(t), newNode(t)
-		drawLog(rt, staged, 10)
+		applyRandomLog(rt, staged, 10)
 		direct.store.Apply(staged.log[1:])
-		direct.now, direct.ids = staged.now, staged.ids
+		direct.now, direct.requestCount = staged.now, staged.requestCount
 		var commands []fsm.Command
 		for range rapid.IntRange(1, 4).Draw(rt, "size") {
-			commands = append(commands, drawCommand(rt, 0))
+			commands = append(commands, generateCommand(rt, 0))
 		}
 		stage := fsm.Stage{Scope: dev, Change: "change", Commands: commands}
 		encoded := staged.encode(stage)
 		if staged.apply(staged.proposal(stage)).Err != nil {
 			rt.Skip("rejected without reading the state")
 		}
-		direct.now, direct.ids = staged.now, staged.ids
+		direct.now, direct.requestCount = staged.now, staged.requestCount
 		for range rapid.IntRange(0, 3).Draw(rt, "meanwhile") {
-			c := drawCommand(rt, 0)
+			c := generateCommand(rt, 0)
 			staged.apply(staged.proposal(c))
 			direct.apply(direct.proposal(c))
 		}
@@ -185,44 +185,44 @@ func TestCommit_EqualsBatchDespiteInterveningWrites(t *testing.T) {
 		require.Equal(rt, direct.env().DeclaredHash(), staged.env().DeclaredHash())
 		require.Equal(rt, direct.store.State().DomainHash(), staged.store.State().DomainHash())
 		for _, key := range []string{"a", "b", "c", "A"} {
-			require.Equal(rt, direct.eval(key).Variant, staged.eval(key).Variant)
+			require.Equal(rt, direct.evaluate(key).Variant, staged.evaluate(key).Variant)
 		}
 	})
 }
 
 func TestBatch_SinceConflictNamesObject(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
 	since := n.env().Revision()
-	n.do(fsm.SetEnabled{Scope: dev, Key: "b", Enabled: false})
+	n.mustApply(fsm.SetEnabled{Scope: dev, Key: "b", Enabled: false})
 	change := []fsm.Command{fsm.SetEnabled{Key: "a"}, fsm.SetArchived{Key: "b", Archived: true}}
-	e := n.reject(model.KindConflict, fsm.Batch{Scope: dev, Since: since, Commands: change})
+	e := n.requireRejected(model.KindConflict, fsm.Batch{Scope: dev, Since: since, Commands: change})
 	require.Contains(t, e.Target, `"b"`)
-	n.do(fsm.Batch{Scope: dev, Since: since, Commands: change[:1]})
+	n.mustApply(fsm.Batch{Scope: dev, Since: since, Commands: change[:1]})
 
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "b"})
-	e = n.reject(model.KindConflict, fsm.Batch{Scope: dev, Since: since, Commands: []fsm.Command{put(t, boolean("b", ""))}})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "b"})
+	e = n.requireRejected(model.KindConflict, fsm.Batch{Scope: dev, Since: since, Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))}})
 	require.Contains(t, e.Target, `"b"`, "what was deleted meanwhile moved, too")
-	n.do(fsm.Batch{Scope: dev, Since: n.env().Revision(), Commands: []fsm.Command{put(t, boolean("b", ""))}})
+	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Commands: []fsm.Command{putFlagCommand(t, flagServingOn("b", ""))}})
 }
 
 func TestCommit_SinceConflictNamesObject(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
+	n.putFlags(flagServingOn("a", ""))
 	since := n.env().Revision()
 	var commands []fsm.Command
 	for i := range 2000 {
-		commands = append(commands, put(t, boolean(fmt.Sprintf("flag-%d", i), "")))
+		commands = append(commands, putFlagCommand(t, flagServingOn(fmt.Sprintf("flag-%d", i), "")))
 	}
 	commands = append(commands, fsm.SetEnabled{Key: "a"})
 	parts, err := fsm.Split(fsm.Batch{Scope: dev, Since: since, Commands: commands}, "big")
 	require.NoError(t, err)
 	require.Greater(t, len(parts), 2)
 	for _, part := range parts[:len(parts)-1] {
-		n.do(part)
+		n.mustApply(part)
 	}
-	n.do(fsm.SetArchived{Scope: dev, Key: "a", Archived: true})
-	e := n.reject(model.KindConflict, parts[len(parts)-1])
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "a", Archived: true})
+	e := n.requireRejected(model.KindConflict, parts[len(parts)-1])
 	require.Contains(t, e.Target, `"a"`)
 	require.Len(t, n.env().Flags(), 1, "nothing is half applied")
 }
@@ -235,30 +235,30 @@ func TestPrepare_DoesNotAffectResults(t *testing.T) {
 		return fmt.Sprintf(`{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],
 			"default":{"split":{%s"weights":[{"variant":"on","weight":30000},{"variant":"off","weight":70000}]}}}`, key, salt)
 	}
-	n.put(split("stands", `"salt":"old-name",`))
+	n.putFlags(split("stands", `"salt":"old-name",`))
 	batch := bigBatch(t)
-	batch.Commands = append(batch.Commands, put(t, split("stands", "")), put(t, split("new", "")))
+	batch.Commands = append(batch.Commands, putFlagCommand(t, split("stands", "")), putFlagCommand(t, split("new", "")))
 	parts, err := fsm.Split(batch, "change")
 	require.NoError(t, err)
 	for _, c := range parts {
-		n.do(c)
+		n.mustApply(c)
 	}
 	stands, ok := n.env().Flag("stands")
 	require.True(t, ok)
 	require.Contains(t, string(stands.Record), "old-name")
-	n.do(fsm.Kill{Scope: dev, Key: "flag-003"})
-	sameWhenPrepared(t, n)
+	n.mustApply(fsm.Kill{Scope: dev, Key: "flag-003"})
+	requireSameStateWhenPrepared(t, n)
 }
 
 func TestPrepare_DoesNotAffectRandomLogs(t *testing.T) {
 	proptest.Check(t, func(r *rapid.T) {
 		n := newNode(t)
-		drawLog(r, n, 30)
-		sameWhenPrepared(t, n)
+		applyRandomLog(r, n, 30)
+		requireSameStateWhenPrepared(t, n)
 	})
 }
 
-func sameWhenPrepared(t testing.TB, n *node) {
+func requireSameStateWhenPrepared(t testing.TB, n *node) {
 	t.Helper()
 	plain, ahead := fsm.NewStore(), fsm.NewStore()
 	prepared := slices.Clone(n.log)
@@ -266,8 +266,8 @@ func sameWhenPrepared(t testing.TB, n *node) {
 		prepared[i].Prepare()
 	}
 	require.Equal(t, plain.Apply(n.log), ahead.Apply(prepared))
-	sameState(t, plain.State(), ahead.State())
-	sameState(t, n.store.State(), ahead.State())
+	requireSameState(t, plain.State(), ahead.State())
+	requireSameState(t, n.store.State(), ahead.State())
 }
 
 // The leader decodes a part during admission, a restarting server prepares it in advance, and a follower does neither.
@@ -279,7 +279,7 @@ func TestStage_CompressedPartsGiveSameStateEverywhere(t *testing.T) {
 	for round := range 2 { // new flags, then changed ones
 		batch := fsm.Batch{Scope: dev}
 		for i := range 1500 {
-			f := decodeFlag(t, boolean(fmt.Sprint("flag-", i), ""))
+			f := decodeFlag(t, flagServingOn(fmt.Sprint("flag-", i), ""))
 			if f.Name = fmt.Sprint("round ", round); i%2 == 0 { // its ranges depend on the previous ones
 				f.Default = &evaluator.Serve{Split: &evaluator.Split{Salt: []string{"own", ""}[round], Weights: []evaluator.Weight{
 					{Variant: f.Variants[0].Key, Weight: 50_000}, {Variant: f.Variants[1].Key, Weight: 50_000}}}}
@@ -289,7 +289,7 @@ func TestStage_CompressedPartsGiveSameStateEverywhere(t *testing.T) {
 		commands, err := fsm.Split(batch, "change")
 		require.NoError(t, err)
 		for _, c := range commands {
-			plain.do(c)
+			plain.mustApply(c)
 		}
 		parts, err := fsm.PartsUnder(3, batch, "change")
 		require.NoError(t, err)
@@ -297,11 +297,11 @@ func TestStage_CompressedPartsGiveSameStateEverywhere(t *testing.T) {
 		for i, part := range parts {
 			p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, RequestID: fmt.Sprint(round, "-", i), Command: part}
 			if i == 0 {
-				require.ErrorContains(t, oldNode(t).store.State().Admit(p), "cluster version 3")
+				require.ErrorContains(t, nodeAtOldestVersion(t).store.State().Admit(p), "cluster version 3")
 			}
 			require.NoError(t, leader.store.State().Admit(p))
 			entry := []fsm.Entry{{Index: leader.store.State().Index() + 1, Term: 1, Data: p.Encode()}}
-			require.NoError(t, follower.Load(bytes.NewReader(leader.save())))
+			require.NoError(t, follower.Load(bytes.NewReader(leader.saveSnapshot())))
 			require.NoError(t, leader.store.Apply(entry)[0].Err)
 			follower.Apply(entry)
 			entry[0].Prepare()

@@ -10,22 +10,22 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func TestStale_CountsIndirectUse(t *testing.T) {
+func TestStaleFlags_CountsIndirectUse(t *testing.T) {
 	const day = 24 * 3_600_000
 	n := newNode(t)
 	disabled := func(flag string) string { return strings.Replace(flag, `"enabled":true,`, "", 1) } // avoids the reason "serves one variant"
-	n.put(unset("chain-end"), needs("chain-middle", "chain-end"), needs("chain-start", "chain-middle"),
-		unset("by-operator"), disabled(boolean("operator", `,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"by-operator","values":["on"]}],"then":{"variant":"off"}}]`)),
-		unset("by-route"), needs("routed", "by-route"),
-		unset("by-unused"), needs("unused", "by-unused"),
-		unset("by-archived"), needs("archived", "by-archived"),
-		unset("by-new"), boolean("settled", ""), needs("needs-settled", "settled"))
-	n.do(fsm.SetArchived{Scope: dev, Key: "archived", Archived: true})
-	n.do(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: "routed", User: "X-User",
+	n.putFlags(neverEnabledFlag("chain-end"), flagWithPrerequisites("chain-middle", "chain-end"), flagWithPrerequisites("chain-start", "chain-middle"),
+		neverEnabledFlag("by-operator"), disabled(flagServingOn("operator", `,"rules":[{"id":"r","if":[{"operator":"prerequisite","attribute":"by-operator","values":["on"]}],"then":{"variant":"off"}}]`)),
+		neverEnabledFlag("by-route"), flagWithPrerequisites("routed", "by-route"),
+		neverEnabledFlag("by-unused"), flagWithPrerequisites("unused", "by-unused"),
+		neverEnabledFlag("by-archived"), flagWithPrerequisites("archived", "by-archived"),
+		neverEnabledFlag("by-new"), flagServingOn("settled", ""), flagWithPrerequisites("needs-settled", "settled"))
+	n.mustApply(fsm.SetArchived{Scope: dev, Key: "archived", Archived: true})
+	n.mustApply(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: "routed", User: "X-User",
 		Targets: []model.RouteTarget{{Variant: "on", Target: "v2"}, {Variant: "off", Target: "v1"}}}})
 	n.now += 40 * day
-	n.put(needs("new", "by-new"))
-	n.use(fsm.RecordUse{Flags: []string{"chain-start", "operator", "archived", "needs-settled"}})
+	n.putFlags(flagWithPrerequisites("new", "by-new"))
+	n.recordUse(fsm.RecordUse{Flags: []string{"chain-start", "operator", "archived", "needs-settled"}})
 
 	stale := func() (keys []string, reasons map[string]string) {
 		reasons = map[string]string{}

@@ -21,10 +21,10 @@ func TestWait_ReturnsWhenRevisionIsApplied(t *testing.T) {
 		woken := make(chan error, 1)
 		go func() { woken <- n.store.Wait(t.Context(), 4) }()
 		synctest.Wait()
-		n.put(boolean("checkout", ""))
+		n.putFlags(flagServingOn("checkout", ""))
 		synctest.Wait()
 		require.Empty(t, woken)
-		n.put(boolean("cart", ""))
+		n.putFlags(flagServingOn("cart", ""))
 		require.NoError(t, <-woken)
 	})
 }
@@ -46,8 +46,8 @@ func TestWait_CancellationReportsCurrentRevision(t *testing.T) {
 func TestLoad_WakesWaitersAndKeepsLivePointers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source := newNode(t)
-		source.put(boolean("checkout", ""))
-		saved := source.save()
+		source.putFlags(flagServingOn("checkout", ""))
+		saved := source.saveSnapshot()
 
 		store := fsm.NewStore()
 		live, _ := store.Live("default", "dev")
@@ -73,15 +73,15 @@ func TestLoad_WakesWaitersAndKeepsLivePointers(t *testing.T) {
 func TestWait_EpochChangeReturnsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t)
-		other := &node{t: t, store: fsm.NewStore(), now: start, term: 1}
+		other := &node{t: t, store: fsm.NewStore(), now: startMillis, term: 1}
 		require.NoError(t, other.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: other.encode(fsm.LeaderEstablished{
 			Term: 1, ServerID: "a", ClusterID: clusterID, Epoch: "another", LawLow: 1, LawHigh: 1})}).Err)
-		n.do(fsm.CreateTenant{Tenant: "acme"})
+		n.mustApply(fsm.CreateTenant{Tenant: "acme"})
 		live, _ := n.store.Live("acme", "dev")
 		waited := make(chan error, 1)
 		go func() { waited <- n.store.Wait(t.Context(), 9) }()
 		synctest.Wait()
-		require.NoError(t, n.store.Load(bytes.NewReader(other.save())))
+		require.NoError(t, n.store.Load(bytes.NewReader(other.saveSnapshot())))
 		var e *model.Error
 		require.ErrorAs(t, <-waited, &e)
 		require.Equal(t, model.KindRestored, e.Kind)
@@ -97,7 +97,7 @@ func TestApply_PublishesInOrderOncePerBatch(t *testing.T) {
 		entries := make([]fsm.Entry, 0, 10)
 		for i := range 10 {
 			key := string(rune('a' + i))
-			p := n.proposal(put(t, boolean(key, "")))
+			p := n.proposal(putFlagCommand(t, flagServingOn(key, "")))
 			entries = append(entries, fsm.Entry{Index: uint64(3 + i), Term: 1, Data: p.Encode()})
 		}
 		wakes := make(chan int, 10)

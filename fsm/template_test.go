@@ -11,58 +11,58 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// template returns a template with a manual hold, one background metric and one argument.
-func template(t testing.TB, key string, isDefault bool) *model.PlanTemplate {
-	p := watched(t, 0, manualSteps)
+// planTemplate returns a template with a manual hold, one background metric and one argument.
+func planTemplate(t testing.TB, key string, isDefault bool) *model.PlanTemplate {
+	p := planWithMetric(t, 0, stepsWithManualHold)
 	p.Name, p.Flag, p.Target, p.Analysis.Args = "", "", model.PlanTarget{}, map[string]string{"service": "shop"}
 	return &model.PlanTemplate{Key: key, Default: isDefault, Plan: p}
 }
 
-func putTemplate(t testing.TB, key string, isDefault bool) fsm.PutTemplate {
-	return fsm.PutTemplate{Scope: dev, Template: template(t, key, isDefault)}
+func putTemplateCommand(t testing.TB, key string, isDefault bool) fsm.PutTemplate {
+	return fsm.PutTemplate{Scope: dev, Template: planTemplate(t, key, isDefault)}
 }
 
-func startFromTemplate(t testing.TB, flag string) fsm.StartRollout {
-	return fsm.StartRollout{Scope: dev, Template: "standard", Plan: template(t, "standard", true).PlanFor(flag, "", model.PlanTarget{Variant: "on"})}
+func startFromTemplateCommand(t testing.TB, flag string) fsm.StartRollout {
+	return fsm.StartRollout{Scope: dev, Template: "standard", Plan: planTemplate(t, "standard", true).PlanFor(flag, "", model.PlanTarget{Variant: "on"})}
 }
 
-// templatePolicy returns a node with the flag f, the template standard and the policy rollouts=templates.
-func templatePolicy(t *testing.T, protected bool) *node {
+// nodeWithTemplatePolicy returns a node with the flag f, the template standard and the policy rollouts=templates.
+func nodeWithTemplatePolicy(t *testing.T, protected bool) *node {
 	n := newNode(t)
-	n.put(dark("f"))
-	n.do(putTemplate(t, "standard", true))
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: &protected, RequiredApprovals: new(2), Rollouts: new(model.RolloutsTemplates)}})
+	n.putFlags(flagServingOff("f"))
+	n.mustApply(putTemplateCommand(t, "standard", true))
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Protected: &protected, RequiredApprovals: new(2), Rollouts: new(model.RolloutsTemplates)}})
 	return n
 }
 
-// sampleTemplates is the part of the sample log with templates and the rollout of a config.
-func sampleTemplates(n *node) {
-	n.do(putTemplate(n.t, "first", true))
-	n.do(putTemplate(n.t, "standard", true))
-	n.do(fsm.DeleteTemplate{Scope: dev, Key: "first"})
-	n.put(`{"key":"sample.timeout","kind":"config","type":"number","value":30}`)
-	n.do(fsm.StartRollout{Scope: dev, Template: "standard", Plan: template(n.t, "", false).PlanFor("sample.timeout", "", valueTarget(n.t, "45"))})
+// addSampleTemplates is the part of the sample log with templates and the rollout of a config.
+func addSampleTemplates(n *node) {
+	n.mustApply(putTemplateCommand(n.t, "first", true))
+	n.mustApply(putTemplateCommand(n.t, "standard", true))
+	n.mustApply(fsm.DeleteTemplate{Scope: dev, Key: "first"})
+	n.putFlags(`{"key":"sample.timeout","kind":"config","type":"number","value":30}`)
+	n.mustApply(fsm.StartRollout{Scope: dev, Template: "standard", Plan: planTemplate(n.t, "", false).PlanFor("sample.timeout", "", valueTarget(n.t, "45"))})
 }
 
 func TestTemplate_OneDefaultSurvivesASnapshot(t *testing.T) {
 	n := newNode(t)
 	_, err := n.env().ResolveTemplate("")
 	require.ErrorContains(t, err, "dev has no default template")
-	n.do(putTemplate(t, "slow", true))
-	n.do(putTemplate(t, "fast", true))
-	require.False(t, n.do(putTemplate(t, "fast", true)).Changed)
+	n.mustApply(putTemplateCommand(t, "slow", true))
+	n.mustApply(putTemplateCommand(t, "fast", true))
+	require.False(t, n.mustApply(putTemplateCommand(t, "fast", true)).Changed)
 
 	loaded := fsm.NewStore()
-	require.NoError(t, loaded.Load(bytes.NewReader(n.save())))
+	require.NoError(t, loaded.Load(bytes.NewReader(n.saveSnapshot())))
 	env, _ := loaded.State().Environment(dev.Tenant, dev.Environment)
-	require.Equal(t, []*model.PlanTemplate{template(t, "fast", true), template(t, "slow", false)}, env.Templates())
+	require.Equal(t, []*model.PlanTemplate{planTemplate(t, "fast", true), planTemplate(t, "slow", false)}, env.Templates())
 	_, err = env.ResolveTemplate("fsat")
 	require.ErrorContains(t, err, `template "fsat" not found in dev; name one of: fast, slow`)
 	require.NotContains(t, string(env.Templates()[0].Record()), `"flag"`)
 }
 
 func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
-	p := watched(t, 0, `[{"setWeight":10}]`)
+	p := planWithMetric(t, 0, `[{"setWeight":10}]`)
 	p.Environment, p.Seat = "dev", "rule:beta"
 	var fields []string
 	for _, problem := range (&model.PlanTemplate{Key: "k", Plan: p}).Check() {
@@ -72,16 +72,16 @@ func TestTemplate_RejectsFieldsOfASingleRollout(t *testing.T) {
 }
 
 func TestTemplate_NeedsStateVersion4(t *testing.T) {
-	n := oldNode(t)
-	n.raise(3)
-	for _, c := range []fsm.Command{putTemplate(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplate(t, "f"),
+	n := nodeAtOldestVersion(t)
+	n.raiseStateVersion(3)
+	for _, c := range []fsm.Command{putTemplateCommand(t, "a", false), fsm.DeleteTemplate{Scope: dev, Key: "a"}, startFromTemplateCommand(t, "f"),
 		fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}} {
 		require.ErrorContains(t, n.store.State().CheckSupported(c), "needs cluster version 4", c.Verb())
 	}
 }
 
 func TestTemplatePolicy_OnlyTheUnchangedPlanStartsDirectly(t *testing.T) {
-	n := templatePolicy(t, true)
+	n := nodeWithTemplatePolicy(t, true)
 	for name, change := range map[string]func(*fsm.StartRollout){
 		"no template":      func(c *fsm.StartRollout) { c.Template = "" },
 		"unknown template": func(c *fsm.StartRollout) { c.Template = "other" },
@@ -91,96 +91,96 @@ func TestTemplatePolicy_OnlyTheUnchangedPlanStartsDirectly(t *testing.T) {
 		"dry-run metric":   func(c *fsm.StartRollout) { c.Plan.Analysis.DryRun = []string{"errors"} },
 		"name":             func(c *fsm.StartRollout) { c.Plan.Name = "other" },
 	} {
-		c := startFromTemplate(t, "f")
+		c := startFromTemplateCommand(t, "f")
 		change(&c)
-		require.Contains(t, n.reject(model.KindProtected, c).Detail, "only from a template", name)
+		require.Contains(t, n.requireRejected(model.KindProtected, c).Detail, "only from a template", name)
 	}
-	require.Equal(t, "standard", n.rollout(model.RolloutID("f", n.do(startFromTemplate(t, "f")).Revision)).Template)
+	require.Equal(t, "standard", n.rollout(model.RolloutID("f", n.mustApply(startFromTemplateCommand(t, "f")).Revision)).Template)
 }
 
 func TestTemplatePolicy_ActionsMustFollowThePlan(t *testing.T) {
-	n := templatePolicy(t, true)
-	id := model.RolloutID("f", n.do(startFromTemplate(t, "f")).Revision)
-	n.drive(id, model.RolloutActionAdvance)
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionSkip))
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionPromoteFull))
-	n.move(id, model.RolloutActionPromote) // the manual hold
-	n.drive(id, model.RolloutActionAdvance)
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionPromote)) // the timed hold
-	n.move(id, model.RolloutActionPause)
-	n.move(id, model.RolloutActionResume)
-	n.move(id, model.RolloutActionAbort)
-	n.move(id, model.RolloutActionRetry)
-	n.move(id, model.RolloutActionAbort)
+	n := nodeWithTemplatePolicy(t, true)
+	id := model.RolloutID("f", n.mustApply(startFromTemplateCommand(t, "f")).Revision)
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionSkip))
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromoteFull))
+	n.transitionRollout(id, model.RolloutActionPromote) // the manual hold
+	n.transitionAsController(id, model.RolloutActionAdvance)
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionPromote)) // the timed hold
+	n.transitionRollout(id, model.RolloutActionPause)
+	n.transitionRollout(id, model.RolloutActionResume)
+	n.transitionRollout(id, model.RolloutActionAbort)
+	n.transitionRollout(id, model.RolloutActionRetry)
+	n.transitionRollout(id, model.RolloutActionAbort)
 
-	stricter := putTemplate(t, "standard", true)
+	stricter := putTemplateCommand(t, "standard", true)
 	stricter.Template.Plan.Analysis.Background.Metrics[0].FailureCondition = "result > 0.01"
 	n.applyApproved(stricter)
-	n.reject(model.KindProtected, rolloutMove(id, model.RolloutActionRetry))
+	n.requireRejected(model.KindProtected, rolloutTransition(id, model.RolloutActionRetry))
 }
 
 func TestTemplatePolicy_ApprovalIgnoresTemplates(t *testing.T) {
-	n := templatePolicy(t, true)
-	n.requireLaunchApproval()
-	n.reject(model.KindProtected, startFromTemplate(t, "f"))
+	n := nodeWithTemplatePolicy(t, true)
+	n.enableLaunchApproval()
+	n.requireRejected(model.KindProtected, startFromTemplateCommand(t, "f"))
 }
 
 func TestTemplatePolicy_EditsNeedApprovalEvenWithoutProtection(t *testing.T) {
-	n := templatePolicy(t, false)
-	put, remove := putTemplate(t, "weak", false), fsm.DeleteTemplate{Scope: dev, Key: "standard"}
+	n := nodeWithTemplatePolicy(t, false)
+	put, remove := putTemplateCommand(t, "weak", false), fsm.DeleteTemplate{Scope: dev, Key: "standard"}
 	for _, c := range []fsm.Command{put, remove, fsm.Batch{Scope: dev, Commands: []fsm.Command{put}}} {
-		n.reject(model.KindProtected, c)
+		n.requireRejected(model.KindProtected, c)
 	}
 	n.applyApproved(put, remove)
 	require.Equal(t, []*model.PlanTemplate{put.Template}, n.env().Templates())
 }
 
 func TestTemplate_EmergencyWriteCannotEditIt(t *testing.T) {
-	n := templatePolicy(t, true)
-	n.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}})
-	for _, c := range []fsm.Command{putTemplate(t, "weak", false), fsm.DeleteTemplate{Scope: dev, Key: "standard"}} {
+	n := nodeWithTemplatePolicy(t, true)
+	n.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Rollouts: new(model.RolloutsDirect)}})
+	for _, c := range []fsm.Command{putTemplateCommand(t, "weak", false), fsm.DeleteTemplate{Scope: dev, Key: "standard"}} {
 		p := n.proposal(c)
 		p.Comment = "incident"
-		require.Contains(t, n.rejectProposal(model.KindProtected, p).Detail, "can only reduce exposure")
+		require.Contains(t, n.requireProposalRejected(model.KindProtected, p).Detail, "can only reduce exposure")
 	}
 }
 
 func TestTemplate_ChangeRequestConflictsWithALaterEdit(t *testing.T) {
-	n := templatePolicy(t, true)
-	first, second := putTemplate(t, "standard", true), putTemplate(t, "standard", true)
+	n := nodeWithTemplatePolicy(t, true)
+	first, second := putTemplateCommand(t, "standard", true), putTemplateCommand(t, "standard", true)
 	first.Template.Description, second.Template.Description = "first", "second"
-	id := n.approvedRequest(first)
+	id := n.openApprovedRequest(first)
 	n.applyApproved(second)
-	require.Equal(t, "change.moved", n.reject(model.KindConflict, moved(dev, id, fsm.ChangeActionApply)).Problems[0].Code)
+	require.Equal(t, "change.moved", n.requireRejected(model.KindConflict, changeTransition(dev, id, fsm.ChangeActionApply)).Problems[0].Code)
 }
 
 func TestTemplatePolicy_LocksOutcomeMetrics(t *testing.T) {
-	n := templatePolicy(t, true)
-	put := putTemplate(t, "outcomes", false)
+	n := nodeWithTemplatePolicy(t, true)
+	put := putTemplateCommand(t, "outcomes", false)
 	put.Template.Plan.Analysis.Background.Metrics = []model.Metric{{Name: "errors", Interval: 1000, Outcomes: &model.Outcomes{Metric: "errors"}}}
 	open := fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{put}}
-	require.Equal(t, "template.metric", n.reject(model.KindInvalid, open).Problems[0].Code)
+	require.Equal(t, "template.metric", n.requireRejected(model.KindInvalid, open).Problems[0].Code)
 
-	n.do(outcomeMetric("errors"))
-	weaker := outcomeMetric("errors")
+	n.mustApply(putMetricCommand("errors"))
+	weaker := putMetricCommand("errors")
 	weaker.Metric.Event = "never-sent"
-	id := n.approvedRequest(put)
-	require.Contains(t, n.reject(model.KindConflict, weaker).Detail, id)
-	n.as("bob", moved(dev, id, fsm.ChangeActionApply))
-	require.Contains(t, n.reject(model.KindConflict, weaker).Detail, `template "outcomes"`)
+	id := n.openApprovedRequest(put)
+	require.Contains(t, n.requireRejected(model.KindConflict, weaker).Detail, id)
+	n.mustApplyAsUser("bob", changeTransition(dev, id, fsm.ChangeActionApply))
+	require.Contains(t, n.requireRejected(model.KindConflict, weaker).Detail, `template "outcomes"`)
 
-	n.do(fsm.SetPolicy{Scope: dev, Reset: true})
-	n.do(weaker)
-	n.reject(model.KindConflict, fsm.DeleteMetric{Scope: dev, Key: "errors"})
+	n.mustApply(fsm.SetPolicy{Scope: dev, Reset: true})
+	n.mustApply(weaker)
+	n.requireRejected(model.KindConflict, fsm.DeleteMetric{Scope: dev, Key: "errors"})
 }
 
 func TestDiff_Templates(t *testing.T) {
 	n := newNode(t)
-	n.do(putTemplate(t, "old", true))
-	n.do(putTemplate(t, "same", false))
+	n.mustApply(putTemplateCommand(t, "old", true))
+	n.mustApply(putTemplateCommand(t, "same", false))
 	require.Empty(t, fsm.Diff(dev, n.env(), fsm.Content{}, true), "files without a templates list leave them alone")
 
-	edited := template(t, "same", true)
+	edited := planTemplate(t, "same", true)
 	edited.Plan.Steps[3].Hold.For = 60_000
 	files := fsm.Content{StatesTemplates: true, Templates: []*model.PlanTemplate{edited}}
 	require.Len(t, fsm.Diff(dev, n.env(), files, false), 1)
@@ -188,6 +188,6 @@ func TestDiff_Templates(t *testing.T) {
 	require.Equal(t, []fsm.Command{fsm.DeleteTemplate{Scope: dev, Key: "old"}, fsm.PutTemplate{Scope: dev, Template: edited}}, commands)
 	require.Equal(t, []string{"default (none) → true", `plan/steps/3/hold "1h0m0s" → "1m0s"`, "replaces old as the default"},
 		fsm.DiffCommand(n.env(), commands[1], math.MaxUint64).Lines)
-	n.do(fsm.Batch{Scope: dev, Since: n.env().Revision(), Files: true, Commands: commands})
+	n.mustApply(fsm.Batch{Scope: dev, Since: n.env().Revision(), Files: true, Commands: commands})
 	require.Empty(t, fsm.Diff(dev, n.env(), files, true))
 }

@@ -11,36 +11,36 @@ import (
 )
 
 var (
-	shopDev  = model.Scope{Tenant: "shop", Environment: "dev"}
-	dropShop = fsm.DeleteTenant{Tenant: "shop"}
+	shopDev          = model.Scope{Tenant: "shop", Environment: "dev"}
+	deleteShopTenant = fsm.DeleteTenant{Tenant: "shop"}
 )
 
-// fillShop creates a tenant with work in progress, and returns its admins.
-func (n *node) fillShop() []model.Actor {
-	n.do(fsm.CreateTenant{Tenant: "shop", Name: "The Shop"})
-	n.do(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(n.t, dark("basket"))})
-	n.do(fsm.StartRollout{Scope: shopDev,
-		Plan: plan(n.t, `{"name":"p","flag":"basket","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)})
-	n.do(fsm.Freeze{Scope: shopDev, Of: model.OfTenant, Reason: "closing", For: 60_000})
+// createShopTenant creates a tenant with work in progress, and returns its admins.
+func (n *node) createShopTenant() []model.Actor {
+	n.mustApply(fsm.CreateTenant{Tenant: "shop", Name: "The Shop"})
+	n.mustApply(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(n.t, flagServingOff("basket"))})
+	n.mustApply(fsm.StartRollout{Scope: shopDev,
+		Plan: decodePlan(n.t, `{"name":"p","flag":"basket","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":{}}]}`)})
+	n.mustApply(fsm.Freeze{Scope: shopDev, Of: model.OfTenant, Reason: "closing", For: 60_000})
 	admin := model.Grant{Tenant: "shop", Role: model.RoleAdmin}
-	return []model.Actor{n.grantToken("grocer", admin), n.grantToken("baker", admin)}
+	return []model.Actor{n.createToken("grocer", admin), n.createToken("baker", admin)}
 }
 
 func TestDeleteTenant_KeepsAuditEventsAndReservesKey(t *testing.T) {
 	n := newNode(t)
-	admins := n.fillShop()
-	stage := fsm.Stage{Scope: shopDev, Change: "on-its-way", Commands: []fsm.Command{fsm.PutFlag{Flag: decodeFlag(t, dark("search"))}}}
-	n.do(stage)
+	admins := n.createShopTenant()
+	stage := fsm.Stage{Scope: shopDev, Change: "on-its-way", Commands: []fsm.Command{fsm.PutFlag{Flag: decodeFlag(t, flagServingOff("search"))}}}
+	n.mustApply(stage)
 	live, _ := n.store.Live("shop", "dev")
 	before := n.store.State()
-	deleted := n.do(dropShop).Revision
+	deleted := n.mustApply(deleteShopTenant).Revision
 	require.Zero(t, live.Snapshot().Len(), "who still holds it is served nothing")
 	require.Len(t, before.Environments("shop"), 3, "readers of the state before keep it")
 
 	restarted := *n
 	restarted.store = fsm.NewStore()
-	require.NoError(t, restarted.store.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restarted.store.State())
+	require.NoError(t, restarted.store.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restarted.store.State())
 	for _, n := range []*node{n, &restarted} {
 		state := n.store.State()
 		require.Equal(t, []string{fsm.DefaultTenant}, state.Tenants())
@@ -48,49 +48,49 @@ func TestDeleteTenant_KeepsAuditEventsAndReservesKey(t *testing.T) {
 		require.Equal(t, "tenant.delete", rows[len(rows)-1].Verb)
 		require.Len(t, state.Tokens("shop"), 1)
 		require.Equal(t, deleted, state.TokensRevision(), "edges reject a list of tokens that is older than theirs")
-		n.reject(model.KindExists, fsm.BootstrapToken{ID: tokenID("eve"), Digest: tokenDigest("eve"), Owner: "eve"})
+		n.requireRejected(model.KindExists, fsm.BootstrapToken{ID: tokenID("eve"), Digest: tokenDigest("eve"), Owner: "eve"})
 		again := fsm.CreateEnvironment{Tenant: "shop", Environment: "dev"}
 		for _, admin := range admins {
-			n.rejectProposal(model.KindUnknownToken, n.by(admin, again))
+			n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(admin, again))
 		}
-		for _, c := range []fsm.Command{dropShop, again, stage, fsm.OrderEnvironments{Tenant: "shop"},
+		for _, c := range []fsm.Command{deleteShopTenant, again, stage, fsm.OrderEnvironments{Tenant: "shop"},
 			fsm.CreateToken{ID: tokenID("late"), Digest: tokenDigest("late"), Grant: model.Grant{Tenant: "shop", Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "ann"}}} {
-			n.reject(model.KindNotFound, c)
+			n.requireRejected(model.KindNotFound, c)
 		}
 		for _, key := range []string{"shop", "Shop"} {
-			require.Contains(t, n.reject(model.KindExists, fsm.CreateTenant{Tenant: key}).Detail, "was deleted")
+			require.Contains(t, n.requireRejected(model.KindExists, fsm.CreateTenant{Tenant: key}).Detail, "was deleted")
 		}
 		n.now += 60_000 // its freeze would end now
-		n.do(fsm.CreateTenant{Tenant: "shop-2"})
+		n.mustApply(fsm.CreateTenant{Tenant: "shop-2"})
 	}
-	sameState(t, n.store.State(), restarted.store.State())
+	requireSameState(t, n.store.State(), restarted.store.State())
 }
 
 func TestDeleteTenant_RejectsWhileInUse(t *testing.T) {
 	n := newNode(t)
-	require.Contains(t, n.reject(model.KindConflict, fsm.DeleteTenant{Tenant: fsm.DefaultTenant}).Detail, "name no tenant")
-	n.rejectProposal(model.KindDenied, n.by(n.fillShop()[0], dropShop))
-	n.do(fsm.SetPolicy{Scope: shopDev, Policy: model.Policy{Protected: new(true)}})
-	root := n.grantToken("root", model.Grant{Tenant: "shop", Role: model.RoleAdmin, Everywhere: true})
-	detail := n.reject(model.KindConflict, dropShop).Detail
+	require.Contains(t, n.requireRejected(model.KindConflict, fsm.DeleteTenant{Tenant: fsm.DefaultTenant}).Detail, "name no tenant")
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(n.createShopTenant()[0], deleteShopTenant))
+	n.mustApply(fsm.SetPolicy{Scope: shopDev, Policy: model.Policy{Protected: new(true)}})
+	root := n.createToken("root", model.Grant{Tenant: "shop", Role: model.RoleAdmin, Everywhere: true})
+	detail := n.requireRejected(model.KindConflict, deleteShopTenant).Detail
 	require.Contains(t, detail, "hoist env policy dev --tenant shop --protected=false")
 	require.Contains(t, detail, "hoist token revoke "+root.Token+" --tenant shop")
 	require.NotContains(t, detail, "production", "it is empty")
-	n.do(fsm.SetPolicy{Scope: shopDev, Reset: true})
-	n.do(fsm.RevokeToken{Tenant: "shop", ID: root.Token})
-	n.do(dropShop)
-	require.Error(t, oldNode(t).store.State().CheckSupported(dropShop))
+	n.mustApply(fsm.SetPolicy{Scope: shopDev, Reset: true})
+	n.mustApply(fsm.RevokeToken{Tenant: "shop", ID: root.Token})
+	n.mustApply(deleteShopTenant)
+	require.Error(t, nodeAtOldestVersion(t).store.State().CheckSupported(deleteShopTenant))
 }
 
 func TestDeleteTenant_ChecksExpectedRevision(t *testing.T) {
 	n := newNode(t)
 	at := func(revision uint64) *fsm.Proposal {
-		p := n.proposal(dropShop)
+		p := n.proposal(deleteShopTenant)
 		p.ExpectedRevision = &revision
 		return p
 	}
-	seen := n.do(fsm.CreateTenant{Tenant: "shop"}).Revision
-	changed := n.do(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(t, dark("basket"))}).Revision
-	n.rejectProposal(model.KindConflict, at(seen))
+	seen := n.mustApply(fsm.CreateTenant{Tenant: "shop"}).Revision
+	changed := n.mustApply(fsm.PutFlag{Scope: shopDev, Flag: decodeFlag(t, flagServingOff("basket"))}).Revision
+	n.requireProposalRejected(model.KindConflict, at(seen))
 	require.NoError(t, n.apply(at(changed)).Err)
 }

@@ -18,8 +18,8 @@ func tokenID(name string) string { return (name + "000000000000")[:12] }
 // tokenDigest returns a fake hash of a secret.
 func tokenDigest(name string) string { return fmt.Sprintf("%064x", name) }
 
-// grantToken creates a token and returns its actor.
-func (n *node) grantToken(name string, g model.Grant) model.Actor {
+// createToken creates a token and returns its actor.
+func (n *node) createToken(name string, g model.Grant) model.Actor {
 	n.t.Helper()
 	if g.Tenant == "" {
 		g.Tenant = dev.Tenant
@@ -30,72 +30,72 @@ func (n *node) grantToken(name string, g model.Grant) model.Actor {
 	if g.Kind == "" {
 		g.Kind = model.TokenAdmin
 	}
-	n.do(fsm.CreateToken{ID: tokenID(name), Digest: tokenDigest(name), Grant: g})
+	n.mustApply(fsm.CreateToken{ID: tokenID(name), Digest: tokenDigest(name), Grant: g})
 	t, ok := n.store.State().Token(tokenID(name))
 	require.True(n.t, ok)
 	return t.Actor("", "")
 }
 
-// by returns a proposal from the given actor.
-func (n *node) by(a model.Actor, c fsm.Command) *fsm.Proposal {
+// proposalFrom returns a proposal from the given actor.
+func (n *node) proposalFrom(a model.Actor, c fsm.Command) *fsm.Proposal {
 	p := n.proposal(c)
 	p.Actor = a
 	return p
 }
 
-// sampleTokens is the part of the sample log that is about tokens.
-func (n *node) sampleTokens() {
-	n.do(fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})
-	n.do(fsm.CreateToken{ID: tokenID("web"), Digest: tokenDigest("web"), For: 86_400_000, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenClient,
+// addSampleTokens is the part of the sample log that is about tokens.
+func (n *node) addSampleTokens() {
+	n.mustApply(fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})
+	n.mustApply(fsm.CreateToken{ID: tokenID("web"), Digest: tokenDigest("web"), For: 86_400_000, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenClient,
 		Owner: "ann", Environments: []string{"dev"}, Origins: []string{"https://app.example.com"}, Rate: 10}})
-	gateway := n.grantToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true, Groups: []string{"release"}, Email: "gw@example.com"})
+	gateway := n.createToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true, Groups: []string{"release"}, Email: "gw@example.com"})
 	gateway.ID, gateway.Email = "bob", "bob@example.com"
-	require.NoError(n.t, n.apply(n.by(gateway, fsm.SetEnabled{Scope: dev, Key: "payments", Enabled: true})).Err)
-	n.do(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("gateway"), Reason: "left"})
-	n.put(boolean("alarmed", ""))
-	n.fire(n.trigger("alarm", model.TriggerKill, "alarmed"), alert("a", start))
+	require.NoError(n.t, n.apply(n.proposalFrom(gateway, fsm.SetEnabled{Scope: dev, Key: "payments", Enabled: true})).Err)
+	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: tokenID("gateway"), Reason: "left"})
+	n.putFlags(flagServingOn("alarmed", ""))
+	n.fireTrigger(n.createTrigger("alarm", model.TriggerKill, "alarmed"), newAlert("a", startMillis))
 }
 
 func TestBootstrapToken_SucceedsOnce(t *testing.T) {
 	n := newNode(t)
 	require.False(t, n.store.State().Bootstrapped())
 	anyone := model.Actor{Kind: model.ActorAnonymous}
-	require.NoError(t, n.apply(n.by(anyone, fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})).Err)
+	require.NoError(t, n.apply(n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("first"), Digest: tokenDigest("first"), Owner: "root"})).Err)
 	first, _ := n.store.State().Token(tokenID("first"))
 	require.Equal(t, model.RoleAdmin, first.Role)
 	require.True(t, first.Everywhere)
-	refused := n.rejectProposal(model.KindExists, n.by(anyone, fsm.BootstrapToken{ID: tokenID("second"), Digest: tokenDigest("second"), Owner: "eve"}))
+	refused := n.requireProposalRejected(model.KindExists, n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("second"), Digest: tokenDigest("second"), Owner: "eve"}))
 	require.Contains(t, refused.Detail, "--insecure-no-auth")
 
-	require.NoError(t, n.apply(n.by(first.Actor("", ""), fsm.RevokeToken{Tenant: "default", ID: first.ID})).Err)
-	n.rejectProposal(model.KindExists, n.by(anyone, fsm.BootstrapToken{ID: tokenID("third"), Digest: tokenDigest("third"), Owner: "eve"}))
+	require.NoError(t, n.apply(n.proposalFrom(first.Actor("", ""), fsm.RevokeToken{Tenant: "default", ID: first.ID})).Err)
+	n.requireProposalRejected(model.KindExists, n.proposalFrom(anyone, fsm.BootstrapToken{ID: tokenID("third"), Digest: tokenDigest("third"), Owner: "eve"}))
 }
 
 func TestToken_RevokedOrExpiredCannotWrite(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	ann := n.grantToken("ann", model.Grant{Role: model.RoleEditor})
-	require.NoError(t, n.apply(n.by(ann, fsm.SetEnabled{Scope: dev, Key: "checkout"})).Err)
+	n.putFlags(flagServingOn("checkout", ""))
+	ann := n.createToken("ann", model.Grant{Role: model.RoleEditor})
+	require.NoError(t, n.apply(n.proposalFrom(ann, fsm.SetEnabled{Scope: dev, Key: "checkout"})).Err)
 
-	written := n.by(ann, fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
+	written := n.proposalFrom(ann, fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})
 	require.NoError(t, n.store.State().Admit(written), "the leader has let it into the log")
-	n.do(fsm.RevokeToken{Tenant: dev.Tenant, ID: ann.Token, Reason: "lost"})
-	n.rejectProposal(model.KindUnknownToken, written)
-	require.False(t, n.do(fsm.RevokeToken{Tenant: dev.Tenant, ID: ann.Token}).Changed, "twice is once")
+	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: ann.Token, Reason: "lost"})
+	n.requireProposalRejected(model.KindUnknownToken, written)
+	require.False(t, n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: ann.Token}).Changed, "twice is once")
 
-	n.do(fsm.CreateToken{ID: tokenID("bob"), Digest: tokenDigest("bob"), For: 5, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "bob"}})
+	n.mustApply(fsm.CreateToken{ID: tokenID("bob"), Digest: tokenDigest("bob"), For: 5, Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleEditor, Owner: "bob"}})
 	bob, _ := n.store.State().Token(tokenID("bob"))
-	require.NoError(t, n.apply(n.by(bob.Actor("", ""), fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})).Err)
+	require.NoError(t, n.apply(n.proposalFrom(bob.Actor("", ""), fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true})).Err)
 	n.now += 5
-	e := n.rejectProposal(model.KindUnknownToken, n.by(bob.Actor("", ""), fsm.SetEnabled{Scope: dev, Key: "checkout"}))
+	e := n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(bob.Actor("", ""), fsm.SetEnabled{Scope: dev, Key: "checkout"}))
 	require.Contains(t, e.Detail, "expired")
-	n.rejectProposal(model.KindUnknownToken, n.by(model.Actor{Kind: model.ActorUser, ID: "eve", Owner: "eve", Token: tokenID("nobody")}, fsm.Unkill{Scope: dev, Key: "checkout"}))
+	n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(model.Actor{Kind: model.ActorUser, ID: "eve", Owner: "eve", Token: tokenID("nobody")}, fsm.Unkill{Scope: dev, Key: "checkout"}))
 }
 
 func TestToken_OnlyActAsImpersonatesUsers(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	ann, gateway := n.grantToken("ann", model.Grant{Role: model.RoleEditor, Email: "ann@example.com"}), n.grantToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true})
+	n.putFlags(flagServingOn("checkout", ""))
+	ann, gateway := n.createToken("ann", model.Grant{Role: model.RoleEditor, Email: "ann@example.com"}), n.createToken("gateway", model.Grant{Role: model.RoleEditor, ActAs: true})
 	flip := fsm.SetEnabled{Scope: dev, Key: "checkout"}
 	for name, change := range map[string]func(*model.Actor){
 		"another user":  func(a *model.Actor) { a.ID = "bob" },
@@ -105,12 +105,12 @@ func TestToken_OnlyActAsImpersonatesUsers(t *testing.T) {
 	} {
 		claimed := ann
 		change(&claimed)
-		p := n.by(claimed, flip)
+		p := n.proposalFrom(claimed, flip)
 		p.Comment = name
-		n.rejectProposal(model.KindDenied, p)
+		n.requireProposalRejected(model.KindDenied, p)
 	}
 	gateway.ID = "bob"
-	require.NoError(t, n.apply(n.by(gateway, flip)).Err)
+	require.NoError(t, n.apply(n.proposalFrom(gateway, flip)).Err)
 	row := n.store.State().Audit(0, 100)
 	last := row[len(row)-1]
 	require.Equal(t, model.Actor{Kind: model.ActorUser, ID: "bob", Token: tokenID("gateway"), Owner: "gateway"}, last.Actor)
@@ -139,32 +139,32 @@ func TestSameApprover_ComparesActors(t *testing.T) {
 
 func TestCreateToken_CannotEscalateScope(t *testing.T) {
 	n := newNode(t)
-	admin := n.grantToken("admin", model.Grant{Role: model.RoleAdmin})
-	partial := n.grantToken("partial", model.Grant{Role: model.RoleAdmin, Environments: []string{"dev"}})
-	root := n.grantToken("root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
+	admin := n.createToken("admin", model.Grant{Role: model.RoleAdmin})
+	partial := n.createToken("partial", model.Grant{Role: model.RoleAdmin, Environments: []string{"dev"}})
+	root := n.createToken("root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
 	create := func(name string, everywhere bool) fsm.Command {
 		return fsm.CreateToken{ID: tokenID(name), Digest: tokenDigest(name), Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Role: model.RoleAdmin, Owner: "x", Everywhere: everywhere}}
 	}
-	require.NoError(t, n.apply(n.by(admin, create("one", false))).Err)
-	n.rejectProposal(model.KindDenied, n.by(admin, create("two", true)))
-	n.rejectProposal(model.KindDenied, n.by(admin, fsm.RevokeToken{Tenant: dev.Tenant, ID: root.Token}))
-	n.rejectProposal(model.KindDenied, n.by(partial, create("three", false)))
-	n.rejectProposal(model.KindDenied, n.by(admin, fsm.CreateTenant{Tenant: "acme"}))
-	require.NoError(t, n.apply(n.by(root, fsm.CreateTenant{Tenant: "acme"})).Err)
-	require.NoError(t, n.apply(n.by(partial, fsm.RevokeToken{Tenant: dev.Tenant, ID: partial.Token})).Err, "one's own may always be ended")
+	require.NoError(t, n.apply(n.proposalFrom(admin, create("one", false))).Err)
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(admin, create("two", true)))
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(admin, fsm.RevokeToken{Tenant: dev.Tenant, ID: root.Token}))
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(partial, create("three", false)))
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(admin, fsm.CreateTenant{Tenant: "acme"}))
+	require.NoError(t, n.apply(n.proposalFrom(root, fsm.CreateTenant{Tenant: "acme"})).Err)
+	require.NoError(t, n.apply(n.proposalFrom(partial, fsm.RevokeToken{Tenant: dev.Tenant, ID: partial.Token})).Err, "one's own may always be ended")
 }
 
 func TestBreakGlass_OnlyReducesExposure(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("checkout", ""))
-	brk := n.grantToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "ann"})
-	e := n.rejectProposal(model.KindInvalid, n.by(brk, fsm.Kill{Scope: dev, Key: "checkout"}))
+	n.putFlags(flagServingOn("checkout", ""))
+	brk := n.createToken("brk", model.Grant{Kind: model.TokenBreakGlass, Owner: "ann"})
+	e := n.requireProposalRejected(model.KindInvalid, n.proposalFrom(brk, fsm.Kill{Scope: dev, Key: "checkout"}))
 	require.Contains(t, e.Problems.Error(), "reason")
-	require.NoError(t, n.apply(n.by(brk, fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"})).Err)
-	for _, c := range []fsm.Command{fsm.Unkill{Scope: dev, Key: "checkout"}, fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}, put(t, boolean("x", ""))} {
-		p := n.by(brk, c)
+	require.NoError(t, n.apply(n.proposalFrom(brk, fsm.Kill{Scope: dev, Key: "checkout", Reason: "errors"})).Err)
+	for _, c := range []fsm.Command{fsm.Unkill{Scope: dev, Key: "checkout"}, fsm.SetEnabled{Scope: dev, Key: "checkout", Enabled: true}, putFlagCommand(t, flagServingOn("x", ""))} {
+		p := n.proposalFrom(brk, c)
 		p.Comment = "please"
-		n.rejectProposal(model.KindDenied, p)
+		n.requireProposalRejected(model.KindDenied, p)
 	}
 	rows := n.store.State().Audit(0, 100)
 	require.Equal(t, model.ActorBreakGlass, rows[len(rows)-1].Actor.Kind)
@@ -193,24 +193,24 @@ func TestCreateToken_ValidatesGrant(t *testing.T) {
 	}
 	n := newNode(t)
 	client.Environments = []string{"moon"}
-	n.reject(model.KindNotFound, fsm.CreateToken{ID: tokenID("a"), Digest: tokenDigest("a"), Grant: client})
-	n.reject(model.KindInvalid, fsm.CreateToken{ID: "short", Digest: "zz", Grant: valid})
-	n.grantToken("a", model.Grant{Role: model.RoleViewer})
-	n.reject(model.KindExists, fsm.CreateToken{ID: tokenID("a"), Digest: tokenDigest("b"), Grant: valid})
+	n.requireRejected(model.KindNotFound, fsm.CreateToken{ID: tokenID("a"), Digest: tokenDigest("a"), Grant: client})
+	n.requireRejected(model.KindInvalid, fsm.CreateToken{ID: "short", Digest: "zz", Grant: valid})
+	n.createToken("a", model.Grant{Role: model.RoleViewer})
+	n.requireRejected(model.KindExists, fsm.CreateToken{ID: tokenID("a"), Digest: tokenDigest("b"), Grant: valid})
 }
 
 func TestToken_SurvivesSnapshot(t *testing.T) {
 	n := newNode(t)
-	ann := n.grantToken("ann", model.Grant{Role: model.RoleEditor, Groups: []string{"release"}})
-	n.do(fsm.RevokeToken{Tenant: dev.Tenant, ID: n.grantToken("bob", model.Grant{Role: model.RoleViewer}).Token})
+	ann := n.createToken("ann", model.Grant{Role: model.RoleEditor, Groups: []string{"release"}})
+	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: n.createToken("bob", model.Grant{Role: model.RoleViewer}).Token})
 	restored := fsm.NewStore()
-	require.NoError(t, restored.Load(bytes.NewReader(n.save())))
-	sameState(t, n.store.State(), restored.State())
+	require.NoError(t, restored.Load(bytes.NewReader(n.saveSnapshot())))
+	requireSameState(t, n.store.State(), restored.State())
 	require.Equal(t, n.store.State().Tokens("default"), restored.State().Tokens("default"))
 	require.Equal(t, n.store.State().TokensRevision(), restored.State().TokensRevision())
 	require.True(t, restored.State().Eligible(ann, []string{"release", "other"}))
 	require.False(t, restored.State().Eligible(ann, []string{"other"}))
-	require.NotContains(t, strings.ToLower(string(n.save())), "hst_")
+	require.NotContains(t, strings.ToLower(string(n.saveSnapshot())), "hst_")
 }
 
 func TestCreateToken_GroupNamesNeedVersion4(t *testing.T) {
@@ -221,17 +221,17 @@ func TestCreateToken_GroupNamesNeedVersion4(t *testing.T) {
 	for _, groups := range [][]string{{"ops", "Release Managers"}, {"/engineering/release"}, {"acme:release"}, {"release@example.com"}, {"Führung"},
 		{"CN=Release Managers,OU=Groups,DC=example"}, many} {
 		grant := model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleApprover, Owner: "ann", Groups: groups}
-		old := oldNode(t)
-		old.raise(3)
+		old := nodeAtOldestVersion(t)
+		old.raiseStateVersion(3)
 		require.ErrorContains(t, old.store.State().CheckSupported(fsm.CreateToken{Grant: grant}), "needs cluster version 4")
 		require.ErrorContains(t, old.store.State().CheckSupported(fsm.SignIn{Grant: grant}), "needs cluster version 4")
 
 		n := newNode(t)
-		ann := n.grantToken("ann", grant)
+		ann := n.createToken("ann", grant)
 		require.True(t, n.store.State().Eligible(ann, groups[len(groups)-1:]), groups)
 
 		grant.Groups = grant.GroupsAt(3)
 		require.NoError(t, old.store.State().CheckSupported(fsm.SignIn{Grant: grant}))
 	}
-	require.NoError(t, oldNode(t).store.State().CheckSupported(fsm.CreateToken{Grant: model.Grant{Groups: many[:32]}}))
+	require.NoError(t, nodeAtOldestVersion(t).store.State().CheckSupported(fsm.CreateToken{Grant: model.Grant{Groups: many[:32]}}))
 }

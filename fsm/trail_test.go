@@ -13,18 +13,18 @@ import (
 // An archiver sees every audit event with its record, even for a version that is evicted within the same batch.
 func TestTrail_ShowsEveryAuditEventWithRecord(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
+	n.putFlags(flagServingOn("a", ""))
 	trail := n.store.Trail()
 	var entries []fsm.Entry
 	index := n.store.State().Index()
 	for i := range 60 {
 		index++
 		p := n.proposal(fsm.SetEnabled{Scope: dev, Key: "a", Enabled: i%2 == 1})
-		p.At, p.RequestID = start, fmt.Sprintf("r%d", i)
+		p.At, p.RequestID = startMillis, fmt.Sprintf("r%d", i)
 		entries = append(entries, fsm.Entry{Index: index, Term: 1, Data: p.Encode()})
 	}
 	n.store.Apply(entries)
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "a"})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
 	before := trail.State()
 	seq, hash := before.AuditHead()
 	<-trail.Moved()
@@ -61,15 +61,15 @@ func TestApply_ReleasesEventsOfLargeWrite(t *testing.T) {
 	trail := n.store.Trail()
 	batch := fsm.Batch{Scope: dev}
 	for i := range 1000 {
-		batch.Commands = append(batch.Commands, put(t, boolean(fmt.Sprint("flag-", i), "")))
+		batch.Commands = append(batch.Commands, putFlagCommand(t, flagServingOn(fmt.Sprint("flag-", i), "")))
 	}
-	n.do(batch)
+	n.mustApply(batch)
 	require.Empty(t, n.store.State().NewEvents())
 	seen := 0
 	for state, ok := trail.Advance(); ok; state, ok = trail.Advance() {
 		seen += len(state.NewEvents())
 	}
 	require.Equal(t, 1000, seen)
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "flag-1"})
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "flag-1"})
 	require.Len(t, n.store.State().NewEvents(), 1)
 }

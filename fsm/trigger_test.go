@@ -16,123 +16,123 @@ func triggerGrant(action model.TriggerAction, flags ...string) model.Grant {
 	return model.Grant{Tenant: dev.Tenant, Kind: model.TokenTrigger, Owner: "alerts", Environments: []string{dev.Environment}, Action: action, Flags: flags}
 }
 
-// trigger creates a trigger in dev and returns its actor.
-func (n *node) trigger(name string, action model.TriggerAction, flags ...string) model.Actor {
+// createTrigger creates a trigger in dev and returns its actor.
+func (n *node) createTrigger(name string, action model.TriggerAction, flags ...string) model.Actor {
 	n.t.Helper()
-	return n.grantToken(name, triggerGrant(action, flags...))
+	return n.createToken(name, triggerGrant(action, flags...))
 }
 
-func alert(fingerprint string, startsAt int64) model.Alert {
+func newAlert(fingerprint string, startsAt int64) model.Alert {
 	return model.Alert{AlertID: model.AlertID{Fingerprint: fingerprint, StartsAt: startsAt}, Name: "Errors"}
 }
 
-// fire sends alerts to a trigger and reports whether the state changed.
-func (n *node) fire(trigger model.Actor, alerts ...model.Alert) bool {
+// fireTrigger sends alerts to a trigger and reports whether the state changed.
+func (n *node) fireTrigger(trigger model.Actor, alerts ...model.Alert) bool {
 	n.t.Helper()
-	out := n.apply(n.by(trigger, fsm.FireTrigger{Scope: dev, Alerts: alerts}))
+	out := n.apply(n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: alerts}))
 	require.NoError(n.t, out.Err)
 	return out.Receipt.Changed
 }
 
-// unkill reports whether the flag was killed, and ends the kill.
-func (n *node) unkill(key string) bool {
+// unkillFlag reports whether the flag was killed, and ends the kill.
+func (n *node) unkillFlag(key string) bool {
 	n.t.Helper()
-	return n.do(fsm.Unkill{Scope: dev, Key: key}).Changed
+	return n.mustApply(fsm.Unkill{Scope: dev, Key: key}).Changed
 }
 
 func TestFireTrigger_ActsOncePerAlert(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""), boolean("other", ""))
-	trigger := n.trigger("t", model.TriggerKill, "a", "b")
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""), flagServingOn("other", ""))
+	trigger := n.createTrigger("t", model.TriggerKill, "a", "b")
 	tokens := n.store.State().TokensRevision()
 	seq, _ := n.store.State().AuditHead()
-	require.True(t, n.fire(trigger, alert("x", 1)))
+	require.True(t, n.fireTrigger(trigger, newAlert("x", 1)))
 	events := n.store.State().Audit(seq, 10)
 	require.Len(t, events, 3)
 	for _, e := range events {
 		require.Equal(t, `alert "Errors"`, e.Reason, e.Verb)
 		require.Equal(t, model.ActorTrigger, e.Actor.Kind)
 	}
-	require.True(t, n.fire(trigger, alert("y", 1)), "an alert that finds the flags killed is remembered")
-	require.Equal(t, []bool{true, true, false}, []bool{n.unkill("a"), n.unkill("b"), n.unkill("other")})
+	require.True(t, n.fireTrigger(trigger, newAlert("y", 1)), "an alert that finds the flags killed is remembered")
+	require.Equal(t, []bool{true, true, false}, []bool{n.unkillFlag("a"), n.unkillFlag("b"), n.unkillFlag("other")})
 
-	saved := n.save()
+	saved := n.saveSnapshot()
 	n.store = fsm.NewStore()
 	require.NoError(t, n.store.Load(bytes.NewReader(saved)))
-	require.False(t, n.fire(trigger, alert("x", 1), alert("y", 1)))
-	require.False(t, n.unkill("a"))
-	for name, alerts := range map[string][]model.Alert{"a new start": {alert("x", 2)}, "a new member": {alert("x", 1), alert("z", 1)}, "no ID": {{}}, "no ID again": {{}}} {
-		n.fire(trigger, alerts...)
-		require.True(t, n.unkill("a"), name)
+	require.False(t, n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1)))
+	require.False(t, n.unkillFlag("a"))
+	for name, alerts := range map[string][]model.Alert{"a new start": {newAlert("x", 2)}, "a new member": {newAlert("x", 1), newAlert("z", 1)}, "no ID": {{}}, "no ID again": {{}}} {
+		n.fireTrigger(trigger, alerts...)
+		require.True(t, n.unkillFlag("a"), name)
 	}
 	require.Equal(t, tokens, n.store.State().TokensRevision(), "edges are not sent their tokens again")
-	n.fire(n.trigger("u", model.TriggerKill, "a"), alert("x", 1))
-	require.True(t, n.unkill("a"), "each trigger has its own history")
+	n.fireTrigger(n.createTrigger("u", model.TriggerKill, "a"), newAlert("x", 1))
+	require.True(t, n.unkillFlag("a"), "each trigger has its own history")
 }
 
 func TestFireTrigger_EvictionNeverRefires(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	trigger := n.trigger("t", model.TriggerKill, "a")
+	n.putFlags(flagServingOn("a", ""))
+	trigger := n.createTrigger("t", model.TriggerKill, "a")
 	storm := func(from int64) (alerts []model.Alert) {
 		for i := range int64(model.MaxAlerts + 1) {
-			a := alert(fmt.Sprintf("%016x", i), from+i)
+			a := newAlert(fmt.Sprintf("%016x", i), from+i)
 			a.Name = strings.Repeat("n", model.MaxAlertName)
 			alerts = append(alerts, a)
 		}
 		return alerts
 	}
-	require.NoError(t, n.store.State().Admit(n.by(trigger, fsm.FireTrigger{Scope: dev, Alerts: storm(start)})), "the largest command fits in an entry")
-	n.fire(trigger, alert("old", start-5000))
-	n.fire(trigger, storm(start-2000)...)
-	n.fire(trigger, storm(2*start)...) // from a sender with a wrong clock
+	require.NoError(t, n.store.State().Admit(n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: storm(startMillis)})), "the largest command fits in an entry")
+	n.fireTrigger(trigger, newAlert("old", startMillis-5000))
+	n.fireTrigger(trigger, storm(startMillis-2000)...)
+	n.fireTrigger(trigger, storm(2*startMillis)...) // from a sender with a wrong clock
 	token, _ := n.store.State().Token(trigger.Token)
 	require.Len(t, token.Received.Alerts, model.MaxAlerts)
-	require.True(t, n.unkill("a"))
-	require.False(t, n.fire(trigger, alert("old", start-5000)))
-	require.False(t, n.fire(trigger, storm(start-2000)...))
-	require.True(t, n.fire(trigger, alert("new", n.now)))
-	require.True(t, n.unkill("a"))
-	require.False(t, n.fire(trigger, alert("new", n.now-2)))
+	require.True(t, n.unkillFlag("a"))
+	require.False(t, n.fireTrigger(trigger, newAlert("old", startMillis-5000)))
+	require.False(t, n.fireTrigger(trigger, storm(startMillis-2000)...))
+	require.True(t, n.fireTrigger(trigger, newAlert("new", n.now)))
+	require.True(t, n.unkillFlag("a"))
+	require.False(t, n.fireTrigger(trigger, newAlert("new", n.now-2)))
 }
 
 func TestFireTrigger_PausesAndAbortsOnlyItsRollouts(t *testing.T) {
 	for action, phase := range map[model.TriggerAction]model.Phase{model.TriggerPause: model.PhasePaused, model.TriggerAbort: model.PhaseAborted} {
 		n := newNode(t)
-		n.put(dark("f"), dark("g"))
-		trigger := n.trigger("t", action, "f")
-		require.False(t, n.fire(trigger, model.Alert{}), "there is no rollout")
+		n.putFlags(flagServingOff("f"), flagServingOff("g"))
+		trigger := n.createTrigger("t", action, "f")
+		require.False(t, n.fireTrigger(trigger, model.Alert{}), "there is no rollout")
 		const ladder = `[{"setWeight":10},{"hold":"1h"}]`
-		other := steps(t, ladder)
+		other := planWithSteps(t, ladder)
 		other.Name, other.Flag = "other", "g"
-		id, otherID := n.start(steps(t, ladder)), n.start(other)
+		id, otherID := n.startRollout(planWithSteps(t, ladder)), n.startRollout(other)
 		before := n.rollout(otherID)
-		n.fire(trigger, alert("x", 1))
+		n.fireTrigger(trigger, newAlert("x", 1))
 		require.Equal(t, phase, n.rollout(id).Phase)
 		require.Same(t, before, n.rollout(otherID))
-		require.False(t, n.unkill("f"))
-		n.fire(trigger, alert("y", 1))
-		n.move(id, map[model.TriggerAction]model.RolloutAction{model.TriggerPause: model.RolloutActionResume, model.TriggerAbort: model.RolloutActionRetry}[action])
-		n.fire(trigger, alert("x", 1), alert("y", 1))
+		require.False(t, n.unkillFlag("f"))
+		n.fireTrigger(trigger, newAlert("y", 1))
+		n.transitionRollout(id, map[model.TriggerAction]model.RolloutAction{model.TriggerPause: model.RolloutActionResume, model.TriggerAbort: model.RolloutActionRetry}[action])
+		n.fireTrigger(trigger, newAlert("x", 1), newAlert("y", 1))
 		require.NotEqual(t, phase, n.rollout(id).Phase)
 	}
 }
 
 func TestFireTrigger_SkipsDeletedFlags(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), boolean("b", ""))
-	trigger := n.trigger("t", model.TriggerKill, "a", "b")
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "a"})
-	n.fire(trigger, alert("x", 1))
-	require.True(t, n.unkill("b"))
-	n.do(fsm.DeleteFlag{Scope: dev, Key: "b"})
-	n.rejectProposal(model.KindNotFound, n.by(trigger, fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{alert("y", 1)}}))
+	n.putFlags(flagServingOn("a", ""), flagServingOn("b", ""))
+	trigger := n.createTrigger("t", model.TriggerKill, "a", "b")
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "a"})
+	n.fireTrigger(trigger, newAlert("x", 1))
+	require.True(t, n.unkillFlag("b"))
+	n.mustApply(fsm.DeleteFlag{Scope: dev, Key: "b"})
+	n.requireProposalRejected(model.KindNotFound, n.proposalFrom(trigger, fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{newAlert("y", 1)}}))
 }
 
 func TestTriggerToken_HasOnePermission(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	trigger := n.trigger("t", model.TriggerKill, "a")
+	n.putFlags(flagServingOn("a", ""))
+	trigger := n.createTrigger("t", model.TriggerKill, "a")
 	var allowed []string
 	for _, verb := range fsm.Verbs() {
 		p, _ := fsm.PermissionOf(verb)
@@ -142,15 +142,15 @@ func TestTriggerToken_HasOnePermission(t *testing.T) {
 	}
 	require.Equal(t, []string{"trigger.fire"}, allowed)
 	fire := fsm.FireTrigger{Scope: dev, Alerts: []model.Alert{{}}}
-	n.reject(model.KindDenied, fire) // without a token
-	n.rejectProposal(model.KindDenied, n.by(trigger, fsm.FireTrigger{Scope: model.Scope{Tenant: dev.Tenant, Environment: "staging"}, Alerts: fire.Alerts}))
-	n.do(fsm.RevokeToken{Tenant: dev.Tenant, ID: trigger.Token})
-	n.rejectProposal(model.KindUnknownToken, n.by(trigger, fire))
+	n.requireRejected(model.KindDenied, fire) // without a token
+	n.requireProposalRejected(model.KindDenied, n.proposalFrom(trigger, fsm.FireTrigger{Scope: model.Scope{Tenant: dev.Tenant, Environment: "staging"}, Alerts: fire.Alerts}))
+	n.mustApply(fsm.RevokeToken{Tenant: dev.Tenant, ID: trigger.Token})
+	n.requireProposalRejected(model.KindUnknownToken, n.proposalFrom(trigger, fire))
 }
 
 func TestCreateToken_ValidatesTrigger(t *testing.T) {
 	n := newNode(t)
-	n.put(boolean("a", ""), `{"key":"limit","kind":"config","type":"string","value":"x"}`)
+	n.putFlags(flagServingOn("a", ""), `{"key":"limit","kind":"config","type":"string","value":"x"}`)
 	create := func(g model.Grant) fsm.Command {
 		return fsm.CreateToken{ID: tokenID("t"), Digest: tokenDigest("t"), Grant: g}
 	}
@@ -159,24 +159,24 @@ func TestCreateToken_ValidatesTrigger(t *testing.T) {
 	for want, g := range map[string]model.Grant{"expected kill, pause or abort": triggerGrant("unkill", "a"), "1 to 100 flags": triggerGrant(model.TriggerKill),
 		"named twice": triggerGrant(model.TriggerKill, "a", "a"), "invalid key": triggerGrant(model.TriggerKill, "*"), "is a config": triggerGrant(model.TriggerKill, "limit"),
 		"exactly one environment": everywhere, "only a trigger token": server} {
-		require.ErrorContains(t, n.reject(model.KindInvalid, create(g)), want)
+		require.ErrorContains(t, n.requireRejected(model.KindInvalid, create(g)), want)
 	}
-	n.reject(model.KindNotFound, create(triggerGrant(model.TriggerPause, "a", "typo")))
-	n.do(create(triggerGrant(model.TriggerAbort, "limit")))
+	n.requireRejected(model.KindNotFound, create(triggerGrant(model.TriggerPause, "a", "typo")))
+	n.mustApply(create(triggerGrant(model.TriggerAbort, "limit")))
 }
 
 func TestCheckSupported_TriggersSourcesAndUnitsNeedVersion4(t *testing.T) {
-	old := oldNode(t)
-	old.raise(3)
+	old := nodeAtOldestVersion(t)
+	old.raiseStateVersion(3)
 	metric := func(provider string) fsm.Command {
-		return fsm.StartRollout{Plan: plan(t, `{"steps":[{"analysis":{"metrics":[{`+provider+`}]}}]}`)}
+		return fsm.StartRollout{Plan: decodePlan(t, `{"steps":[{"analysis":{"metrics":[{`+provider+`}]}}]}`)}
 	}
 	for i, c := range []fsm.Command{
 		fsm.CreateToken{Grant: triggerGrant(model.TriggerKill, "a")}, fsm.FireTrigger{},
 		metric(`"prometheus":{"source":"s"}`), metric(`"burnRate":{"source":"s"}`), metric(`"web":{"source":"s"}`),
 		metric(`"web":{"url":"http://h","body":"{}"}`), metric(`"web":{"url":"http://h","method":"GET"}`), metric(`"web":{"url":"http://h?t={{time.unix}}"}`),
 		metric(`"unit":"ms","web":{"url":"http://h"}`),
-		fsm.StartRollout{Plan: plan(t, `{"steps":[{"gates":[{"web":{"source":"s"}}]}]}`)},
+		fsm.StartRollout{Plan: decodePlan(t, `{"steps":[{"gates":[{"web":{"source":"s"}}]}]}`)},
 		fsm.PutBudget{Budget: &model.Budget{Source: "s"}}, fsm.PutMetric{Metric: &model.OutcomeMetric{Prometheus: model.Counters{Source: "s"}}},
 	} {
 		require.ErrorContains(t, old.store.State().CheckSupported(c), "needs cluster version 4", i)

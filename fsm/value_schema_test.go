@@ -14,146 +14,150 @@ import (
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 )
 
-// limited returns a write of the config c with a value and a maximum.
-func limited(t testing.TB, value, maximum int) fsm.Command {
-	return put(t, configOf("number", fmt.Sprint(value), fmt.Sprintf(`,"schema":{"maximum":%d}`, maximum)))
+// boundedConfigCommand returns a write of the config c with a value and a maximum.
+func boundedConfigCommand(t testing.TB, value, maximum int) fsm.Command {
+	return putFlagCommand(t, configJSON("number", fmt.Sprint(value), fmt.Sprintf(`,"schema":{"maximum":%d}`, maximum)))
 }
 
-func scheduleValue(t testing.TB, value string) fsm.PutSchedule {
-	return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: at(600), Land: true}}
+func scheduleValueCommand(t testing.TB, value string) fsm.PutSchedule {
+	return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "c", Action: model.ActionValue, Value: valueTarget(t, value).Value, Start: instantAfterMinutes(600), Land: true}}
 }
 
-// submit proposes as the leader does.
-func (n *node) submit(p *fsm.Proposal) error {
+// submitValidated proposes as the leader does.
+func (n *node) submitValidated(p *fsm.Proposal) error {
 	p.At = n.now
 	return n.store.State().SubmitValidated(p, valueschema.Compiler(n.t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
 }
 
-// valid submits commands that must succeed, and returns the revision of the last.
-func (n *node) valid(commands ...fsm.Command) uint64 {
+// mustSubmit submits commands that must succeed, and returns the revision of the last.
+func (n *node) mustSubmit(commands ...fsm.Command) uint64 {
 	n.t.Helper()
 	for _, c := range commands {
-		require.NoError(n.t, n.submit(n.proposal(c)))
+		require.NoError(n.t, n.submitValidated(n.proposal(c)))
 	}
 	return n.index()
 }
 
-// violates asserts that the command is rejected with the text before it reaches the log, and that Apply rejects it without validation too.
-func (n *node) violates(c fsm.Command, text string) {
+// requireSchemaViolation asserts that the command is rejected with the text before it reaches the log, and that Apply rejects it without validation too.
+func (n *node) requireSchemaViolation(c fsm.Command, text string) {
 	n.t.Helper()
 	before := n.index()
 	var e *model.Error
-	require.ErrorAs(n.t, n.submit(n.proposal(c)), &e)
+	require.ErrorAs(n.t, n.submitValidated(n.proposal(c)), &e)
 	require.Equal(n.t, model.KindInvalid, e.Kind)
 	require.ErrorContains(n.t, e, text)
 	require.Equal(n.t, before, n.index())
-	n.reject(model.KindConflict, c)
+	n.requireRejected(model.KindConflict, c)
 }
 
-// approvedChange opens a change request in dev and approves it.
-func (n *node) approvedChange(commands ...fsm.Command) string {
+// submitApprovedChange opens a change request in dev and approves it.
+func (n *node) submitApprovedChange(commands ...fsm.Command) string {
 	n.t.Helper()
-	revision := n.valid(fsm.OpenChange{Scope: dev, Title: "t", Commands: commands})
+	revision := n.mustSubmit(fsm.OpenChange{Scope: dev, Title: "t", Commands: commands})
 	change, ok := n.env().Opened(revision)
 	require.True(n.t, ok)
 	if change.Status != fsm.ChangeApproved {
-		n.as("bob", moved(dev, change.ID, fsm.ChangeActionApprove))
+		n.mustApplyAsUser("bob", changeTransition(dev, change.ID, fsm.ChangeActionApprove))
 	}
 	return change.ID
 }
 
-func sampleValueSchemas(n *node) {
-	n.valid(put(n.t, `{"key":"retries","kind":"config","type":"number","value":3,"schema":{"maximum":5}}`))
-	n.reject(model.KindConflict, put(n.t, `{"key":"retries","kind":"config","type":"number","value":4,"schema":{"maximum":5}}`))
+func addSampleValueSchemas(n *node) {
+	n.mustSubmit(putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":3,"schema":{"maximum":5}}`))
+	n.requireRejected(model.KindConflict, putFlagCommand(n.t, `{"key":"retries","kind":"config","type":"number","value":4,"schema":{"maximum":5}}`))
 }
 
 func TestValueSchema_CoversEveryWrite(t *testing.T) {
 	tooLarge := "must be at most 50, got 60"
 	for name, run := range map[string]func(t *testing.T, n *node){
-		"edit": func(t *testing.T, n *node) { n.violates(limited(t, 60, 50), "/value: "+tooLarge) },
+		"edit": func(t *testing.T, n *node) {
+			n.requireSchemaViolation(boundedConfigCommand(t, 60, 50), "/value: "+tooLarge)
+		},
 		"batch": func(t *testing.T, n *node) {
-			n.violates(devBatch(put(t, boolean("a", "")), limited(t, 60, 50)), tooLarge)
+			n.requireSchemaViolation(devBatch(putFlagCommand(t, flagServingOn("a", "")), boundedConfigCommand(t, 60, 50)), tooLarge)
 		},
 		"rollout": func(t *testing.T, n *node) {
-			n.violates(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")}, "/value: requested rollout: "+tooLarge)
+			n.requireSchemaViolation(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "60")}, "/value: requested rollout: "+tooLarge)
 		},
 		"schedule": func(t *testing.T, n *node) {
-			n.violates(scheduleValue(t, "60"), "/value: requested schedule: "+tooLarge)
+			n.requireSchemaViolation(scheduleValueCommand(t, "60"), "/value: requested schedule: "+tooLarge)
 		},
 		"variant": func(t *testing.T, n *node) {
-			n.violates(put(t, `{"key":"f","type":"object","schema":{"properties":{"a/b":{"items":{"type":"string"}}}},"default":{"variant":"ok"},
+			n.requireSchemaViolation(putFlagCommand(t, `{"key":"f","type":"object","schema":{"properties":{"a/b":{"items":{"type":"string"}}}},"default":{"variant":"ok"},
 				"variants":[{"key":"ok","value":{}},{"key":"none"},{"key":"bad","value":{"a/b":["x",1]}}]}`),
 				`/variants/2/value/a~1b/1: variant "bad" at /a~1b/1: got number, want string`)
 		},
 		"invalid schema without values": func(t *testing.T, n *node) {
-			n.violates(put(t, `{"key":"f","type":"string","schema":{"type":"text"},"default":{"variant":"none"},"variants":[{"key":"none"}]}`), "/schema/type")
+			n.requireSchemaViolation(putFlagCommand(t, `{"key":"f","type":"string","schema":{"type":"text"},"default":{"variant":"none"},"variants":[{"key":"none"}]}`), "/schema/type")
 		},
 		"staged write": func(t *testing.T, n *node) {
-			batch := devBatch(limited(t, 60, 50))
+			batch := devBatch(boundedConfigCommand(t, 60, 50))
 			for i := range 200 {
-				batch.Commands = append(batch.Commands, edited(t, fmt.Sprint("f", i), strings.Repeat("x", 1000)))
+				batch.Commands = append(batch.Commands, editDescriptionCommand(t, fmt.Sprint("f", i), strings.Repeat("x", 1000)))
 			}
 			parts, err := fsm.Split(batch, "large")
 			require.NoError(t, err)
 			require.Greater(t, len(parts), 1)
-			n.valid(parts[:len(parts)-1]...)
-			n.violates(parts[len(parts)-1], tooLarge)
+			n.mustSubmit(parts[:len(parts)-1]...)
+			n.requireSchemaViolation(parts[len(parts)-1], tooLarge)
 		},
-		"tightening over the value": func(t *testing.T, n *node) { n.violates(limited(t, 30, 20), "at most 20, got 30") },
+		"tightening over the value": func(t *testing.T, n *node) {
+			n.requireSchemaViolation(boundedConfigCommand(t, 30, 20), "at most 20, got 30")
+		},
 		"tightening over a rollout": func(t *testing.T, n *node) {
-			id := model.RolloutID(configPlan(t, "45").Name, n.valid(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
-			n.violates(limited(t, 30, 40), "/schema: rollout "+id+": must be at most 40, got 45")
-			n.move(id, model.RolloutActionAbort)
-			n.valid(limited(t, 30, 40))
-			n.violates(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry, Reason: "again"}, "got 45")
+			id := model.RolloutID(configPlan(t, "45").Name, n.mustSubmit(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
+			n.requireSchemaViolation(boundedConfigCommand(t, 30, 40), "/schema: rollout "+id+": must be at most 40, got 45")
+			n.transitionRollout(id, model.RolloutActionAbort)
+			n.mustSubmit(boundedConfigCommand(t, 30, 40))
+			n.requireSchemaViolation(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRetry, Reason: "again"}, "got 45")
 		},
 		"tightening over a schedule": func(t *testing.T, n *node) {
-			id := model.ScheduleID(n.valid(scheduleValue(t, "45")), 1)
-			n.violates(limited(t, 30, 40), "/schema: schedule "+id+": must be at most 40, got 45")
-			n.until(600, "c", id)
+			id := model.ScheduleID(n.mustSubmit(scheduleValueCommand(t, "45")), 1)
+			n.requireSchemaViolation(boundedConfigCommand(t, 30, 40), "/schema: schedule "+id+": must be at most 40, got 45")
+			n.advanceScheduleAt(600, "c", id)
 			requireConfigValue(t, n.env().Snapshot(), "45")
-			n.valid(limited(t, 30, 40))
+			n.mustSubmit(boundedConfigCommand(t, 30, 40))
 		},
 		"restore of a tighter schema": func(t *testing.T, n *node) {
 			old := n.index()
-			n.valid(limited(t, 30, 100), scheduleValue(t, "60"))
-			n.violates(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "c", Revision: old}, tooLarge)
+			n.mustSubmit(boundedConfigCommand(t, 30, 100), scheduleValueCommand(t, "60"))
+			n.requireSchemaViolation(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: "c", Revision: old}, tooLarge)
 		},
 		"opening a change request": func(t *testing.T, n *node) {
-			n.violates(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{limited(t, 60, 50)}}, tooLarge)
-			n.violates(fsm.EditChange{Scope: dev, ID: n.approvedChange(limited(t, 31, 50)), Commands: []fsm.Command{scheduleValue(t, "60")}}, tooLarge)
+			n.requireSchemaViolation(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{boundedConfigCommand(t, 60, 50)}}, tooLarge)
+			n.requireSchemaViolation(fsm.EditChange{Scope: dev, ID: n.submitApprovedChange(boundedConfigCommand(t, 31, 50)), Commands: []fsm.Command{scheduleValueCommand(t, "60")}}, tooLarge)
 		},
 		"applying a change request": func(t *testing.T, n *node) {
-			id := n.approvedChange(limited(t, 30, 40))
-			n.valid(scheduleValue(t, "45"))
-			n.violates(moved(dev, id, fsm.ChangeActionApply), "got 45")
-			n.violates(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, "got 45")
+			id := n.submitApprovedChange(boundedConfigCommand(t, 30, 40))
+			n.mustSubmit(scheduleValueCommand(t, "45"))
+			n.requireSchemaViolation(changeTransition(dev, id, fsm.ChangeActionApply), "got 45")
+			n.requireSchemaViolation(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, "got 45")
 			after, err := n.store.State().AfterChange(n.env(), id)
 			require.NoError(t, err)
 			require.ErrorContains(t, fsm.InvalidValues(n.env(), after, valueschema.Compiler(t.Context())), "got 45")
 		},
 		"promotion": func(t *testing.T, n *node) {
-			there := scheduleValue(t, "60")
+			there := scheduleValueCommand(t, "60")
 			there.Scope = staging
-			n.valid(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, configOf("number", "1", ""))})
-			id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-			n.valid(moved(staging, id, fsm.ChangeActionValidate))
-			n.as("bob", moved(staging, id, fsm.ChangeActionApprove))
-			schedule := model.ScheduleID(n.valid(there), 1)
-			n.violates(moved(staging, id, fsm.ChangeActionApply), tooLarge)
+			n.mustSubmit(fsm.PutFlag{Scope: staging, Flag: decodeFlag(t, configJSON("number", "1", ""))})
+			id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+			n.mustSubmit(changeTransition(staging, id, fsm.ChangeActionValidate))
+			n.mustApplyAsUser("bob", changeTransition(staging, id, fsm.ChangeActionApprove))
+			schedule := model.ScheduleID(n.mustSubmit(there), 1)
+			n.requireSchemaViolation(changeTransition(staging, id, fsm.ChangeActionApply), tooLarge)
 
-			second := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-			n.valid(moved(staging, second, fsm.ChangeActionValidate))
+			second := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+			n.mustSubmit(changeTransition(staging, second, fsm.ChangeActionValidate))
 			require.Equal(t, fsm.ChangeInvalid, n.change(staging, second).Status)
 			require.Contains(t, fmt.Sprint(n.change(staging, second).Promotion.Validation.Findings), tooLarge)
 
-			n.valid(fsm.DropSchedule{Scope: staging, Flag: "c", ID: schedule}, moved(staging, id, fsm.ChangeActionApply))
-			n.violates(there, tooLarge)
+			n.mustSubmit(fsm.DropSchedule{Scope: staging, Flag: "c", ID: schedule}, changeTransition(staging, id, fsm.ChangeActionApply))
+			n.requireSchemaViolation(there, tooLarge)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.valid(limited(t, 30, 50))
+			n.mustSubmit(boundedConfigCommand(t, 30, 50))
 			run(t, n)
 			replayed := fsm.NewStore()
 			replayed.Apply(n.log)
@@ -165,13 +169,13 @@ func TestValueSchema_CoversEveryWrite(t *testing.T) {
 func TestValueSchema_DueChangeAppliesOrFailsWithCause(t *testing.T) {
 	for value, status := range map[string]fsm.ChangeStatus{"35": fsm.ChangeApplied, "45": fsm.ChangeFailed} {
 		n := newNode(t)
-		n.valid(limited(t, 30, 50))
-		id := n.approvedChange(limited(t, 30, 40))
-		n.valid(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, scheduleValue(t, value))
+		n.mustSubmit(boundedConfigCommand(t, 30, 50))
+		id := n.submitApprovedChange(boundedConfigCommand(t, 30, 40))
+		n.mustSubmit(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionSchedule, At: n.now + 1000}, scheduleValueCommand(t, value))
 		n.now += 2000
-		require.Error(t, n.due(dev, id).Err, "without a verdict")
+		require.Error(t, n.runDueChange(dev, id).Err, "without a verdict")
 		require.Equal(t, fsm.ChangeScheduled, n.change(dev, id).Status)
-		require.NoError(t, n.submit(&fsm.Proposal{RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
+		require.NoError(t, n.submitValidated(&fsm.Proposal{RequestID: "promotion/" + id + "/execute", Actor: model.Actor{Kind: model.ActorSystem, ID: "pilot"},
 			ControllerTerm: n.term, Command: n.encode(fsm.TransitionChange{Scope: dev, ID: id, Move: fsm.ChangeActionDue})}))
 		require.Equal(t, status, n.change(dev, id).Status)
 		require.Equal(t, status == fsm.ChangeFailed, strings.Contains(n.change(dev, id).Cause, "at most 40, got 45"))
@@ -183,16 +187,16 @@ func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
 		before, concurrent, write fsm.Command
 		invalid                   bool
 	}{
-		"schema tightened":       {limited(t, 30, 50), limited(t, 30, 40), scheduleValue(t, "45"), true},
-		"schema added":           {put(t, configOf("number", "30", "")), limited(t, 30, 40), scheduleValue(t, "45"), true},
-		"schedule added":         {limited(t, 30, 50), scheduleValue(t, "45"), limited(t, 30, 40), true},
-		"schema changed, passes": {limited(t, 30, 50), limited(t, 30, 46), scheduleValue(t, "45"), false},
+		"schema tightened":       {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
+		"schema added":           {putFlagCommand(t, configJSON("number", "30", "")), boundedConfigCommand(t, 30, 40), scheduleValueCommand(t, "45"), true},
+		"schedule added":         {boundedConfigCommand(t, 30, 50), scheduleValueCommand(t, "45"), boundedConfigCommand(t, 30, 40), true},
+		"schema changed, passes": {boundedConfigCommand(t, 30, 50), boundedConfigCommand(t, 30, 46), scheduleValueCommand(t, "45"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
-			n.valid(c.before)
+			n.mustSubmit(c.before)
 			outdated, p := n.store.State(), n.proposal(c.write)
-			n.valid(c.concurrent)
+			n.mustSubmit(c.concurrent)
 			hash := n.store.State().DomainHash()
 			err := outdated.SubmitValidated(p, valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error { return n.apply(p).Err })
 			require.Equal(t, c.invalid, hash == n.store.State().DomainHash())
@@ -207,64 +211,64 @@ func TestSubmitValidated_ValidatesAgainAfterConcurrentWrite(t *testing.T) {
 
 // A later release of the library may reject what was stored. That must not block a retry or any action that reduces exposure.
 func TestValueSchema_NeverBlocksSafetyActions(t *testing.T) {
-	n := guardNode(t)
+	n := nodeWithGuardTemplate(t)
 	unblocked := func(p *fsm.Proposal) {
 		t.Helper()
 		require.NoError(t, n.store.State().SubmitValidated(p, func(evaluator.Value) (func(evaluator.Value) evaluator.Problems, evaluator.Problems) {
 			return nil, evaluator.Problems{{Message: "unsupported"}}
 		}, func(p *fsm.Proposal) error { return n.apply(p).Err }))
 	}
-	flag := boolean("f", `,"schema":{"type":"boolean"}`)
-	first := n.proposal(limited(t, 20, 50))
-	require.NoError(t, n.submit(first))
-	n.valid(limited(t, 30, 50), put(t, flag))
+	flag := flagServingOn("f", `,"schema":{"type":"boolean"}`)
+	first := n.proposal(boundedConfigCommand(t, 20, 50))
+	require.NoError(t, n.submitValidated(first))
+	n.mustSubmit(boundedConfigCommand(t, 30, 50), putFlagCommand(t, flag))
 	unblocked(first)
 	unblocked(n.proposal(fsm.Kill{Scope: dev, Key: "f"}))
-	unblocked(n.proposal(put(t, strings.Replace(flag, `"enabled":true,`, "", 1))))
+	unblocked(n.proposal(putFlagCommand(t, strings.Replace(flag, `"enabled":true,`, "", 1))))
 	unblocked(n.proposal(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}))
 	unblocked(n.proposal(fsm.SetEnabled{Scope: dev, Key: "f"}))
 	for _, end := range []func(id string) *fsm.Proposal{
-		func(id string) *fsm.Proposal { return n.byController(id, model.RolloutActionRollback, "") },
+		func(id string) *fsm.Proposal { return n.controllerProposal(id, model.RolloutActionRollback, "") },
 		func(id string) *fsm.Proposal {
 			return n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort})
 		},
 		func(string) *fsm.Proposal { return n.proposal(fsm.Kill{Scope: dev, Key: "c"}) },
 	} {
-		id := model.RolloutID(configPlan(t, "45").Name, n.valid(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
-		unblocked(n.byController(id, model.RolloutActionAdvance, ""))
+		id := model.RolloutID(configPlan(t, "45").Name, n.mustSubmit(fsm.StartRollout{Scope: dev, Plan: configPlan(t, "45")}))
+		unblocked(n.controllerProposal(id, model.RolloutActionAdvance, ""))
 		unblocked(n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPause}))
 		unblocked(n.proposal(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionResume}))
 		unblocked(end(id))
 		requireConfigValue(t, n.env().Snapshot(), "30")
 	}
-	require.NoError(t, n.submit(n.withGuard(limited(t, 60, 100), model.GuardOptions{For: guardMinute})))
+	require.NoError(t, n.submitValidated(n.guardedProposal(boundedConfigCommand(t, 60, 100), model.GuardOptions{For: guardMinute})))
 	require.Equal(t, model.GuardReverted, n.failGuard(model.GuardID(n.index())).Status)
 	requireConfigValue(t, n.env().Snapshot(), "30")
 }
 
 func TestValueSchema_IsStoredButNotServed(t *testing.T) {
 	n := newNode(t)
-	n.valid(limited(t, 30, 50))
-	require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
+	n.mustSubmit(boundedConfigCommand(t, 30, 50))
+	require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 	stored, _ := n.env().Flag("c")
 	require.Contains(t, string(stored.Record), `"schema":{"maximum":50}`)
 	served, _, _ := n.env().Snapshot().Flag("c")
-	require.JSONEq(t, configOf("number", "30", ""), string(served.Record()))
+	require.JSONEq(t, configJSON("number", "30", ""), string(served.Record()))
 	require.Equal(t, evaluator.FirstSchemaVersion, served.SchemaVersion())
 
-	old := oldNode(t)
-	old.raise(3)
-	require.ErrorContains(t, old.store.State().Admit(old.proposal(limited(t, 30, 50))), "cluster version 4")
+	old := nodeAtOldestVersion(t)
+	old.raiseStateVersion(3)
+	require.ErrorContains(t, old.store.State().Admit(old.proposal(boundedConfigCommand(t, 30, 50))), "cluster version 4")
 }
 
 func TestSubmitValidated_GivesUpIfSchemaKeepsChanging(t *testing.T) {
 	n := newNode(t)
-	n.valid(limited(t, 30, 50))
+	n.mustSubmit(boundedConfigCommand(t, 30, 50))
 	attempts := 0
-	err := n.store.State().SubmitValidated(n.proposal(scheduleValue(t, "45")), valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error {
+	err := n.store.State().SubmitValidated(n.proposal(scheduleValueCommand(t, "45")), valueschema.Compiler(t.Context()), func(p *fsm.Proposal) error {
 		attempts++
 		require.Less(t, attempts, 20)
-		n.valid(limited(t, 30, 50+attempts))
+		n.mustSubmit(boundedConfigCommand(t, 30, 50+attempts))
 		return n.apply(p).Err
 	})
 	require.Error(t, err)

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// declaredGates returns the version of each constant of package stateversion.
-func declaredGates(t *testing.T) map[string]int {
+// declaredStateVersions returns the version of each constant of package stateversion.
+func declaredStateVersions(t *testing.T) map[string]int {
 	gates := map[string]int{}
 	inspectSources(t, func(position token.Position, node ast.Node) {
 		if spec, ok := node.(*ast.ValueSpec); ok {
@@ -49,7 +49,7 @@ func TestStateVersions_MatchDesignTable(t *testing.T) {
 			documented[gate] = version
 		}
 	}
-	assert.Equal(t, declaredGates(t), documented)
+	assert.Equal(t, declaredStateVersions(t), documented)
 	assert.Equal(t, StateVersion-simulatedVersions, version, "the last version of the table")
 }
 
@@ -60,7 +60,7 @@ func TestStateVersions_AreNamedInTheCode(t *testing.T) {
 		literal, ok := e.(*ast.BasicLit)
 		return ok && literal.Kind == token.INT && literal.Value != "0"
 	}
-	unused := declaredGates(t)
+	unused := declaredStateVersions(t)
 	inspectSources(t, func(position token.Position, node ast.Node) {
 		bare := false
 		switch n := node.(type) {

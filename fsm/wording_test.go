@@ -17,7 +17,7 @@ import (
 	"github.com/hoistflags/hoist/internal/message"
 )
 
-func TestReword_ShowsStoredTextInTodaysWording(t *testing.T) {
+func TestReword_ShowsStoredTextInCurrentWording(t *testing.T) {
 	t.Parallel()
 	for stored, shown := range map[string]string{
 		`CONFLICT: the seat rule:beta of flag "f" belongs to rollout/r-1; end that first`:                  `CONFLICT: rollout/r-1 controls the rule:beta of flag "f"; end that first`,
@@ -61,11 +61,11 @@ func releasedRejections(t *testing.T) (logs []releasedLog) {
 	return logs
 }
 
-// editedText counts the places in which a replay showed the edited wording.
-type editedText struct{ errors, causes, findings int }
+// editedTextCounts counts the places in which a replay showed the edited wording.
+type editedTextCounts struct{ errors, causes, findings int }
 
 // replay applies a log, and checks that a snapshot of the result loads.
-func (seen *editedText) replay(t *testing.T, log []fsm.Entry) *fsm.State {
+func (seen *editedTextCounts) replay(t *testing.T, log []fsm.Entry) *fsm.State {
 	store := fsm.NewStore()
 	for _, out := range store.Apply(log) {
 		if out.Err != nil && strings.Contains(out.Err.Error(), editMark) {
@@ -95,7 +95,7 @@ func TestEditedMessages_ReleasedLogsKeepTheirHashes(t *testing.T) {
 		logs = append(logs, releasedLog{readLog(t, "testdata/"+name+".log"), string(hash)})
 	}
 	editAllMessages(t)
-	var seen editedText
+	var seen editedTextCounts
 	for i, log := range logs {
 		require.Equal(t, log.hash, seen.replay(t, log.entries).FullHash(), "log %d", i)
 	}
@@ -106,9 +106,9 @@ func TestEditedMessages_AreInNoHashSinceVersion4(t *testing.T) {
 	logs := [][]fsm.Entry{readLog(t, "testdata/v4.log")}
 	for _, log := range releasedRejections(t) {
 		// Entry 1 sets the first version of a new cluster. Upgrading later leaves records of both kinds in one state.
-		logs = append(logs, upgradedAt(t, log.entries, 1), upgradedAt(t, log.entries, 1+len(log.entries)*2/3))
+		logs = append(logs, logWithUpgradeAt(t, log.entries, 1), logWithUpgradeAt(t, log.entries, 1+len(log.entries)*2/3))
 	}
-	var seen editedText
+	var seen editedTextCounts
 	var hashes []string
 	for _, log := range logs {
 		hashes = append(hashes, seen.replay(t, log).FullHash())
@@ -120,8 +120,8 @@ func TestEditedMessages_AreInNoHashSinceVersion4(t *testing.T) {
 	require.True(t, seen.errors > 0 && seen.causes > 0 && seen.findings > 0, "the edited wording is stored: %+v", seen)
 }
 
-// upgradedAt replaces one entry with the upgrade to state version 4, so that all other entries keep their revisions.
-func upgradedAt(t *testing.T, log []fsm.Entry, at int) []fsm.Entry {
+// logWithUpgradeAt replaces one entry with the upgrade to state version 4, so that all other entries keep their revisions.
+func logWithUpgradeAt(t *testing.T, log []fsm.Entry, at int) []fsm.Entry {
 	command, err := fsm.EncodeCommand(fsm.RaiseVersion{Version: 4})
 	require.NoError(t, err)
 	upgraded := append([]fsm.Entry(nil), log...)
@@ -131,13 +131,13 @@ func upgradedAt(t *testing.T, log []fsm.Entry, at int) []fsm.Entry {
 	return upgraded
 }
 
-func TestRetry_ReturnsTodaysWordingUnderEveryVersion(t *testing.T) {
+func TestRetry_ReturnsCurrentWordingUnderEveryVersion(t *testing.T) {
 	t.Parallel()
-	for _, n := range []*node{oldNode(t), newNode(t)} {
+	for _, n := range []*node{nodeAtOldestVersion(t), newNode(t)} {
 		p := n.proposal(fsm.TransitionChange{Scope: dev, ID: "0192f000-0000-7000-8000-000000000003", Move: fsm.ChangeActionApprove})
-		first := n.rejectProposal(model.KindNotFound, p)
+		first := n.requireProposalRejected(model.KindNotFound, p)
 		require.NotEqual(t, first.Detail, message.Recall(first, first.Detail).Stored, "this test needs an edited message")
-		require.NoError(t, n.store.Load(bytes.NewReader(n.save())))
+		require.NoError(t, n.store.Load(bytes.NewReader(n.saveSnapshot())))
 
 		again, _ := errors.AsType[*model.Error](n.apply(p).Err)
 		require.True(t, again.Replayed)
@@ -148,14 +148,14 @@ func TestRetry_ReturnsTodaysWordingUnderEveryVersion(t *testing.T) {
 func TestValidate_RefreshesFindingsOnlyAfterAWrite(t *testing.T) {
 	t.Parallel()
 	n := newNode(t)
-	n.put(boolean("a", ""))
-	n.do(fsm.Freeze{Scope: staging, Reason: "first incident"})
-	id := n.opened("ann", staging, promote(dev, staging, fsm.PromotionFull))
-	validate := moved(staging, id, fsm.ChangeActionValidate)
-	require.True(t, n.as("ann", validate).Changed)
-	require.False(t, n.as("ann", validate).Changed)
+	n.putFlags(flagServingOn("a", ""))
+	n.mustApply(fsm.Freeze{Scope: staging, Reason: "first incident"})
+	id := n.openChangeAsUser("ann", staging, promotionCommand(dev, staging, fsm.PromotionFull))
+	validate := changeTransition(staging, id, fsm.ChangeActionValidate)
+	require.True(t, n.mustApplyAsUser("ann", validate).Changed)
+	require.False(t, n.mustApplyAsUser("ann", validate).Changed)
 
-	n.do(fsm.Freeze{Scope: staging, Reason: "second incident"})
-	n.as("ann", validate)
+	n.mustApply(fsm.Freeze{Scope: staging, Reason: "second incident"})
+	n.mustApplyAsUser("ann", validate)
 	require.Contains(t, n.change(staging, id).Promotion.Validation.Findings[0].Message, "second incident")
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-func utc(t *testing.T, text string) time.Time {
+func parseTime(t *testing.T, text string) time.Time {
 	t.Helper()
 	at, err := time.Parse(time.RFC3339, text)
 	require.NoError(t, err)
@@ -49,7 +49,7 @@ func TestCalendar_DaylightSavingTransitions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			calendar, err := rollout.NewCalendar(c.cron, c.zone)
 			require.NoError(t, err)
-			at := utc(t, c.after)
+			at := parseTime(t, c.after)
 			for _, want := range c.want {
 				at, err = calendar.Next(at)
 				require.NoError(t, err)
@@ -62,12 +62,12 @@ func TestCalendar_DaylightSavingTransitions(t *testing.T) {
 func TestCalendar_NewestMissedOccurrence(t *testing.T) {
 	calendar, err := rollout.NewCalendar("*/10 * * * *", "Europe/Berlin")
 	require.NoError(t, err)
-	first := utc(t, "2026-01-01T00:00:00Z")
-	newest, before, err := calendar.Newest(first, utc(t, "2026-01-01T00:35:00Z"))
+	first := parseTime(t, "2026-01-01T00:00:00Z")
+	newest, before, err := calendar.Newest(first, parseTime(t, "2026-01-01T00:35:00Z"))
 	require.NoError(t, err)
 	require.Equal(t, 3, before)
 	require.Equal(t, "2026-01-01T00:30:00Z", newest.UTC().Format(time.RFC3339))
-	newest, before, err = calendar.Newest(first, utc(t, "2026-06-01T00:35:00Z"))
+	newest, before, err = calendar.Newest(first, parseTime(t, "2026-06-01T00:35:00Z"))
 	require.NoError(t, err)
 	require.Equal(t, 1000, before, "more are not counted")
 	require.Equal(t, "2026-06-01T00:30:00Z", newest.UTC().Format(time.RFC3339))

@@ -27,21 +27,21 @@ func TestHold_NeverEndsEarlyUnderClockSkew(t *testing.T) {
 		"behind and fast":               {jump: -time.Hour, drift: 0.05},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
+			withController(t, func(w *world) {
+				w.createFlag("f")
 				w.mu.Lock()
-				w.drift = c.drift
+				w.clockDrift = c.drift
 				w.mu.Unlock()
-				id := w.start(canary)
-				w.after(35 * time.Second) // in the middle of the first hold
+				id := w.startRollout(canaryPlan)
+				w.advanceTime(35 * time.Second) // in the middle of the first hold
 				w.mu.Lock()
-				w.wall = c.jump
+				w.wallClockOffset = c.jump
 				w.electLocked()
 				w.mu.Unlock()
-				w.after(90 * time.Minute)
-				r := w.get(id)
+				w.advanceTime(90 * time.Minute)
+				r := w.rollout(id)
 				require.Equal(t, model.PhaseCompleted, r.Phase)
-				require.Equal(t, []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}, events(r))
+				require.Equal(t, []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}, eventKinds(r))
 				jumped := 0
 				for i, e := range r.History() {
 					if i == 0 || r.History()[i-1].Kind != model.EventHolding {
@@ -61,11 +61,11 @@ func TestHold_NeverEndsEarlyUnderClockSkew(t *testing.T) {
 
 // The state machine rejects an advance before the hold has elapsed, regardless of the proposer's clock.
 func TestHold_StateMachineRejectsEarlyAdvance(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(canary)
-		w.after(30 * time.Second)
-		r := w.get(id)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(30 * time.Second)
+		r := w.rollout(id)
 		d := rollout.Decide(time.Now().Add(time.Hour), r, rollout.Gates{}) // a controller whose clock is an hour ahead
 		require.Equal(t, model.RolloutActionAdvance, d.Move, "such a controller believes that the hold is served")
 		revision := r.Revision

@@ -29,8 +29,8 @@ var actions = []struct {
 	{(*operator).unfreeze, 1, false},
 	{(*operator).guardByDefault, 1, false},
 	{(*operator).cancelGuard, 1, false},
-	{(*operator).startRollout, 2, false},
-	{(*operator).transitionRollout, 2, false},
+	{(*operator).startRandomRollout, 2, false},
+	{(*operator).transitionRandomRollout, 2, false},
 	{(*operator).runExperiment, 2, false},
 	{(*operator).addSchedule, 2, false},
 	{(*operator).advanceSchedule, 1, false},
@@ -46,7 +46,7 @@ var actions = []struct {
 }
 
 func (o *operator) waitAWhile() {
-	o.pass(pick(o.random, 3*time.Second, 11*time.Second, 25*time.Second, 47*time.Second, 70*time.Second))
+	o.advanceAndRecord(pick(o.random, 3*time.Second, 11*time.Second, 25*time.Second, 47*time.Second, 70*time.Second))
 }
 
 func (o *operator) changeMetric() {
@@ -54,23 +54,23 @@ func (o *operator) changeMetric() {
 	if o.chance(40) { // the second metric more often has no data
 		c.metric, c.health = metricNames[1], pick(o.random, failing, healthy, silent, unreachable)
 	}
-	o.note("# metric %s is %s", c.metric, c.health)
+	o.addNote("# metric %s is %s", c.metric, c.health)
 	o.mu.Lock()
 	o.metrics = append(o.metrics, c)
 	o.mu.Unlock()
-	o.pass(pick(o.random, commandPause, 7*time.Second, 27*time.Second))
+	o.advanceAndRecord(pick(o.random, commandPause, 7*time.Second, 27*time.Second))
 }
 
 func (o *operator) suspendClients() {
 	d := pick(o.random, 15*time.Second, 100*time.Second)
-	o.note("# the clients receive no updates for %s", d)
+	o.addNote("# the clients receive no updates for %s", d)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.outages = append(o.outages, outage{o.last().revision, time.Now().Add(d)})
+	o.outages = append(o.outages, outage{o.lastFrame().revision, time.Now().Add(d)})
 }
 
-// edited returns a copy of a flag with one random edit, and describes the edit.
-func (o *operator) edited(old *evaluator.Flag) (*evaluator.Flag, string) {
+// randomlyEdit returns a copy of a flag with one random edit, and describes the edit.
+func (o *operator) randomlyEdit(old *evaluator.Flag) (*evaluator.Flag, string) {
 	f, variant := *old, pick(o.random, "off", "blue", "green", "green")
 	switch o.random.IntN(8) {
 	case 0:
@@ -85,7 +85,7 @@ func (o *operator) edited(old *evaluator.Flag) (*evaluator.Flag, string) {
 			return &f, "prerequisite=none"
 		}
 		if needs := pick(o.random, flagKeys[0], flagKeys[0], flagKeys[1], flagKeys[2]); needs != f.Key {
-			f.Prerequisites = requiresOn(needs)
+			f.Prerequisites = prerequisiteOn(needs)
 			return &f, "prerequisite=" + needs
 		}
 	case 4:
@@ -94,7 +94,7 @@ func (o *operator) edited(old *evaluator.Flag) (*evaluator.Flag, string) {
 			return &f, "rule=none"
 		}
 		segment := pick(o.random, segmentKeys[:]...)
-		f.Rules = servesSegment(segment, variant)
+		f.Rules = segmentRules(segment, variant)
 		return &f, fmt.Sprintf("rule=%s:%s", segment, variant)
 	}
 	if variant == f.Default.Variant {
@@ -112,21 +112,21 @@ func otherVariant(f *evaluator.Flag) string {
 	return "green"
 }
 
-// definition returns a flag's current definition, or a new one if the flag was deleted.
-func (o *operator) definition(scope model.Scope, key string) *evaluator.Flag {
-	env, _ := o.last().state.Environment(scope.Tenant, scope.Environment)
+// flagDefinition returns a flag's current definition, or a new one if the flag was deleted.
+func (o *operator) flagDefinition(scope model.Scope, key string) *evaluator.Flag {
+	env, _ := o.lastFrame().state.Environment(scope.Tenant, scope.Environment)
 	if f, ok := env.Flag(key); ok {
 		return f.Flag()
 	}
 	return newColorFlag(key, "blue")
 }
 
-func (o *operator) flagEdit(scope model.Scope) (fsm.Command, string) {
-	f, edit := o.edited(o.definition(scope, o.flagKey()))
+func (o *operator) flagEditCommand(scope model.Scope) (fsm.Command, string) {
+	f, edit := o.randomlyEdit(o.flagDefinition(scope, o.pickFlagKey()))
 	return fsm.PutFlag{Scope: scope, Flag: f}, fmt.Sprintf("flag edit %s %s", f.Key, edit)
 }
 
-func (o *operator) segmentEdit(scope model.Scope) (fsm.Command, string) {
+func (o *operator) segmentEditCommand(scope model.Scope) (fsm.Command, string) {
 	key, user := pick(o.random, segmentKeys[:]...), pick(o.random, userKeys[:]...)
 	switch o.random.IntN(4) {
 	case 0:
@@ -137,82 +137,82 @@ func (o *operator) segmentEdit(scope model.Scope) (fsm.Command, string) {
 		return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Include: []string{user}}}, fmt.Sprintf("segment put %s include=%s", key, user)
 	}
 	flag := pick(o.random, flagKeys[:3]...)
-	return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Rules: matchesUsersOf(flag)}}, fmt.Sprintf("segment put %s users-of=%s", key, flag)
+	return fsm.PutSegment{Scope: scope, Segment: &evaluator.Segment{Key: key, Owner: teamOf[key], Rules: rulesMatchingUsersOf(flag)}}, fmt.Sprintf("segment put %s users-of=%s", key, flag)
 }
 
 func (o *operator) editFlag() {
-	c, text := o.flagEdit(dev)
-	o.write(c, "%s", text)
+	c, text := o.flagEditCommand(dev)
+	o.sendWithRandomGuard(c, "%s", text)
 }
 
 func (o *operator) editSegment() {
-	c, text := o.segmentEdit(dev)
-	o.write(c, "%s", text)
+	c, text := o.segmentEditCommand(dev)
+	o.sendWithRandomGuard(c, "%s", text)
 }
 
 func (o *operator) removeObject() {
-	switch key := o.flagKey(); o.random.IntN(4) {
+	switch key := o.pickFlagKey(); o.random.IntN(4) {
 	case 0:
 		key = pick(o.random, segmentKeys[:]...)
-		o.write(fsm.DeleteSegment{Scope: dev, Key: key}, "segment delete %s", key)
+		o.sendWithRandomGuard(fsm.DeleteSegment{Scope: dev, Key: key}, "segment delete %s", key)
 	case 1:
-		archived := !o.definition(dev, key).Archived
-		o.write(fsm.SetArchived{Scope: dev, Key: key, Archived: archived}, "flag edit %s archived=%t", key, archived)
+		archived := !o.flagDefinition(dev, key).Archived
+		o.sendWithRandomGuard(fsm.SetArchived{Scope: dev, Key: key, Archived: archived}, "flag edit %s archived=%t", key, archived)
 	default:
-		o.write(fsm.DeleteFlag{Scope: dev, Key: key}, "flag delete %s", key)
+		o.sendWithRandomGuard(fsm.DeleteFlag{Scope: dev, Key: key}, "flag delete %s", key)
 	}
 }
 
 // applyFiles edits the flag files, or reverts them to an earlier commit, and applies them.
 func (o *operator) applyFiles() {
 	if earlier := o.earlierFrame(); o.chance(20) {
-		o.note("# files: back to those of revision %d", earlier.revision)
+		o.addNote("# files: back to those of revision %d", earlier.revision)
 		o.files = earlier.files
 	} else {
 		for range o.random.IntN(3) {
 			o.editFiles()
 		}
 	}
-	env := o.last().env
+	env := o.lastFrame().env
 	merged, _ := env.Merge(o.files, false)
 	batch := fsm.Batch{Scope: dev, Since: env.Revision(), Files: true, Commands: fsm.Diff(dev, env, merged, true)}
 	if o.chance(15) {
-		o.submit(batch, "apply --prune")
+		o.submitChangeRequest(batch, "apply --prune")
 		return
 	}
 	batch.Commands = append(batch.Commands, env.Adopt(dev, o.files)...)
-	o.write(batch, "apply --prune")
+	o.sendWithRandomGuard(batch, "apply --prune")
 }
 
 func (o *operator) editFiles() {
-	key := o.flagKey()
+	key := o.pickFlagKey()
 	at, edit := slices.Index(flagKeys[:], key), "no schedule"
 	others := slices.DeleteFunc(slices.Clone(o.files.Schedules), func(s *model.Schedule) bool { return s.Flag == key })
 	switch {
 	case o.chance(85):
 		o.files.Flags = slices.Clone(o.files.Flags)
-		o.files.Flags[at], edit = o.edited(o.files.Flags[at])
+		o.files.Flags[at], edit = o.randomlyEdit(o.files.Flags[at])
 	case len(others) < len(o.files.Schedules):
 		o.files.Schedules = others
 	default:
 		edit = "schedule from blue to green, 50% in 30s and 100% in 60s"
 		o.files.Schedules = append(others, &model.Schedule{Flag: key, Variant: "green", Base: "blue", Salt: key,
-			Levels: []model.Level{{At: in(30 * time.Second), Weight: 50_000}, {At: in(time.Minute), Weight: 100_000}}})
+			Levels: []model.Level{{At: instantIn(30 * time.Second), Weight: 50_000}, {At: instantIn(time.Minute), Weight: 100_000}}})
 	}
-	o.note("# files: %s %s", key, edit)
+	o.addNote("# files: %s %s", key, edit)
 }
 
-// incidentFlag returns a flag that is edited, or one that others depend on.
-func (o *operator) incidentFlag() string { return pick(o.random, o.flagKey(), flagKeys[0]) }
+// pickIncidentFlag returns a flag that is edited, or one that others depend on.
+func (o *operator) pickIncidentFlag() string { return pick(o.random, o.pickFlagKey(), flagKeys[0]) }
 
 func (o *operator) killFlag() {
-	key := o.incidentFlag()
+	key := o.pickIncidentFlag()
 	o.send(fsm.Kill{Scope: dev, Key: key, Reason: "incident"}, nil, "flag kill %s", key)
 }
 
 func (o *operator) unkillFlag() {
-	key := o.incidentFlag()
-	o.write(fsm.Unkill{Scope: dev, Key: key}, "flag unkill %s", key)
+	key := o.pickIncidentFlag()
+	o.sendWithRandomGuard(fsm.Unkill{Scope: dev, Key: key}, "flag unkill %s", key)
 }
 
 // freezeScope returns the fields of a freeze command that select what is frozen, and the options that set them.
@@ -229,7 +229,7 @@ func freezeScope(of model.FreezeOf, flag string) (model.Scope, string) {
 func (o *operator) freeze() {
 	c := fsm.Freeze{Of: pick(o.random, "", "", model.OfFlag, model.OfTenant), Reason: "incident", For: pick[model.Duration](o.random, 0, 0, 50_000)}
 	if c.Of == model.OfFlag {
-		c.Flag = o.flagKey()
+		c.Flag = o.pickFlagKey()
 	}
 	var options string
 	if c.Scope, options = freezeScope(c.Of, c.Flag); c.For > 0 {
@@ -239,7 +239,7 @@ func (o *operator) freeze() {
 }
 
 func (o *operator) unfreeze() {
-	if f, ok := recent(o.random, o.last().env.Freezes()); ok {
+	if f, ok := pickRecent(o.random, o.lastFrame().env.Freezes()); ok {
 		o.sendUnfreeze(f.Of, f.Flag)
 	}
 }
@@ -251,22 +251,22 @@ func (o *operator) sendUnfreeze(of model.FreezeOf, flag string) {
 
 func (o *operator) guardByDefault() {
 	d := pick(o.random, 0, time.Minute, time.Minute, longestGuard, longestGuard)
-	o.send(o.policy(d), nil, "env policy --guard %s", d)
+	o.send(o.policyCommand(d), nil, "env policy --guard %s", d)
 }
 
 func (o *operator) cancelGuard() {
-	running := o.last().env.RunningGuards()
+	running := o.lastFrame().env.RunningGuards()
 	slices.Reverse(running)
-	if g, ok := recent(o.random, running); ok {
+	if g, ok := pickRecent(o.random, running); ok {
 		o.send(fsm.EndGuard{Scope: dev, ID: g.ID, Cancel: true}, nil, "guard cancel %s", g.ID)
 	}
 }
 
-func (o *operator) rolloutStart() (fsm.Command, string) {
+func (o *operator) startRolloutCommand() (fsm.Command, string) {
 	metric := pick(o.random, metricNames[:]...)
 	plan := planMeasuring(metric)
-	plan.Flag = o.flagKey()
-	plan.Name, plan.Target.Variant = plan.Flag, otherVariant(o.definition(dev, plan.Flag))
+	plan.Flag = o.pickFlagKey()
+	plan.Name, plan.Target.Variant = plan.Flag, otherVariant(o.flagDefinition(dev, plan.Flag))
 	text := fmt.Sprintf("rollout start %s --to %s --template %s --supersede", plan.Flag, plan.Target.Variant, metric)
 	if o.sequence.teams {
 		ring := model.PlanRing{Name: "first", Segments: []string{pick(o.random, segmentKeys[:]...)}}
@@ -276,16 +276,16 @@ func (o *operator) rolloutStart() (fsm.Command, string) {
 	return fsm.StartRollout{Scope: dev, Plan: plan, Supersede: true}, text
 }
 
-func (o *operator) startRollout() {
-	c, text := o.rolloutStart()
+func (o *operator) startRandomRollout() {
+	c, text := o.startRolloutCommand()
 	if o.send(c, nil, "%s", text); o.chance(30) {
-		o.pass(3 * metricInterval) // long enough to complete
+		o.advanceAndRecord(3 * metricInterval) // long enough to complete
 	}
 }
 
-func (o *operator) transitionRollout() {
+func (o *operator) transitionRandomRollout() {
 	action := pick(o.random, model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)
-	if r, ok := recent(o.random, o.last().env.Rollouts()); ok {
+	if r, ok := pickRecent(o.random, o.lastFrame().env.Rollouts()); ok {
 		o.send(fsm.TransitionRollout{Scope: dev, ID: r.ID, Move: action, Reason: "decided"}, nil, "rollout %s %s", action, r.ID)
 	}
 }
@@ -293,13 +293,13 @@ func (o *operator) transitionRollout() {
 // runExperiment starts an experiment, or acts on an earlier one.
 func (o *operator) runExperiment() {
 	c := fsm.TransitionExperiment{Scope: dev, Move: pick(o.random, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip, model.ExperimentShip, model.ExperimentKeep)}
-	f := o.definition(dev, o.flagKey())
-	if x, ok := recent(o.random, o.last().env.Experiments()); o.chance(65) && ok {
+	f := o.flagDefinition(dev, o.pickFlagKey())
+	if x, ok := pickRecent(o.random, o.lastFrame().env.Experiments()); o.chance(65) && ok {
 		if c.Key = x.Key; c.Move == model.ExperimentShip {
 			c.Variant = x.Arms[1].Variant
 		}
 	} else {
-		c.Key, c.Move = fmt.Sprint("test-", o.last().revision), model.ExperimentStart
+		c.Key, c.Move = fmt.Sprint("test-", o.lastFrame().revision), model.ExperimentStart
 		arms := []model.ExperimentArm{{Variant: f.Default.Variant, Weight: 50_000}, {Variant: otherVariant(f), Weight: 50_000}}
 		o.send(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: c.Key, Flag: f.Key, Metric: "sales", Arms: arms}}, nil,
 			"experiment create %s --flag %s --variants %s,%s", c.Key, f.Key, arms[0].Variant, arms[1].Variant)
@@ -309,16 +309,16 @@ func (o *operator) runExperiment() {
 
 func (o *operator) addSchedule() {
 	delay := pick(o.random, 5*time.Second, 40*time.Second)
-	s := &model.Schedule{Flag: o.flagKey(), Action: pick(o.random, model.ActionEnable, model.ActionDisable, model.ActionValue, model.ActionValue), Start: in(delay)}
+	s := &model.Schedule{Flag: o.pickFlagKey(), Action: pick(o.random, model.ActionEnable, model.ActionDisable, model.ActionValue, model.ActionValue), Start: instantIn(delay)}
 	if s.Action == model.ActionValue {
-		s.Variant = otherVariant(o.definition(dev, s.Flag))
+		s.Variant = otherVariant(o.flagDefinition(dev, s.Flag))
 	}
 	options := ""
 	switch o.random.IntN(5) {
 	case 0:
-		s.End, options = in(delay+time.Minute), " --for 1m"
+		s.End, options = instantIn(delay+time.Minute), " --for 1m"
 	case 1:
-		s.Cron, s.Zone, s.End, options = "* * * * *", "UTC", in(3*time.Minute), " --cron '* * * * *' --for 3m"
+		s.Cron, s.Zone, s.End, options = "* * * * *", "UTC", instantIn(3*time.Minute), " --cron '* * * * *' --for 3m"
 	case 2, 3:
 		s.Land, options = true, " --permanent"
 	}
@@ -326,7 +326,7 @@ func (o *operator) addSchedule() {
 }
 
 func (o *operator) advanceSchedule() {
-	x, ok := recent(o.random, o.last().env.Scheduled())
+	x, ok := pickRecent(o.random, o.lastFrame().env.Scheduled())
 	switch {
 	case !ok:
 	case o.chance(30):
@@ -340,20 +340,20 @@ func (o *operator) advanceSchedule() {
 func (o *operator) requestChange() {
 	switch o.random.IntN(6) {
 	case 0:
-		o.submit(o.segmentEdit(dev))
+		o.submitChangeRequest(o.segmentEditCommand(dev))
 	case 1:
-		o.submit(o.rolloutStart())
+		o.submitChangeRequest(o.startRolloutCommand())
 	case 2:
-		key := o.incidentFlag()
-		o.submit(fsm.Unkill{Scope: dev, Key: key}, "flag unkill "+key)
+		key := o.pickIncidentFlag()
+		o.submitChangeRequest(fsm.Unkill{Scope: dev, Key: key}, "flag unkill "+key)
 	default:
-		o.submit(o.flagEdit(dev))
+		o.submitChangeRequest(o.flagEditCommand(dev))
 	}
 }
 
-// submit opens a change request for a command, and usually applies or schedules it. It returns the frame that opened the request.
-func (o *operator) submit(c fsm.Command, text string) *frame {
-	f := o.write(must(fsm.AsChangeRequest(c, "title", "")), "%s --change title", text)
+// submitChangeRequest opens a change request for a command, and usually applies or schedules it. It returns the frame that opened the request.
+func (o *operator) submitChangeRequest(c fsm.Command, text string) *frame {
+	f := o.sendWithRandomGuard(must(fsm.AsChangeRequest(c, "title", "")), "%s --change title", text)
 	if change, ok := f.env.Opened(f.revision); ok && o.chance(85) {
 		o.applyOrSchedule(change)
 	}
@@ -374,14 +374,14 @@ func (o *operator) applyOrSchedule(c *fsm.Change) {
 
 // promote edits the source environment, and promotes one flag or everything.
 func (o *operator) promote() {
-	edit, text := pick(o.random, o.flagEdit, o.flagEdit, o.segmentEdit)(promotionSource)
+	edit, text := pick(o.random, o.flagEditCommand, o.flagEditCommand, o.segmentEditCommand)(promotionSource)
 	o.send(edit, nil, "%s -e %s", text, promotionSource.Environment)
 	c, options := fsm.OpenPromotion{Scope: dev, Source: promotionSource.Environment, Type: fsm.PromotionFull}, ""
 	if o.chance(50) {
-		c.Type, c.FlagIDs = fsm.PromotionSelective, []string{o.flagKey()}
+		c.Type, c.FlagIDs = fsm.PromotionSelective, []string{o.pickFlagKey()}
 		options = " --flag " + c.FlagIDs[0]
 	}
-	f := o.write(c, "promotion create --from %s%s", c.Source, options)
+	f := o.sendWithRandomGuard(c, "promotion create --from %s%s", c.Source, options)
 	if change, ok := f.env.Opened(f.revision); ok {
 		o.send(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionValidate}, nil, "promotion validate %s", changeName(change))
 		o.applyOrSchedule(change)
@@ -389,7 +389,7 @@ func (o *operator) promote() {
 }
 
 func (o *operator) transitionChange() {
-	c, ok := recent(o.random, slices.DeleteFunc(o.last().env.Changes(), func(c *fsm.Change) bool { return !c.Open() }))
+	c, ok := pickRecent(o.random, slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return !c.Open() }))
 	switch {
 	case !ok:
 	case o.chance(25):
@@ -413,19 +413,19 @@ func (o *operator) undo(c fsm.Command, to uint64, text string) {
 }
 
 func (o *operator) undoFlag() {
-	key := o.flagKey()
-	if versions := o.last().env.History(model.ObjectFlag, key); len(versions) > 1 {
+	key := o.pickFlagKey()
+	if versions := o.lastFrame().env.History(model.ObjectFlag, key); len(versions) > 1 {
 		to := versions[1].Revision
 		o.undo(fsm.Restore{Scope: dev, Object: model.ObjectFlag, Key: key, Revision: to}, max(to, o.first), "flag undo "+key)
 	}
 }
 
 func (o *operator) restoreObject() {
-	kind, key := model.ObjectFlag, o.flagKey()
+	kind, key := model.ObjectFlag, o.pickFlagKey()
 	if o.chance(40) {
 		kind, key = model.ObjectSegment, pick(o.random, segmentKeys[:]...)
 	}
-	if versions := o.last().env.History(kind, key); len(versions) > 1 {
+	if versions := o.lastFrame().env.History(kind, key); len(versions) > 1 {
 		to := pick(o.random, versions[1:]...).Revision
 		o.undo(fsm.Restore{Scope: dev, Object: kind, Key: key, Revision: to}, max(to, o.first), fmt.Sprintf("%s restore %s --revision %d", kind, key, to))
 	}
@@ -433,7 +433,7 @@ func (o *operator) restoreObject() {
 
 // earlierFrame returns the frame before one of the last changes of definitions, or the first frame.
 func (o *operator) earlierFrame() *frame {
-	f := o.last()
+	f := o.lastFrame()
 	for range pick(o.random, 1, 1, 2, 4) {
 		f = o.frames[max(f.env.DeclaredRevision()-1, o.first)]
 	}
@@ -443,7 +443,7 @@ func (o *operator) earlierFrame() *frame {
 // revertEnvironment builds the batch of hoist env revert. The API reads the earlier definitions from the audit log, and this action from
 // the trace.
 func (o *operator) revertEnvironment() {
-	then, env := o.earlierFrame(), o.last().env
+	then, env := o.earlierFrame(), o.lastFrame().env
 	if commands := fsm.Diff(dev, env, then.content(), true); len(commands) > 0 {
 		commands = append(commands, fsm.Revert{Scope: dev, Base: env.DeclaredRevision(), To: then.revision})
 		o.undo(fsm.Batch{Scope: dev, Since: env.Revision(), Commands: commands}, then.revision, fmt.Sprint("env revert --revision ", then.revision))
@@ -452,7 +452,7 @@ func (o *operator) revertEnvironment() {
 
 func (o *operator) rollBackPromotion() {
 	force := o.chance(50)
-	if c, ok := recent(o.random, slices.DeleteFunc(o.last().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })); ok {
+	if c, ok := pickRecent(o.random, slices.DeleteFunc(o.lastFrame().env.Changes(), func(c *fsm.Change) bool { return c.Status != fsm.ChangeCompleted })); ok {
 		o.send(fsm.TransitionChange{Scope: dev, ID: c.ID, Move: fsm.ChangeActionRollback, Force: force}, nil, "promotion rollback %s --force=%t", changeName(c), force).undoesTo = c.Executed - 1
 	}
 }

@@ -26,7 +26,7 @@ type guardedWrite struct {
 // eachGuard turns a check of one guard into a check of a trace.
 func eachGuard(check func(guardedWrite) error) func(*trace) error {
 	return func(tr *trace) error {
-		for _, g := range slices.Backward(tr.last().env.Guards()) {
+		for _, g := range slices.Backward(tr.lastFrame().env.Guards()) {
 			if g.Status == model.GuardRunning { // checkWorkEnds reports it
 				continue
 			}
@@ -43,11 +43,11 @@ func eachGuard(check func(guardedWrite) error) func(*trace) error {
 // lifetime returns the frames from the write until just before the guard's end.
 func (g guardedWrite) lifetime() []*frame { return g.frames[g.Revision:g.EndRevision] }
 
-// alarm returns when the pager received the first critical notification about the guard.
-func (g guardedWrite) alarm() (at time.Time, ok bool) {
+// firstAlarmTime returns when the pager received the first critical notification about the guard.
+func (g guardedWrite) firstAlarmTime() (at time.Time, ok bool) {
 	g.pager.mu.Lock()
 	defer g.pager.mu.Unlock()
-	i := slices.IndexFunc(g.pager.got, func(n fsm.Notification) bool { return n.Subject == "guard/"+g.ID })
+	i := slices.IndexFunc(g.pager.received, func(n fsm.Notification) bool { return n.Subject == "guard/"+g.ID })
 	if i < 0 {
 		return at, false
 	}
@@ -66,7 +66,7 @@ func (g guardedWrite) isUndone(f *frame) bool {
 
 // hasHealthyBaseline reports whether no recent sample from before the write can show a failure.
 func (g guardedWrite) hasHealthyBaseline() bool {
-	return g.timeIn(g.metric, failing, g.write.at.Add(-2*metricInterval-reactionTime), g.write.at) == 0
+	return g.timeWithHealth(g.metric, failing, g.write.at.Add(-2*metricInterval-reactionTime), g.write.at) == 0
 }
 
 // hasFailingBaseline reports whether one leader had the time to sample the failing metric before the write, and to record that.
@@ -76,14 +76,14 @@ func (g guardedWrite) hasFailingBaseline() bool {
 		return g.frames[f.revision+1].at.After(from) && f.env.Policy().DefaultGuard().For == 0
 	}
 	restartsMeanwhile := func(at time.Time) bool { return at.After(from) && at.Before(g.write.at.Add(reactionTime)) }
-	return g.stays(g.metric, failing, from, g.write.at) && !slices.ContainsFunc(g.frames[g.first:g.Revision], lacksPolicy) &&
+	return g.hasHealthThroughout(g.metric, failing, from, g.write.at) && !slices.ContainsFunc(g.frames[g.first:g.Revision], lacksPolicy) &&
 		!slices.ContainsFunc(g.restarts, restartsMeanwhile)
 }
 
 func checkRevertIsJustified(g guardedWrite) error {
 	switch {
 	case g.Status != model.GuardReverted && g.Status != model.GuardConflict:
-	case g.timeIn(g.metric, failing, g.write.at, g.end.at) == 0:
+	case g.timeWithHealth(g.metric, failing, g.write.at, g.end.at) == 0:
 		return errors.New("its metric never failed")
 	case g.end.served != g.beforeEnd.served && !g.beforeEnd.sameDefinitions(g.write.configuration, changedObjects(g.beforeEnd, g.end)...):
 		return fmt.Errorf("it overwrote a later write: %s", g.beforeEnd.served.changesTo(g.end.served))
@@ -103,7 +103,7 @@ func checkUndoStays(g guardedWrite) error {
 }
 
 func checkBaseline(g guardedWrite) error {
-	if g.ByPolicy && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() && g.stays(g.metric, failing, g.write.at, g.end.at) {
+	if g.ByPolicy && g.end.served != g.beforeEnd.served && g.hasFailingBaseline() && g.hasHealthThroughout(g.metric, failing, g.write.at, g.end.at) {
 		return fmt.Errorf("its metric was failing before the write: %s", g.beforeEnd.served.changesTo(g.end.served))
 	}
 	return nil
@@ -114,7 +114,7 @@ func checkPassHasEvidence(g guardedWrite) error {
 	case g.Status != model.GuardPassed:
 	case g.end.at.Before(g.until):
 		return errors.New("its time was not over")
-	case g.timeIn(g.metric, healthy, g.until.Add(-reactionTime), g.end.at) == 0:
+	case g.timeWithHealth(g.metric, healthy, g.until.Add(-reactionTime), g.end.at) == 0:
 		return errors.New("its metric was not healthy at the end")
 	}
 	return nil
@@ -127,12 +127,12 @@ func checkPassWasServed(g guardedWrite) error {
 		return nil
 	}
 	masks := func(x model.Override) bool { return isKill(x) || slices.Contains(g.Objects, "flag/"+x.Flag) }
-	reverted := func(c configuration) served {
-		return c.withDefinitions(g.beforeWrite.configuration, g.Objects...).serve()
+	reverted := func(c configuration) servedVariants {
+		return c.withDefinitions(g.beforeWrite.configuration, g.Objects...).evaluateAll()
 	}
-	hasEffect := func(c configuration) bool { return c.serve() != reverted(c) }
+	hasEffect := func(c configuration) bool { return c.evaluateAll() != reverted(c) }
 	isMasked := func(f *frame) bool {
-		written, earlier := f.without(masks).serve(), reverted(f.without(masks))
+		written, earlier := f.withoutOverrides(masks).evaluateAll(), reverted(f.withoutOverrides(masks))
 		for i := range flagKeys {
 			for u := range userKeys {
 				if written[i][u] != earlier[i][u] && written[i][u] != f.served[i][u] {
@@ -161,14 +161,14 @@ func checkPassWasServed(g guardedWrite) error {
 }
 
 func checkPassWasDelivered(g guardedWrite) error {
-	if late := g.deliveryOf(g.Revision).Sub(g.write.at); g.Status == model.GuardPassed && g.write.served != g.beforeWrite.served && late > g.until.Sub(g.write.at)/2 {
+	if late := g.deliveryTime(g.Revision).Sub(g.write.at); g.Status == model.GuardPassed && g.write.served != g.beforeWrite.served && late > g.until.Sub(g.write.at)/2 {
 		return fmt.Errorf("the clients lacked its write for %s", late.Round(time.Second))
 	}
 	return nil
 }
 
-// failedBy returns a time at which the guard must have measured a failure.
-func (g guardedWrite) failedBy() (at time.Time, ok bool) {
+// failureDeadline returns a time at which the guard must have measured a failure.
+func (g guardedWrite) failureDeadline() (at time.Time, ok bool) {
 	starts := []time.Time{g.write.at}
 	for _, c := range g.metrics {
 		if c.at.After(g.write.at) {
@@ -176,7 +176,7 @@ func (g guardedWrite) failedBy() (at time.Time, ok bool) {
 		}
 	}
 	for _, from := range starts {
-		if at = from.Add(metricInterval + reactionTime); at.Before(g.until) && g.stays(g.metric, failing, from, at) {
+		if at = from.Add(metricInterval + reactionTime); at.Before(g.until) && g.hasHealthThroughout(g.metric, failing, from, at) {
 			return at, true
 		}
 	}
@@ -187,7 +187,7 @@ func (g guardedWrite) failedBy() (at time.Time, ok bool) {
 const longestWait = 2*metricInterval + reactionTime
 
 func checkFailureIsAnnounced(g guardedWrite) error {
-	failed, ok := g.failedBy()
+	failed, ok := g.failureDeadline()
 	if !ok || g.ByPolicy && !g.hasHealthyBaseline() {
 		return nil
 	}
@@ -197,7 +197,7 @@ func checkFailureIsAnnounced(g guardedWrite) error {
 	if g.Status == model.GuardCancelled && g.end.at.Before(failed) || slices.ContainsFunc(g.lifetime(), g.isUndone) {
 		return nil
 	}
-	if at, ok := g.alarm(); !ok || at.After(failed.Add(reactionTime)) {
+	if at, ok := g.firstAlarmTime(); !ok || at.After(failed.Add(reactionTime)) {
 		return errors.New("no critical notification followed the failure of its metric in time")
 	}
 	return nil
@@ -225,7 +225,7 @@ func checkConflictHasCause(g guardedWrite) error {
 	if g.beforeEnd.state.Validate(fsm.Batch{Scope: dev, Commands: fsm.Diff(dev, g.beforeEnd.env, reverted.content(), true)}) != nil {
 		return nil
 	}
-	if expected := reverted.serve(); expected != g.end.served {
+	if expected := reverted.evaluateAll(); expected != g.end.served {
 		return fmt.Errorf("nothing prevented the revert, which would change %s; it reports %q", g.end.served.changesTo(expected), g.Conflict)
 	}
 	return nil

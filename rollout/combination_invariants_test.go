@@ -41,9 +41,9 @@ var invariants = []struct {
 	{"an undone write raises no alarm", eachGuard(checkUndoneWriteIsQuiet), true},
 }
 
-// check returns the first violation of each invariant, by its name. After an upgrade it skips those that the earlier rules break.
-func (tr *trace) check() map[string]string {
-	violations, upgraded := map[string]string{}, tr.frames[tr.first].state.ClusterVersion() < tr.last().state.ClusterVersion()
+// findViolations returns the first violation of each invariant, by its name. After an upgrade it skips those that the earlier rules break.
+func (tr *trace) findViolations() map[string]string {
+	violations, upgraded := map[string]string{}, tr.frames[tr.first].state.ClusterVersion() < tr.lastFrame().state.ClusterVersion()
 	for _, invariant := range invariants {
 		if upgraded && invariant.brokenInVersion4 {
 			continue
@@ -170,7 +170,7 @@ func checkRolloutEvidence(tr *trace) error {
 			continue
 		}
 		r, _ := f.env.Rollout(c.ID)
-		if metric := r.Plan().Metrics()[0].Name; tr.timeIn(metric, healthy, f.at.Add(-metricInterval-reactionTime), f.at) == 0 {
+		if metric := r.Plan().Metrics()[0].Name; tr.timeWithHealth(metric, healthy, f.at.Add(-metricInterval-reactionTime), f.at) == 0 {
 			return fmt.Errorf("revision %d changed %s, although metric %s was not healthy", f.revision, before.served.changesTo(f.served), metric)
 		}
 	}
@@ -203,7 +203,7 @@ func checkWorkEnds(tr *trace) error {
 			return fmt.Errorf("the controller keeps proposing %s at revision %d", f.command.Verb(), f.revision)
 		}
 	}
-	if work := tr.last().pendingWork(); work != "" {
+	if work := tr.lastFrame().pendingWork(); work != "" {
 		return fmt.Errorf("%s has not ended", work)
 	}
 	return nil
@@ -231,7 +231,7 @@ func checkUndoResults(tr *trace) error {
 		}
 		want := before.withDefinitions(target.configuration, tr.undoneObjects(f)...)
 		want.overrides = f.overrides
-		if expected := want.serve(); expected != f.served {
+		if expected := want.evaluateAll(); expected != f.served {
 			return fmt.Errorf("the undo at revision %d differs from revision %d in %s", f.revision, target.revision, expected.changesTo(f.served))
 		}
 	}
@@ -244,7 +244,7 @@ func checkKillsKeepEffect(before, after, restored *frame) error {
 	if before.served == after.served || len(before.overrides) == 0 {
 		return nil
 	}
-	unkilledBefore, unkilledAfter := before.without(isKill).serve(), after.without(isKill).serve()
+	unkilledBefore, unkilledAfter := before.withoutOverrides(isKill).evaluateAll(), after.withoutOverrides(isKill).evaluateAll()
 	sameKills := !slices.ContainsFunc(flagKeys[:], func(key string) bool {
 		return model.Killed(restored.overrides[key]) != model.Killed(after.overrides[key])
 	})
@@ -277,12 +277,12 @@ func checkUndoWarns(tr *trace) error {
 
 // servedAfterApply returns what users would be served, without overrides, if one flag of the files were applied to the frame. The other
 // objects are taken from surroundings.
-func (f *frame) servedAfterApply(files fsm.Content, object string, transitionContext *frame) served {
+func (f *frame) servedAfterApply(files fsm.Content, object string, transitionContext *frame) servedVariants {
 	merged, _ := f.env.Merge(files, false)
 	flag := merged.Flags[slices.Index(flagKeys[:], strings.TrimPrefix(object, "flag/"))]
 	c := configuration{definitions: maps.Clone(transitionContext.definitions)}
 	c.definitions[object] = string(flag.Canonical())
-	return c.serve()
+	return c.evaluateAll()
 }
 
 // checkApplyKeepsResults requires that files which would change nothing before the result of a rollout, an experiment or a schedule is
@@ -299,7 +299,7 @@ func checkApplyKeepsResults(tr *trace) error {
 			if !tr.wasApplied(before, object) || string(f.files.Flags[at].Canonical()) != before.definitions[object] {
 				continue
 			}
-			if now, next := (configuration{definitions: f.definitions}).serve(), f.servedAfterApply(f.files, object, f); now != next {
+			if now, next := (configuration{definitions: f.definitions}).evaluateAll(), f.servedAfterApply(f.files, object, f); now != next {
 				return fmt.Errorf("after revision %d, applying the unchanged files would change %s", f.revision, now.changesTo(next))
 			}
 		}

@@ -47,19 +47,19 @@ type operator struct {
 func newOperator(t *testing.T, s sequence) *operator {
 	pager := &subscriber{wants: func(e *rollout.Event) bool { return rollout.SeverityOf(e.Type) == rollout.Critical }}
 	o := &operator{world: newWorldAt(t, pager, s.version), trace: trace{pager: pager}, sequence: s, files: initialFiles()}
-	o.provide(o.respondToQuery)
+	o.setProvider(o.respondToQuery)
 	for _, scope := range []model.Scope{dev, promotionSource} {
-		o.do(fsm.Batch{Scope: scope, Files: true, Commands: fsm.Diff(scope, nil, o.files, false)})
+		o.mustApply(fsm.Batch{Scope: scope, Files: true, Commands: fsm.Diff(scope, nil, o.files, false)})
 	}
 	for i, name := range metricNames {
-		o.do(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: name, Default: i == 0, Plan: planMeasuring(name)}})
+		o.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: name, Default: i == 0, Plan: planMeasuring(name)}})
 	}
-	o.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "sale", Good: model.GoodUp, Window: 60_000}})
-	o.do(o.policy(0))
+	o.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "sale", Good: model.GoodUp, Window: 60_000}})
+	o.mustApply(o.policyCommand(0))
 	if s.teams {
-		o.requireTeamApproval()
+		o.enableTeamApproval()
 	}
-	o.after(2 * time.Second) // the notifier starts
+	o.advanceTime(2 * time.Second) // the notifier starts
 	o.controller.Clients = o
 	o.trail = o.store.Trail()
 	state := o.trail.State()
@@ -73,10 +73,10 @@ func newOperator(t *testing.T, s sequence) *operator {
 // initialFiles returns flags that depend on payments directly (checkout), through a segment (theme), or not at all.
 func initialFiles() fsm.Content {
 	checkout, banner, theme := newColorFlag("checkout", "blue"), newColorFlag("banner", "blue"), newColorFlag("theme", "off")
-	checkout.Prerequisites, banner.Rules, theme.Rules = requiresOn("payments"), servesSegment("beta", "green"), servesSegment("payers", "blue")
+	checkout.Prerequisites, banner.Rules, theme.Rules = prerequisiteOn("payments"), segmentRules("beta", "green"), segmentRules("payers", "blue")
 	return fsm.Content{StatesSchedules: true,
 		Flags:    []*evaluator.Flag{newColorFlag("payments", "blue"), checkout, newColorFlag("search", "blue"), banner, theme},
-		Segments: []*evaluator.Segment{{Key: "beta", Owner: teamOf["beta"], Include: userKeys[:2:2]}, {Key: "payers", Owner: teamOf["payers"], Rules: matchesUsersOf("payments")}}}
+		Segments: []*evaluator.Segment{{Key: "beta", Owner: teamOf["beta"], Include: userKeys[:2:2]}, {Key: "payers", Owner: teamOf["payers"], Rules: rulesMatchingUsersOf("payments")}}}
 }
 
 func newColorFlag(key, serves string) *evaluator.Flag {
@@ -87,16 +87,16 @@ func newColorFlag(key, serves string) *evaluator.Flag {
 	return f
 }
 
-func requiresOn(flag string) []evaluator.Prerequisite {
+func prerequisiteOn(flag string) []evaluator.Prerequisite {
 	return []evaluator.Prerequisite{{Flag: flag, Variants: []string{"blue", "green"}}}
 }
 
-func servesSegment(segment, variant string) []evaluator.Rule {
+func segmentRules(segment, variant string) []evaluator.Rule {
 	return []evaluator.Rule{{ID: "members", Then: evaluator.Serve{Variant: variant},
 		If: []evaluator.Clause{{Operator: evaluator.OpSegment, Values: []evaluator.Value{evaluator.String(segment)}}}}}
 }
 
-func matchesUsersOf(flag string) []evaluator.SegmentRule {
+func rulesMatchingUsersOf(flag string) []evaluator.SegmentRule {
 	return []evaluator.SegmentRule{{If: []evaluator.Clause{
 		{Attribute: flag, Operator: evaluator.OpPrerequisite, Values: []evaluator.Value{evaluator.String("blue"), evaluator.String("green")}}}}}
 }
@@ -110,7 +110,7 @@ func planMeasuring(metric string) *model.Plan {
 			FailureCondition: "result[0] > 0.5", Prometheus: &model.Prometheus{Address: "http://p", Query: metric}}}}}}
 }
 
-func (o *operator) policy(guard time.Duration) fsm.SetPolicy {
+func (o *operator) policyCommand(guard time.Duration) fsm.SetPolicy {
 	return fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(guard.Milliseconds())), AllowFrom: &[]string{promotionSource.Environment},
 		TeamApproval: &o.sequence.teams}}
 }
@@ -134,13 +134,13 @@ func (o *operator) respondToQuery(q rollout.Query) (rollout.Response, error) {
 func (o *operator) AwaitRevision(_ context.Context, _ model.Scope, revision uint64, _ time.Duration) (lagging bool, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return time.Now().Before(o.deliveryOf(revision)), nil
+	return time.Now().Before(o.deliveryTime(revision)), nil
 }
 
-// pass advances the time, and records what the controller did.
-func (o *operator) pass(d time.Duration) {
-	o.after(d)
-	o.record()
+// advanceAndRecord advances the time, and records what the controller did.
+func (o *operator) advanceAndRecord(d time.Duration) {
+	o.advanceTime(d)
+	o.recordFrames()
 }
 
 // commandPause separates two commands. It lets the controller finish its reaction, and is no divisor of its intervals.
@@ -148,9 +148,9 @@ const commandPause = 137 * time.Millisecond
 
 // send proposes a command, which may be rejected, and returns its frame. The text describes it in the transcript.
 func (o *operator) send(c fsm.Command, guard *model.GuardOptions, format string, args ...any) *frame {
-	revision := o.last().revision + 1
-	_, err := o.tryAs(*cmp.Or(o.actor, &defaultActor), c, guard)
-	o.pass(commandPause)
+	revision := o.lastFrame().revision + 1
+	_, err := o.tryApplyAs(*cmp.Or(o.actor, &defaultActor), c, guard)
+	o.advanceAndRecord(commandPause)
 	f := o.frames[revision]
 	f.text = "hoist " + fmt.Sprintf(format, args...)
 	if guard != nil {
@@ -167,23 +167,23 @@ func (o *operator) send(c fsm.Command, guard *model.GuardOptions, format string,
 	return f
 }
 
-// write is send with random guard options.
-func (o *operator) write(c fsm.Command, format string, args ...any) *frame {
+// sendWithRandomGuard is send with random guard options.
+func (o *operator) sendWithRandomGuard(c fsm.Command, format string, args ...any) *frame {
 	return o.send(c, pick(o.random, o.sequence.guards...), format, args...)
 }
 
-// note adds a line to the transcript for a step that is not a log entry.
-func (o *operator) note(format string, args ...any) {
-	o.notes = append(o.notes, note{o.last().revision, time.Now(), fmt.Sprintf(format, args...)})
+// addNote adds a line to the transcript for a step that is not a log entry.
+func (o *operator) addNote(format string, args ...any) {
+	o.notes = append(o.notes, transcriptNote{o.lastFrame().revision, time.Now(), fmt.Sprintf(format, args...)})
 }
 
 func (o *operator) chance(percent int) bool { return o.random.IntN(100) < percent }
 
-// flagKey returns one of the sequence's preferred flags.
-func (o *operator) flagKey() string { return pick(o.random, o.sequence.flags...) }
+// pickFlagKey returns one of the sequence's preferred flags.
+func (o *operator) pickFlagKey() string { return pick(o.random, o.sequence.flags...) }
 
-// recent returns an element of a list that is sorted newest first, most often the first.
-func recent[T any](r *rand.Rand, list []T) (element T, ok bool) {
+// pickRecent returns an element of a list that is sorted newest first, most often the first.
+func pickRecent[T any](r *rand.Rand, list []T) (element T, ok bool) {
 	if at := pick(r, 0, 0, 0, 1, 2); len(list) > 0 {
 		return list[at%len(list)], true
 	}
@@ -192,35 +192,35 @@ func recent[T any](r *rand.Rand, list []T) (element T, ok bool) {
 
 // restart replaces the state with its snapshot, and elects a new leader.
 func (o *operator) restart() {
-	o.note("# the cluster restarts")
+	o.addNote("# the cluster restarts")
 	var snapshot bytes.Buffer
 	require.NoError(o.t, o.store.State().Save(&snapshot))
 	require.NoError(o.t, o.store.Load(&snapshot))
 	o.restarts = append(o.restarts, time.Now())
 	o.failOver()
-	o.pass(2 * time.Second)
+	o.advanceAndRecord(2 * time.Second)
 }
 
 // upgrade moves the cluster to the newest state version.
 func (o *operator) upgrade() {
-	o.note("hoist cluster finalize")
-	o.system(fsm.RaiseVersion{Version: fsm.StateVersion})
-	o.pass(commandPause)
+	o.addNote("hoist cluster finalize")
+	o.mustApplyAsSystem(fsm.RaiseVersion{Version: fsm.StateVersion})
+	o.advanceAndRecord(commandPause)
 }
 
-// settle waits until all guards and scheduled changes are due, then ends all freezes and waits for the work that they held.
-func (o *operator) settle() {
-	o.awaitWork(longestGuard + 2*metricInterval)
-	for _, f := range o.last().env.Freezes() {
+// finishPendingWork waits until all guards and scheduled changes are due, then ends all freezes and waits for the work that they held.
+func (o *operator) finishPendingWork() {
+	o.waitForIdleController(longestGuard + 2*metricInterval)
+	for _, f := range o.lastFrame().env.Freezes() {
 		o.sendUnfreeze(f.Of, f.Flag)
 	}
-	o.awaitWork(2*longestGuard + 2*metricInterval)
-	o.pass(reactionTime) // for the last notifications
+	o.waitForIdleController(2*longestGuard + 2*metricInterval)
+	o.advanceAndRecord(reactionTime) // for the last notifications
 }
 
-// awaitWork advances the time until the controller has nothing left to do, or until a limit.
-func (o *operator) awaitWork(limit time.Duration) {
-	for ; limit > 0 && (o.last().pendingWork() != "" || len(o.last().env.LiveRollouts()) > 0); limit -= metricInterval {
-		o.pass(metricInterval)
+// waitForIdleController advances the time until the controller has nothing left to do, or until a limit.
+func (o *operator) waitForIdleController(limit time.Duration) {
+	for ; limit > 0 && (o.lastFrame().pendingWork() != "" || len(o.lastFrame().env.LiveRollouts()) > 0); limit -= metricInterval {
+		o.advanceAndRecord(metricInterval)
 	}
 }

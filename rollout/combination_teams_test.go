@@ -16,17 +16,17 @@ var teamOf = map[string]string{"payments": "pay", "checkout": "pay", "search": "
 
 var teams = []string{"pay", "find", "web", "crm"}
 
-// requireTeamApproval turns the policy on, and creates an approver for each team.
-func (o *operator) requireTeamApproval() {
+// enableTeamApproval turns the policy on, and creates an approver for each team.
+func (o *operator) enableTeamApproval() {
 	o.approvers = map[string]model.Actor{}
 	for i, team := range teams {
 		id := fmt.Sprintf("%012d", i+1)
-		o.do(fsm.CreateToken{ID: id, Digest: model.RecordHash([]byte(team)),
+		o.mustApply(fsm.CreateToken{ID: id, Digest: model.RecordHash([]byte(team)),
 			Grant: model.Grant{Tenant: dev.Tenant, Kind: model.TokenAdmin, Owner: team, Role: model.RoleApprover, Scope: model.Selector{"owner:" + team}}})
 		token, _ := o.store.State().Token(id)
 		o.approvers[team] = token.Actor("", "")
 	}
-	o.do(o.policy(0))
+	o.mustApply(o.policyCommand(0))
 }
 
 // approveAsTeams lets most teams approve a request, if the sequence has team approval.
@@ -77,7 +77,7 @@ func checkTeamApproval(tr *trace) error {
 		}
 		for i, flag := range flagKeys {
 			team := teamOf[flag]
-			if before.definitions["flag/"+flag] == "" || f.served[i] == before.served[i] || f.served[i] == before.withWritesOf(team, f.configuration).serve()[i] {
+			if before.definitions["flag/"+flag] == "" || f.served[i] == before.served[i] || f.served[i] == before.withWritesOf(team, f.configuration).evaluateAll()[i] {
 				continue
 			}
 			if c := f.appliedChange(); c == nil || !slices.ContainsFunc(c.Approvals, func(a fsm.ChangeApproval) bool { return a.By.Owner == team }) {

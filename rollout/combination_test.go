@@ -134,14 +134,14 @@ func newSequence(seed uint64, version int) sequence {
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
-// outcome is the result of a sequence.
-type outcome struct {
+// sequenceResult is the result of a sequence.
+type sequenceResult struct {
 	transcript []string          // the steps as commands, and what the controller did
 	violations map[string]string // the first violation of each invariant, by its name
 }
 
 // run executes the sequence in a new world, lets all pending work finish, and checks the invariants.
-func (s sequence) run(t *testing.T) (out outcome) {
+func (s sequence) run(t *testing.T) (out sequenceResult) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOperator(t, s)
 		defer o.close()
@@ -149,14 +149,14 @@ func (s sequence) run(t *testing.T) (out outcome) {
 			o.random = rand.New(rand.NewPCG(step.seed, 0))
 			step.action(o)
 		}
-		o.settle()
-		out = outcome{transcript: o.transcript(), violations: o.check()}
+		o.finishPendingWork()
+		out = sequenceResult{transcript: o.transcript(), violations: o.findViolations()}
 	})
 	return out
 }
 
 // shrink removes steps for as long as the sequence still violates the invariant, and returns the last outcome that did.
-func (s sequence) shrink(t *testing.T, invariant string, out outcome) outcome {
+func (s sequence) shrink(t *testing.T, invariant string, out sequenceResult) sequenceResult {
 	for before := 0; before != len(s.steps); {
 		before = len(s.steps)
 		for size := max(before/2, 1); size > 0; size /= 2 {
@@ -173,7 +173,7 @@ func (s sequence) shrink(t *testing.T, invariant string, out outcome) outcome {
 }
 
 // describeViolation shrinks the sequence, and returns the violation of its outcome with the commands that lead to it.
-func (s sequence) describeViolation(t *testing.T, invariant string, out outcome) string {
+func (s sequence) describeViolation(t *testing.T, invariant string, out sequenceResult) string {
 	out = s.shrink(t, invariant, out)
 	return fmt.Sprintf("violates %q from state version %d: %s\n%s", invariant, s.version, out.violations[invariant], strings.Join(out.transcript, "\n"))
 }

@@ -24,10 +24,10 @@ var (
 	userKeys    = [...]string{"user-0", "user-1", "user-2", "user-3", "user-4", "user-5"}
 )
 
-// served holds the variant of each flag for each user. It is empty for a flag that is not found.
-type served [len(flagKeys)][len(userKeys)]string
+// servedVariants holds the variant of each flag for each user. It is empty for a flag that is not found.
+type servedVariants [len(flagKeys)][len(userKeys)]string
 
-func servedBy(snapshot *evaluator.Snapshot) (out served) {
+func servedBy(snapshot *evaluator.Snapshot) (out servedVariants) {
 	for u, key := range userKeys {
 		user := &evaluator.Context{TargetingKey: key}
 		for f, flag := range flagKeys {
@@ -41,7 +41,7 @@ func servedBy(snapshot *evaluator.Snapshot) (out served) {
 func isOn(variant string) bool { return variant != "" && variant != "off" }
 
 // changesTo describes the first difference of each flag, such as "checkout: off -> blue for user-0".
-func (s served) changesTo(next served) string {
+func (s servedVariants) changesTo(next servedVariants) string {
 	var out []string
 	for f, flag := range flagKeys {
 		for u, user := range userKeys {
@@ -90,8 +90,8 @@ func (c configuration) sameDefinitions(other configuration, objects ...string) b
 	return !slices.ContainsFunc(objects, func(object string) bool { return c.definitions[object] != other.definitions[object] })
 }
 
-// without returns the configuration without the overrides that match.
-func (c configuration) without(match func(model.Override) bool) configuration {
+// withoutOverrides returns the configuration without the overrides that match.
+func (c configuration) withoutOverrides(match func(model.Override) bool) configuration {
 	c.overrides = maps.Clone(c.overrides)
 	for flag, list := range c.overrides {
 		c.overrides[flag] = slices.DeleteFunc(slices.Clone(list), match)
@@ -144,8 +144,8 @@ func (c configuration) content() fsm.Content {
 	return out
 }
 
-// serve evaluates the configuration without the state machine.
-func (c configuration) serve() served {
+// evaluateAll evaluates the configuration without the state machine.
+func (c configuration) evaluateAll() servedVariants {
 	changes, content := evaluator.Changes{Revision: 1}, c.content()
 	for _, f := range content.Flags {
 		if !f.Archived {
@@ -173,7 +173,7 @@ type frame struct {
 	at        time.Time
 	state     *fsm.State
 	env       *fsm.Environment
-	served    served
+	served    servedVariants
 	command   fsm.Command
 	automatic bool        // the controller proposed the entry
 	deposed   bool        // the controller had lost its term, and had not noticed yet
@@ -213,19 +213,19 @@ type trace struct {
 	metrics  []healthChange
 	outages  []outage
 	pager    *subscriber // receives the critical notifications
-	notes    []note
+	notes    []transcriptNote
 	restarts []time.Time
 }
 
-// note is a line of the transcript. It follows the entry with that revision.
-type note struct {
+// transcriptNote is a line of the transcript. It follows the entry with that revision.
+type transcriptNote struct {
 	revision uint64
 	at       time.Time
 	text     string
 }
 
-// record appends a frame for each log entry since the last call. The controller must be idle.
-func (o *operator) record() {
+// recordFrames appends a frame for each log entry since the last call. The controller must be idle.
+func (o *operator) recordFrames() {
 	for state, ok := o.trail.Advance(); ok; state, ok = o.trail.Advance() {
 		last := o.frames[len(o.frames)-1]
 		if state.Index() == last.revision { // a snapshot was loaded
@@ -248,7 +248,7 @@ func (o *operator) record() {
 	}
 }
 
-func (tr *trace) last() *frame { return tr.frames[len(tr.frames)-1] }
+func (tr *trace) lastFrame() *frame { return tr.frames[len(tr.frames)-1] }
 
 // entries yields the frames before and after each log entry of the sequence.
 func (tr *trace) entries(yield func(before, after *frame) bool) {
@@ -269,8 +269,8 @@ func (tr *trace) healthAt(metric string, at time.Time) health {
 	return healthy
 }
 
-// timeIn returns for how long a metric had a state between two times.
-func (tr *trace) timeIn(metric string, h health, from, to time.Time) (total time.Duration) {
+// timeWithHealth returns for how long a metric had a state between two times.
+func (tr *trace) timeWithHealth(metric string, h health, from, to time.Time) (total time.Duration) {
 	for _, c := range append(slices.Clip(tr.metrics), healthChange{at: to}) {
 		if c.at.After(from) && !c.at.After(to) {
 			if tr.healthAt(metric, from) == h {
@@ -282,13 +282,13 @@ func (tr *trace) timeIn(metric string, h health, from, to time.Time) (total time
 	return total
 }
 
-// stays reports whether a metric had one state for all the time between two times.
-func (tr *trace) stays(metric string, h health, from, to time.Time) bool {
-	return tr.timeIn(metric, h, from, to) == to.Sub(from)
+// hasHealthThroughout reports whether a metric had one state for all the time between two times.
+func (tr *trace) hasHealthThroughout(metric string, h health, from, to time.Time) bool {
+	return tr.timeWithHealth(metric, h, from, to) == to.Sub(from)
 }
 
-// deliveryOf returns when the clients apply a revision.
-func (tr *trace) deliveryOf(revision uint64) (at time.Time) {
+// deliveryTime returns when the clients apply a revision.
+func (tr *trace) deliveryTime(revision uint64) (at time.Time) {
 	for _, o := range tr.outages {
 		if o.revision < revision && o.end.After(at) {
 			at = o.end
@@ -324,6 +324,6 @@ func (tr *trace) transcript() (lines []string) {
 			add(f.at, strings.TrimSpace(fmt.Sprintf("%s  # revision %s", f.text, strings.Join(append([]string{fmt.Sprint(f.revision)}, effects...), "; "))))
 		}
 	}
-	addNotes(tr.last().revision + 1)
+	addNotes(tr.lastFrame().revision + 1)
 	return lines
 }

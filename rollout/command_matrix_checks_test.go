@@ -25,36 +25,36 @@ func TestCommandMatrix_HasRowForEveryVerb(t *testing.T) {
 
 func TestCommandMatrix(t *testing.T) {
 	for name, row := range commandMatrix() {
-		column := func(column string, check func(*testing.T, *fixture, fsm.Command)) {
+		column := func(column string, check func(*testing.T, *matrixFixture, fsm.Command)) {
 			t.Run(name+"/"+column, func(t *testing.T) {
-				f := newFixture(t)
+				f := newMatrixFixture(t)
 				c := row.prepare(f)
 				require.Equal(t, strings.Fields(name)[0], c.Verb())
 				check(t, f, c)
 			})
 		}
 		column("events and apply", row.checkEventsAndApply)
-		column("protected", func(t *testing.T, f *fixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsDirect) })
-		column("rollouts need approval", func(t *testing.T, f *fixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsApproval) })
+		column("protected", func(t *testing.T, f *matrixFixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsDirect) })
+		column("rollouts need approval", func(t *testing.T, f *matrixFixture, c fsm.Command) { row.checkPolicy(t, f, c, model.RolloutsApproval) })
 		column("emergency", row.checkEmergency)
-		column("frozen", func(t *testing.T, f *fixture, c fsm.Command) {
-			f.do(fsm.Freeze{Scope: matrixEnv, Reason: "column"})
+		column("frozen", func(t *testing.T, f *matrixFixture, c fsm.Command) {
+			f.mustApply(fsm.Freeze{Scope: matrixEnv, Reason: "column"})
 			assert.Equal(t, row.frozen, f.send(c, ""))
 		})
-		column("killed", func(t *testing.T, f *fixture, c fsm.Command) {
-			f.do(fsm.Kill{Scope: matrixEnv, Key: "f"})
+		column("killed", func(t *testing.T, f *matrixFixture, c fsm.Command) {
+			f.mustApply(fsm.Kill{Scope: matrixEnv, Key: "f"})
 			assert.Equal(t, row.killed, f.send(c, ""))
 			if !row.unkills {
-				assert.Len(t, f.served("dark"), matrixUsers, "the kill holds")
+				assert.Len(t, f.usersServed("dark"), matrixUsers, "the kill holds")
 			}
 		})
 	}
 }
 
-func (row commandRow) checkEventsAndApply(t *testing.T, f *fixture, c fsm.Command) {
+func (row commandRow) checkEventsAndApply(t *testing.T, f *matrixFixture, c fsm.Command) {
 	seq, _ := f.state().AuditHead()
 	hash := f.state().DomainHash()
-	f.do(c)
+	f.mustApply(c)
 	var verbs, types []string
 	for _, event := range f.state().Audit(seq, 100) {
 		verbs = append(verbs, event.Verb)
@@ -73,12 +73,12 @@ func (row commandRow) checkEventsAndApply(t *testing.T, f *fixture, c fsm.Comman
 	if f.env() == nil {
 		return
 	}
-	served, declared := f.served("new"), f.env().DeclaredHash()
+	served, declared := f.usersServed("new"), f.env().DeclaredHash()
 	warnings := f.applyFiles()
 	switch row.apply {
 	case applyChangesNothing, applyKeeps:
 		assert.Equal(t, declared, f.env().DeclaredHash())
-		assert.Equal(t, served, f.served("new"))
+		assert.Equal(t, served, f.usersServed("new"))
 	case applyReverts:
 		assert.NotEqual(t, declared, f.env().DeclaredHash())
 	}
@@ -90,9 +90,9 @@ func (row commandRow) checkEventsAndApply(t *testing.T, f *fixture, c fsm.Comman
 }
 
 // checkPolicy sends the command to a protected environment. A rejected command must succeed through an approved change request.
-func (row commandRow) checkPolicy(t *testing.T, f *fixture, c fsm.Command, rollouts string) {
-	f.do(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{Protected: new(true), Rollouts: &rollouts}})
-	before, kind := f.served("new"), f.send(c, "")
+func (row commandRow) checkPolicy(t *testing.T, f *matrixFixture, c fsm.Command, rollouts string) {
+	f.mustApply(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{Protected: new(true), Rollouts: &rollouts}})
+	before, kind := f.usersServed("new"), f.send(c, "")
 	switch {
 	case row.policy == neverIfProtected:
 		assert.NotEmpty(t, kind)
@@ -100,13 +100,13 @@ func (row commandRow) checkPolicy(t *testing.T, f *fixture, c fsm.Command, rollo
 		require.Equal(t, model.KindProtected, kind)
 		request, err := fsm.AsChangeRequest(c, "title", "")
 		require.NoError(t, err)
-		id := f.open(request)
-		assert.Equal(t, before, f.served("new"), "opening the request serves nothing")
+		id := f.openChange(request)
+		assert.Equal(t, before, f.usersServed("new"), "opening the request serves nothing")
 		apply := fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApply}
 		require.Equal(t, model.KindState, f.send(apply, ""), "it has no approval yet")
-		f.do(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApprove})
+		f.mustApply(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApprove})
 		seq, _ := f.state().AuditHead()
-		f.do(apply)
+		f.mustApply(apply)
 		events := f.state().Audit(seq, 100)
 		assert.Len(t, events, len(strings.Fields(row.audit))+1, "those of the direct write, and change.apply")
 		for _, event := range events {
@@ -115,34 +115,34 @@ func (row commandRow) checkPolicy(t *testing.T, f *fixture, c fsm.Command, rollo
 	default:
 		assert.Empty(t, kind)
 		if row.policy == alwaysDirect {
-			assert.Subset(t, before, f.served("new"), "a command that needs no approval exposes no further user")
+			assert.Subset(t, before, f.usersServed("new"), "a command that needs no approval exposes no further user")
 		}
 	}
 }
 
 // checkEmergency sends the command as an operator with a reason, which may only reduce exposure: at once, and later by a schedule. It
 // does so with and without a kill, which hides the immediate effect.
-func (row commandRow) checkEmergency(t *testing.T, f *fixture, c fsm.Command) {
-	if row.policy == approved || c.Verb() == (fsm.DeleteEnvironment{}).Verb() {
+func (row commandRow) checkEmergency(t *testing.T, f *matrixFixture, c fsm.Command) {
+	if row.policy == appliesApprovedChange || c.Verb() == (fsm.DeleteEnvironment{}).Verb() {
 		return
 	}
-	f.do(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{Protected: new(true), Rollouts: new(model.RolloutsApproval)}})
+	f.mustApply(fsm.SetPolicy{Scope: matrixEnv, Policy: model.Policy{Protected: new(true), Rollouts: new(model.RolloutsApproval)}})
 	for range 2 {
-		before := f.served("new")
+		before := f.usersServed("new")
 		kind := f.send(c, "emergency")
-		assert.Subset(t, before, f.served("new"))
+		assert.Subset(t, before, f.usersServed("new"))
 		if row.policy == needsApproval || c.Verb() == "schedule.put" || c.Verb() == "schedule.resume" {
 			assert.Equal(t, model.KindProtected, kind)
 		}
-		f.do(fsm.Kill{Scope: matrixEnv, Key: "f"})
+		f.mustApply(fsm.Kill{Scope: matrixEnv, Key: "f"})
 	}
 }
 
-func TestNews_ScheduleEventFallsBackToFlagChanged(t *testing.T) {
-	f := newFixture(t)
+func TestNotifier_ScheduleEventFallsBackToFlagChanged(t *testing.T) {
+	f := newMatrixFixture(t)
 	pause := commandMatrix()["schedule.pause"].prepare(f)
 	seq, _ := f.state().AuditHead()
-	f.do(pause)
+	f.mustApply(pause)
 	require.Equal(t, []string{"flag.changed"}, f.webhooksAfter(seq, "flag.*"))
 	require.Equal(t, []string{"schedule.paused"}, f.webhooksAfter(seq, "schedule.*"))
 }

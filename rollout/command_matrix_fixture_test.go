@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	holdForever = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"}]`
-	matrixStart = int64(1_795_000_000_000)
+	stepsWithManualHold = `[{"setWeight":10},{"hold":{}},{"setWeight":50},{"hold":"1h"}]`
+	matrixStart         = int64(1_795_000_000_000)
 )
 
 var (
@@ -36,7 +36,7 @@ func (s subscription) Listeners(e *Event) []string {
 }
 
 // webhooksAfter returns the types of the messages that the audit events after seq cause for a subscription.
-func (f *fixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
+func (f *matrixFixture) webhooksAfter(seq uint64, pattern subscription) (types []string) {
 	_, notifications, _ := (&changeNotifier{outbox: &outbox{controller: &Controller{Audience: pattern}}, next: seq + 1}).buildBatch(f.state())
 	for _, n := range notifications {
 		types = append(types, n.Notice.Kind)
@@ -49,8 +49,8 @@ const (
 	matrixUsers = 100
 )
 
-// fixture is a state in which files were applied: the flag f serves the variant old, and the segment s is unused.
-type fixture struct {
+// matrixFixture is a state in which files were applied: the flag f serves the variant old, and the segment s is unused.
+type matrixFixture struct {
 	t      *testing.T
 	store  *fsm.Store
 	now    int64
@@ -58,10 +58,10 @@ type fixture struct {
 	err    error       // of the last command
 }
 
-func newFixture(t *testing.T) *fixture {
-	f := &fixture{t: t, store: fsm.NewStore(), now: matrixStart}
-	f.do(fsm.BootstrapCommands("a", matrixID, matrixID)...)
-	f.do(fsm.PutFlag{Scope: matrixSource, Flag: matrixFlag("new")}, matrixMetric("sales"))
+func newMatrixFixture(t *testing.T) *matrixFixture {
+	f := &matrixFixture{t: t, store: fsm.NewStore(), now: matrixStart}
+	f.mustApply(fsm.BootstrapCommands("a", matrixID, matrixID)...)
+	f.mustApply(fsm.PutFlag{Scope: matrixSource, Flag: matrixFlag("new")}, matrixMetric("sales"))
 	f.applyFiles()
 	return f
 }
@@ -79,23 +79,23 @@ func matrixMetric(key string) fsm.PutMetric {
 }
 
 // applyFiles does what hoist apply does with the fixture's files, and returns its warnings.
-func (f *fixture) applyFiles() []fsm.OutOfBandWrite {
+func (f *matrixFixture) applyFiles() []fsm.OutOfBandWrite {
 	files := fsm.Content{Flags: []*evaluator.Flag{matrixFlag("old")}, Segments: []*evaluator.Segment{{Key: "s", Include: []string{"user-1"}}}, StatesSchedules: true}
 	merged, warnings := f.env().Merge(files, false)
-	f.do(fsm.Batch{Scope: matrixEnv, Files: true, Commands: fsm.Diff(matrixEnv, f.env(), merged, true)})
+	f.mustApply(fsm.Batch{Scope: matrixEnv, Files: true, Commands: fsm.Diff(matrixEnv, f.env(), merged, true)})
 	return warnings
 }
 
-func (f *fixture) state() *fsm.State { return f.store.State() }
+func (f *matrixFixture) state() *fsm.State { return f.store.State() }
 
 // env returns the environment under test, or nil if it was deleted.
-func (f *fixture) env() *fsm.Environment {
+func (f *matrixFixture) env() *fsm.Environment {
 	e, _ := f.state().Environment(matrixEnv.Tenant, matrixEnv.Environment)
 	return e
 }
 
-// served lists the users who get the variant.
-func (f *fixture) served(variant string) []int {
+// usersServed lists the users who get the variant.
+func (f *matrixFixture) usersServed(variant string) []int {
 	users := []int{}
 	for i := range matrixUsers {
 		if f.env().Snapshot().Evaluate("f", &evaluator.Context{TargetingKey: fmt.Sprint("user-", i)}).Variant == variant {
@@ -105,14 +105,14 @@ func (f *fixture) served(variant string) []int {
 	return users
 }
 
-func (f *fixture) encode(c fsm.Command) []byte {
+func (f *matrixFixture) encode(c fsm.Command) []byte {
 	data, err := fsm.EncodeCommand(c)
 	require.NoError(f.t, err)
 	return data
 }
 
 // send applies a command as the actor who normally sends it, and returns the kind of its error. A stored rejection counts as accepted.
-func (f *fixture) send(c fsm.Command, comment string) model.Kind {
+func (f *matrixFixture) send(c fsm.Command, comment string) model.Kind {
 	f.now++
 	index := f.state().Index() + 1
 	p := &fsm.Proposal{At: f.now, RequestID: fmt.Sprint("request-", index), Actor: model.Actor{Kind: model.ActorUser, ID: "ann"}, Comment: comment}
@@ -141,7 +141,7 @@ func (f *fixture) send(c fsm.Command, comment string) model.Kind {
 	return known.Kind
 }
 
-func (f *fixture) do(commands ...fsm.Command) {
+func (f *matrixFixture) mustApply(commands ...fsm.Command) {
 	f.t.Helper()
 	for _, c := range commands {
 		kind := f.send(c, "")
@@ -149,28 +149,28 @@ func (f *fixture) do(commands ...fsm.Command) {
 	}
 }
 
-// open sends a command that opens a change request or a promotion, and returns its ID.
-func (f *fixture) open(c fsm.Command) string {
-	f.do(c)
+// openChange sends a command that opens a change request or a promotion, and returns its ID.
+func (f *matrixFixture) openChange(c fsm.Command) string {
+	f.mustApply(c)
 	change, ok := f.env().Opened(f.state().Index())
 	require.True(f.t, ok)
 	return change.ID
 }
 
-func (f *fixture) plan(steps string) *model.Plan {
+func (f *matrixFixture) planWithSteps(steps string) *model.Plan {
 	plan, err := ParsePlan([]byte(`{"kind":"RolloutPlan","name":"p","flag":"f","target":{"variant":"new"},"steps":` + steps + `,"analysis":{"background":{"metrics":[
 		{"name":"errors","interval":"10s","failureCondition":"result[0] > 0.1","prometheus":{"address":"http://p:9090","query":"q{cohort='{{args.cohort}}'}"}}]}}}`))
 	require.NoError(f.t, err)
 	return plan
 }
 
-func (f *fixture) startRollout(steps string) string {
-	f.do(fsm.StartRollout{Scope: matrixEnv, Plan: f.plan(steps)})
+func (f *matrixFixture) startRollout(steps string) string {
+	f.mustApply(fsm.StartRollout{Scope: matrixEnv, Plan: f.planWithSteps(steps)})
 	return model.RolloutID("p", f.state().Index())
 }
 
-// success returns a successful measurement of the rollout's metric.
-func (f *fixture) success(id string) fsm.Measured {
+// successfulMeasurement returns a successful measurement of the rollout's metric.
+func (f *matrixFixture) successfulMeasurement(id string) fsm.Measured {
 	r, _ := f.env().Rollout(id)
 	return fsm.Measured{Rollouts: []fsm.RolloutMeasured{{Scope: matrixEnv, ID: id, Metrics: []model.MetricMeasured{
 		{Run: r.OpenRuns()[0].ID, Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}}}}}}

@@ -18,7 +18,7 @@ import (
 // commandRow states how one verb behaves. The zero value of a column is: accepted, no effect on a later apply, no event.
 type commandRow struct {
 	// prepare sets up the fixture and returns the command. The column's condition is established afterwards.
-	prepare func(f *fixture) fsm.Command
+	prepare func(f *matrixFixture) fsm.Command
 
 	policy  policyColumn
 	frozen  model.Kind  // error while the environment is frozen
@@ -33,11 +33,11 @@ type commandRow struct {
 type policyColumn int
 
 const (
-	alwaysDirect     policyColumn = iota // no policy rejects it, so it must not let an operator increase exposure
-	approved                             // it applies an approved change or a decision of the controller
-	isEdit                               // a protected environment requires a change request
-	needsApproval                        // the policy rollouts=approval requires a change request
-	neverIfProtected                     // a protected environment rejects it, and it cannot be part of a change request
+	alwaysDirect          policyColumn = iota // no policy rejects it, so it must not let an operator increase exposure
+	appliesApprovedChange                     // it applies an approved change or a decision of the controller
+	isEdit                                    // a protected environment requires a change request
+	needsApproval                             // the policy rollouts=approval requires a change request
+	neverIfProtected                          // a protected environment rejects it, and it cannot be part of a change request
 )
 
 type applyColumn string
@@ -52,20 +52,20 @@ func commandMatrix() map[string]commandRow {
 	const frozen, illegal, invalid, conflict = model.KindFrozen, model.KindIllegal, model.KindInvalid, model.KindConflict
 	env, tenant := matrixEnv, matrixEnv.Tenant
 	// after returns a prepare function that runs all commands but the last, and returns the last.
-	after := func(commands ...fsm.Command) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
-			f.do(commands[:len(commands)-1]...)
+	after := func(commands ...fsm.Command) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			f.mustApply(commands[:len(commands)-1]...)
 			return commands[len(commands)-1]
 		}
 	}
 	// rollout starts a rollout with the steps, makes all moves but the last, and returns the last.
-	rollout := func(steps string, actions ...model.RolloutAction) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
+	rollout := func(steps string, actions ...model.RolloutAction) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
 			id := f.startRollout(steps)
 			var c fsm.TransitionRollout
 			for i, transition := range actions {
 				if i > 0 {
-					f.do(c)
+					f.mustApply(c)
 				}
 				c = fsm.TransitionRollout{Scope: env, ID: id, Move: transition, Reason: "reason"}
 				if transition == model.RolloutActionHold {
@@ -77,7 +77,7 @@ func commandMatrix() map[string]commandRow {
 	}
 	draft := fsm.PutExperiment{Scope: env, Plan: &model.ExperimentPlan{Key: "x", Flag: "f", Metric: "sales",
 		Arms: []model.ExperimentArm{{Variant: "old", Weight: 50_000}, {Variant: "new", Weight: 50_000}}}}
-	experiment := func(actions ...model.ExperimentAction) func(*fixture) fsm.Command {
+	experiment := func(actions ...model.ExperimentAction) func(*matrixFixture) fsm.Command {
 		commands := []fsm.Command{draft}
 		for _, transition := range actions {
 			c := fsm.TransitionExperiment{Scope: env, Key: "x", Move: transition}
@@ -94,13 +94,13 @@ func commandMatrix() map[string]commandRow {
 	openChange := fsm.OpenChange{Scope: env, Title: "t", Commands: []fsm.Command{serveNew}}
 	promotion := fsm.OpenPromotion{Scope: env, Source: matrixSource.Environment, Type: fsm.PromotionSelective, FlagIDs: []string{"f"}}
 	// change opens a change request or a promotion, makes all moves but the last, and returns the last.
-	change := func(open fsm.Command, actions ...fsm.ChangeAction) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
-			id := f.open(open)
+	change := func(open fsm.Command, actions ...fsm.ChangeAction) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			id := f.openChange(open)
 			var c fsm.TransitionChange
 			for i, transition := range actions {
 				if i > 0 {
-					f.do(c)
+					f.mustApply(c)
 				}
 				c = fsm.TransitionChange{Scope: env, ID: id, Move: transition, Comment: "reason", At: f.now + 1000}
 			}
@@ -112,9 +112,9 @@ func commandMatrix() map[string]commandRow {
 	}
 	at := time.UnixMilli(matrixStart + 60_000).UTC().Format(model.InstantLayout)
 	putSchedule := fsm.PutSchedule{Scope: env, Schedule: &model.Schedule{Flag: "f", Action: model.ActionValue, Variant: "new", Start: at, Land: true}}
-	schedule := func(then func(f *fixture, id string) fsm.Command) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
-			f.do(putSchedule)
+	schedule := func(then func(f *matrixFixture, id string) fsm.Command) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			f.mustApply(putSchedule)
 			return then(f, model.ScheduleID(f.state().Index(), 1))
 		}
 	}
@@ -136,18 +136,18 @@ func commandMatrix() map[string]commandRow {
 	target := fsm.PutNotificationTarget{Tenant: tenant, Key: "chat", Create: true, URL: &fsm.Encrypted{KeyID: "k", Data: "ciphertext"},
 		Settings: &fsm.NotificationSettings{Format: "slack", Events: []string{"flag.killed"}}}
 	session := fsm.OpenSession{Tenant: tenant, Token: token.ID, ID: "session00000", Digest: digest(2), For: 3_600_000}
-	withToken := func(commands ...fsm.Command) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
-			f.do(token)
+	withToken := func(commands ...fsm.Command) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			f.mustApply(token)
 			made, _ := f.state().Token(token.ID)
 			f.holder = made.Actor("", "")
 			return after(commands...)(f)
 		}
 	}
-	trigger := func(action model.TriggerAction) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
-			f.startRollout(holdForever)
-			f.do(fsm.CreateToken{ID: token.ID, Digest: token.Digest, Grant: model.Grant{Tenant: tenant, Kind: model.TokenTrigger, Owner: "alerts",
+	trigger := func(action model.TriggerAction) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			f.startRollout(stepsWithManualHold)
+			f.mustApply(fsm.CreateToken{ID: token.ID, Digest: token.Digest, Grant: model.Grant{Tenant: tenant, Kind: model.TokenTrigger, Owner: "alerts",
 				Environments: []string{env.Environment}, Action: action, Flags: []string{"f"}}})
 			made, _ := f.state().Token(token.ID)
 			f.holder = made.Actor("", "")
@@ -156,16 +156,16 @@ func commandMatrix() map[string]commandRow {
 	}
 	kill, disable, archive := fsm.Kill{Scope: env, Key: "f"}, fsm.SetEnabled{Scope: env, Key: "f"}, fsm.SetArchived{Scope: env, Key: "f", Archived: true}
 	// guard makes a write that the policy guards, lets its metric fail, and returns the end of the guard.
-	guard := func(cancel bool) func(*fixture) fsm.Command {
-		return func(f *fixture) fsm.Command {
-			plan := f.plan(holdForever)
+	guard := func(cancel bool) func(*matrixFixture) fsm.Command {
+		return func(f *matrixFixture) fsm.Command {
+			plan := f.planWithSteps(stepsWithManualHold)
 			plan.Name, plan.Flag, plan.Target = "", "", model.PlanTarget{}
 			metric := &plan.Analysis.Background.Metrics[0]
 			metric.Scope, metric.Prometheus.Query = model.ScopeGlobal, "q"
-			f.do(fsm.PutTemplate{Scope: env, Template: &model.PlanTemplate{Key: "t", Default: true, Plan: plan}},
+			f.mustApply(fsm.PutTemplate{Scope: env, Template: &model.PlanTemplate{Key: "t", Default: true, Plan: plan}},
 				fsm.SetPolicy{Scope: env, Policy: model.Policy{Guard: new(model.Duration(60_000))}}, serveNew)
 			id := model.GuardID(f.state().Index())
-			f.do(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: env, ID: id, Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: model.VerdictFailed}}}}}})
+			f.mustApply(fsm.Measured{Guards: []fsm.RolloutMeasured{{Scope: env, ID: id, Metrics: []model.MetricMeasured{{Measurement: model.Measurement{Verdict: model.VerdictFailed}}}}}})
 			return fsm.EndGuard{Scope: env, ID: id, Cancel: cancel}
 		}
 	}
@@ -182,8 +182,8 @@ func commandMatrix() map[string]commandRow {
 			audit: "flag.unarchive", webhook: "flag.unarchived"},
 		"flag.kill":   {prepare: after(kill), audit: "flag.kill", webhook: "flag.killed"},
 		"flag.unkill": {prepare: after(kill, fsm.Unkill{Scope: env, Key: "f"}), policy: isEdit, unkills: true, audit: "flag.unkill", webhook: "flag.unkilled"},
-		"flag.restore": {prepare: func(f *fixture) fsm.Command {
-			f.do(serveNew)
+		"flag.restore": {prepare: func(f *matrixFixture) fsm.Command {
+			f.mustApply(serveNew)
 			restore := fsm.Restore{Scope: env, Object: model.ObjectFlag, Key: "f", Revision: f.state().Index()}
 			f.applyFiles()
 			return restore
@@ -193,8 +193,8 @@ func commandMatrix() map[string]commandRow {
 		"segment.delete": {prepare: after(fsm.DeleteSegment{Scope: env, Key: "s"}), policy: isEdit, apply: applyReverts, audit: "segment.delete", webhook: "segment.deleted"},
 		"segment.members": {prepare: after(fsm.EditMembers{Scope: env, Key: "s", Add: []string{"user-2"}}), policy: isEdit, apply: applyReverts,
 			audit: "segment.members", webhook: "segment.changed"},
-		"segment.restore": {prepare: func(f *fixture) fsm.Command {
-			f.do(segment)
+		"segment.restore": {prepare: func(f *matrixFixture) fsm.Command {
+			f.mustApply(segment)
 			restore := fsm.Restore{Scope: env, Object: model.ObjectSegment, Key: "s", Revision: f.state().Index()}
 			f.applyFiles()
 			return restore
@@ -204,58 +204,65 @@ func commandMatrix() map[string]commandRow {
 		"batch.apply": {prepare: after(fsm.Batch{Scope: env, Commands: []fsm.Command{serveNew}}), policy: isEdit, apply: applyReverts,
 			audit: "flag.put", webhook: "flag.changed"},
 		"change.stage": {prepare: after(stage), policy: neverIfProtected},
-		"change.commit": {prepare: func(f *fixture) fsm.Command {
-			f.do(stage)
+		"change.commit": {prepare: func(f *matrixFixture) fsm.Command {
+			f.mustApply(stage)
 			hash := sha256.Sum256(append(make([]byte, sha256.Size), f.encode(stage)...))
 			return fsm.Commit{Scope: env, Change: stage.Change, Parts: 1, Hash: hex.EncodeToString(hash[:])}
 		}, policy: neverIfProtected, apply: applyReverts, audit: "flag.put", webhook: "flag.changed"},
 
-		"rollout.start": {prepare: func(f *fixture) fsm.Command { return fsm.StartRollout{Scope: env, Plan: f.plan(holdForever)} },
+		"rollout.start": {prepare: func(f *matrixFixture) fsm.Command {
+			return fsm.StartRollout{Scope: env, Plan: f.planWithSteps(stepsWithManualHold)}
+		},
 			policy: needsApproval, frozen: frozen, killed: invalid, audit: "rollout.start", webhook: "rollout.started"},
-		"rollout.pause":  {prepare: rollout(holdForever, model.RolloutActionPause), killed: illegal, audit: "rollout.pause", webhook: "rollout.paused"},
-		"rollout.resume": {prepare: rollout(holdForever, model.RolloutActionPause, model.RolloutActionResume), policy: needsApproval, killed: illegal, audit: "rollout.resume", webhook: "rollout.resumed"},
-		"rollout.retry": {prepare: rollout(holdForever, model.RolloutActionAbort, model.RolloutActionRetry), policy: needsApproval, frozen: frozen, killed: invalid,
+		"rollout.pause":  {prepare: rollout(stepsWithManualHold, model.RolloutActionPause), killed: illegal, audit: "rollout.pause", webhook: "rollout.paused"},
+		"rollout.resume": {prepare: rollout(stepsWithManualHold, model.RolloutActionPause, model.RolloutActionResume), policy: needsApproval, killed: illegal, audit: "rollout.resume", webhook: "rollout.resumed"},
+		"rollout.retry": {prepare: rollout(stepsWithManualHold, model.RolloutActionAbort, model.RolloutActionRetry), policy: needsApproval, frozen: frozen, killed: invalid,
 			audit: "rollout.retry", webhook: "rollout.started"},
-		"rollout.promote": {prepare: rollout(holdForever, model.RolloutActionAdvance, model.RolloutActionPromote), policy: needsApproval, frozen: frozen, killed: illegal,
+		"rollout.promote": {prepare: rollout(stepsWithManualHold, model.RolloutActionAdvance, model.RolloutActionPromote), policy: needsApproval, frozen: frozen, killed: illegal,
 			audit: "rollout.promote", webhook: "rollout.step"},
-		"rollout.skip": {prepare: rollout(holdForever, model.RolloutActionSkip), policy: needsApproval, frozen: frozen, killed: illegal,
+		"rollout.skip": {prepare: rollout(stepsWithManualHold, model.RolloutActionSkip), policy: needsApproval, frozen: frozen, killed: illegal,
 			audit: "rollout.skip.override", webhook: "rollout.overridden"},
-		"rollout.promote-full": {prepare: rollout(holdForever, model.RolloutActionPromoteFull), policy: needsApproval, frozen: frozen, killed: invalid, apply: applyKeeps,
+		"rollout.promote-full": {prepare: rollout(stepsWithManualHold, model.RolloutActionPromoteFull), policy: needsApproval, frozen: frozen, killed: invalid, apply: applyKeeps,
 			audit: "rollout.promote-full.override rollout.land", webhook: "rollout.overridden rollout.completed flag.changed"},
-		"rollout.approve": {prepare: rollout(`[{"approval":{}},{"setWeight":50},{"hold":"1h"}]`, model.RolloutActionApprove), policy: approved, frozen: frozen, killed: illegal,
+		"rollout.approve": {prepare: rollout(`[{"approval":{}},{"setWeight":50},{"hold":"1h"}]`, model.RolloutActionApprove), policy: appliesApprovedChange, frozen: frozen, killed: illegal,
 			audit: "rollout.approve", webhook: "rollout.step"},
-		"rollout.abort": {prepare: rollout(holdForever, model.RolloutActionAbort), audit: "rollout.abort", webhook: "rollout.aborted"},
-		"rollout.dismiss": {prepare: func(f *fixture) fsm.Command {
-			plan := f.plan(holdForever)
+		"rollout.abort": {prepare: rollout(stepsWithManualHold, model.RolloutActionAbort), audit: "rollout.abort", webhook: "rollout.aborted"},
+		"rollout.dismiss": {prepare: func(f *matrixFixture) fsm.Command {
+			plan := f.planWithSteps(stepsWithManualHold)
 			plan.Steps, plan.Strategy = nil, model.StrategyBlueGreen
 			plan.BlueGreen = &model.BlueGreen{Preview: model.Preview{Segments: []string{"s"}}, PreviewOnAbort: model.PreviewKeep}
-			f.do(fsm.StartRollout{Scope: env, Plan: plan})
+			f.mustApply(fsm.StartRollout{Scope: env, Plan: plan})
 			id := model.RolloutID(plan.Name, f.state().Index())
 			return after(fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionAbort}, fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionDismiss})(f)
 		}, audit: "rollout.dismiss", webhook: "rollout.dismissed"},
-		"rollout.kill-all": {prepare: func(f *fixture) fsm.Command { f.startRollout(holdForever); return fsm.KillRollouts{Scope: env} },
+		"rollout.kill-all": {prepare: func(f *matrixFixture) fsm.Command {
+			f.startRollout(stepsWithManualHold)
+			return fsm.KillRollouts{Scope: env}
+		},
 			audit: "rollout.abort", webhook: "rollout.aborted"},
-		"rollout.advance": {prepare: rollout(holdForever, model.RolloutActionAdvance), policy: approved, frozen: frozen, killed: illegal,
+		"rollout.advance": {prepare: rollout(stepsWithManualHold, model.RolloutActionAdvance), policy: appliesApprovedChange, frozen: frozen, killed: illegal,
 			audit: "rollout.advance", webhook: "rollout.paused"},
-		"rollout.land": {prepare: func(f *fixture) fsm.Command {
+		"rollout.land": {prepare: func(f *matrixFixture) fsm.Command {
 			id := f.startRollout(`[{"setWeight":10},{"hold":"1m"}]`)
-			f.do(fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionAdvance})
+			f.mustApply(fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionAdvance})
 			f.now += 60_000
-			f.do(f.success(id))
+			f.mustApply(f.successfulMeasurement(id))
 			return fsm.TransitionRollout{Scope: env, ID: id, Move: model.RolloutActionComplete}
-		}, policy: approved, frozen: frozen, killed: illegal,
+		}, policy: appliesApprovedChange, frozen: frozen, killed: illegal,
 			apply: applyKeeps, audit: "rollout.land rollout.land", webhook: "rollout.step rollout.completed flag.changed"},
-		"rollout.rollback": {prepare: rollout(holdForever, model.RolloutActionRollback), audit: "rollout.rollback", webhook: "rollout.rolled_back"},
-		"rollout.wait":     {prepare: rollout(holdForever, model.RolloutActionHold), killed: illegal, audit: "rollout.wait", webhook: "rollout.no-data"},
-		"rollout.continue": {prepare: rollout(holdForever, model.RolloutActionHold, model.RolloutActionContinue), killed: illegal, audit: "rollout.continue", webhook: "rollout.resumed"},
-		"rollout.stall":    {prepare: rollout(holdForever, model.RolloutActionStall), killed: illegal, audit: "rollout.stall", webhook: "rollout.stalled"},
-		"rollout.gates": {prepare: func(f *fixture) fsm.Command {
+		"rollout.rollback": {prepare: rollout(stepsWithManualHold, model.RolloutActionRollback), audit: "rollout.rollback", webhook: "rollout.rolled_back"},
+		"rollout.wait":     {prepare: rollout(stepsWithManualHold, model.RolloutActionHold), killed: illegal, audit: "rollout.wait", webhook: "rollout.no-data"},
+		"rollout.continue": {prepare: rollout(stepsWithManualHold, model.RolloutActionHold, model.RolloutActionContinue), killed: illegal, audit: "rollout.continue", webhook: "rollout.resumed"},
+		"rollout.stall":    {prepare: rollout(stepsWithManualHold, model.RolloutActionStall), killed: illegal, audit: "rollout.stall", webhook: "rollout.stalled"},
+		"rollout.gates": {prepare: func(f *matrixFixture) fsm.Command {
 			id := f.startRollout(`[{"gates":[{"name":"hours","window":{"days":["mon"]}}]},{"setWeight":50},{"hold":"1h"}]`)
 			return fsm.EvaluateGates{Scope: env, ID: id, Observed: []model.GateObservation{{Name: "hours", Why: "opens on Monday"}}}
 		}, audit: "rollout.gates", webhook: "rollout.paused"},
-		"rollout.measured": {prepare: func(f *fixture) fsm.Command { return f.success(f.startRollout(holdForever)) }},
+		"rollout.measured": {prepare: func(f *matrixFixture) fsm.Command {
+			return f.successfulMeasurement(f.startRollout(stepsWithManualHold))
+		}},
 
-		"guard.end":    {prepare: guard(false), policy: approved, audit: "guard.revert guard.revert", webhook: "guard.reverted flag.changed"},
+		"guard.end":    {prepare: guard(false), policy: appliesApprovedChange, audit: "guard.revert guard.revert", webhook: "guard.reverted flag.changed"},
 		"guard.cancel": {prepare: guard(true), apply: applyReverts, audit: "guard.cancel", webhook: "guard.cancelled"},
 
 		"metric.put":        {prepare: after(matrixMetric("other")), audit: "metric.put", webhook: "metric.created"},
@@ -272,23 +279,25 @@ func commandMatrix() map[string]commandRow {
 		"experiment.keep": {prepare: experiment(model.ExperimentStart, model.ExperimentKeep), policy: isEdit, audit: "experiment.keep", webhook: "experiment.kept"},
 		"experiment.archive": {prepare: experiment(model.ExperimentStart, model.ExperimentShip, model.ExperimentArchive), apply: applyKeeps,
 			audit: "experiment.archive", webhook: "experiment.archived"},
-		"experiment.outcomes": {prepare: func(f *fixture) fsm.Command {
-			f.do(experiment(model.ExperimentStart)(f))
+		"experiment.outcomes": {prepare: func(f *matrixFixture) fsm.Command {
+			f.mustApply(experiment(model.ExperimentStart)(f))
 			return fsm.RecordOutcomes{Scope: env, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: "sales", Seq: 1, Until: f.now, Arms: make([]model.OutcomeCount, 2)}}}
 		}},
 
 		"schedule.put": {prepare: after(putSchedule), policy: isEdit, frozen: frozen, audit: "schedule.put", webhook: "schedule.changed"},
-		"schedule.drop": {prepare: schedule(func(_ *fixture, id string) fsm.Command { return fsm.DropSchedule{Scope: env, Flag: "f", ID: id} }),
+		"schedule.drop": {prepare: schedule(func(_ *matrixFixture, id string) fsm.Command { return fsm.DropSchedule{Scope: env, Flag: "f", ID: id} }),
 			policy: isEdit, audit: "schedule.drop", webhook: "schedule.dropped"},
-		"schedule.pause": {prepare: schedule(func(_ *fixture, id string) fsm.Command { return fsm.SwitchSchedule{Scope: env, Flag: "f", ID: id} }),
+		"schedule.pause": {prepare: schedule(func(_ *matrixFixture, id string) fsm.Command {
+			return fsm.SwitchSchedule{Scope: env, Flag: "f", ID: id}
+		}),
 			policy: isEdit, audit: "schedule.pause", webhook: "schedule.paused"},
-		"schedule.resume": {prepare: schedule(func(f *fixture, id string) fsm.Command {
+		"schedule.resume": {prepare: schedule(func(f *matrixFixture, id string) fsm.Command {
 			return after(fsm.SwitchSchedule{Scope: env, Flag: "f", ID: id}, fsm.SwitchSchedule{Scope: env, Flag: "f", ID: id, Running: true})(f)
 		}), policy: isEdit, audit: "schedule.resume", webhook: "schedule.resumed"},
-		"schedule.move": {prepare: schedule(func(f *fixture, id string) fsm.Command {
+		"schedule.move": {prepare: schedule(func(f *matrixFixture, id string) fsm.Command {
 			f.now += 60_000
 			return fsm.AdvanceSchedule{Scope: env, Flag: "f", ID: id}
-		}), policy: approved, frozen: frozen, apply: applyKeeps, audit: "schedule.move schedule.move", webhook: "changes"},
+		}), policy: appliesApprovedChange, frozen: frozen, apply: applyKeeps, audit: "schedule.move schedule.move", webhook: "changes"},
 
 		"template.put":    {prepare: after(template), policy: isEdit, audit: "template.put", webhook: "template.created"},
 		"template.delete": {prepare: after(template, fsm.DeleteTemplate{Scope: env, Key: "standard"}), policy: isEdit, audit: "template.delete", webhook: "template.deleted"},
@@ -299,39 +308,39 @@ func commandMatrix() map[string]commandRow {
 			RouteOutput: model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: 1, Shares: []model.RouteShare{{Target: "v1", Share: model.All}}}}}})},
 
 		"change.open": {prepare: after(openChange), audit: "change.open", webhook: "change.opened"},
-		"change.edit": {prepare: func(f *fixture) fsm.Command {
-			return fsm.EditChange{Scope: env, ID: f.open(openChange), Commands: []fsm.Command{disable}}
+		"change.edit": {prepare: func(f *matrixFixture) fsm.Command {
+			return fsm.EditChange{Scope: env, ID: f.openChange(openChange), Commands: []fsm.Command{disable}}
 		}, audit: "change.edit", webhook: "change.edited"},
-		"change.request-review": {prepare: func(f *fixture) fsm.Command {
-			return fsm.RequestReview{Scope: env, ID: f.open(openChange), Reviewers: []string{"bob"}}
+		"change.request-review": {prepare: func(f *matrixFixture) fsm.Command {
+			return fsm.RequestReview{Scope: env, ID: f.openChange(openChange), Reviewers: []string{"bob"}}
 		}, audit: "change.request-review", webhook: "change.review_requested"},
 		"change.approve":         {prepare: change(openChange, approve), audit: "change.approve", webhook: "change.approved"},
 		"change.request-changes": {prepare: change(openChange, fsm.ChangeActionReturn), audit: "change.request-changes", webhook: "change.sent_back"},
 		"change.reject":          {prepare: change(openChange, fsm.ChangeActionReject), audit: "change.reject", webhook: "change.rejected"},
 		"change.cancel":          {prepare: change(openChange, fsm.ChangeActionCancel), audit: "change.cancel", webhook: "change.cancelled"},
 		"change.schedule":        {prepare: change(openChange, approve, fsm.ChangeActionSchedule), audit: "change.schedule", webhook: "change.scheduled"},
-		"change.apply": {prepare: change(openChange, approve, apply), policy: approved, apply: applyReverts,
+		"change.apply": {prepare: change(openChange, approve, apply), policy: appliesApprovedChange, apply: applyReverts,
 			audit: "change.apply flag.put", webhook: "change.applied"},
-		"change.due": {prepare: change(openChange, approve, fsm.ChangeActionSchedule, fsm.ChangeActionDue), policy: approved, frozen: frozen, apply: applyReverts,
+		"change.due": {prepare: change(openChange, approve, fsm.ChangeActionSchedule, fsm.ChangeActionDue), policy: appliesApprovedChange, frozen: frozen, apply: applyReverts,
 			audit: "change.apply flag.put", webhook: "change.applied"},
 		"promotion.open":  {prepare: after(promotion), audit: "promotion.open", webhook: "promotion.opened"},
 		"change.validate": {prepare: change(promotion, validate), audit: "promotion.validate", webhook: "promotion.validated"},
-		"change.apply (promotion)": {prepare: change(promotion, validate, approve, apply), policy: approved, frozen: frozen, apply: applyReverts,
+		"change.apply (promotion)": {prepare: change(promotion, validate, approve, apply), policy: appliesApprovedChange, frozen: frozen, apply: applyReverts,
 			audit: "promotion.execute promotion.execute", webhook: "promotion.executed"},
-		"change.rollback": {prepare: change(promotion, validate, approve, apply, fsm.ChangeActionRollback), policy: approved,
+		"change.rollback": {prepare: change(promotion, validate, approve, apply, fsm.ChangeActionRollback), policy: appliesApprovedChange,
 			audit: "promotion.rollback promotion.rollback", webhook: "promotion.rolled_back"},
 
 		"environment.freeze":   {prepare: after(freezeEnv), audit: "environment.freeze", webhook: "environment.frozen"},
 		"environment.unfreeze": {prepare: after(freezeEnv, unfreezeEnv), audit: "environment.unfreeze", webhook: "environment.unfrozen"},
 		"flag.freeze":          {prepare: after(freezeFlag), audit: "flag.freeze", webhook: "flag.frozen"},
 		"flag.unfreeze":        {prepare: after(freezeFlag, unfreezeFlag), audit: "flag.unfreeze", webhook: "flag.unfrozen"},
-		"tenant.freeze":        {prepare: after(freezeTenant), audit: thrice("tenant.freeze"), webhook: thrice("tenant.frozen")},
-		"tenant.unfreeze":      {prepare: after(freezeTenant, unfreezeTenant), audit: thrice("tenant.unfreeze"), webhook: thrice("tenant.unfrozen")},
-		"cluster.freeze":       {prepare: after(freezeCluster), audit: thrice("cluster.freeze"), webhook: thrice("cluster.frozen")},
-		"cluster.unfreeze":     {prepare: after(freezeCluster, unfreezeCluster), audit: thrice("cluster.unfreeze"), webhook: thrice("cluster.unfrozen")},
+		"tenant.freeze":        {prepare: after(freezeTenant), audit: oncePerEnvironment("tenant.freeze"), webhook: oncePerEnvironment("tenant.frozen")},
+		"tenant.unfreeze":      {prepare: after(freezeTenant, unfreezeTenant), audit: oncePerEnvironment("tenant.unfreeze"), webhook: oncePerEnvironment("tenant.unfrozen")},
+		"cluster.freeze":       {prepare: after(freezeCluster), audit: oncePerEnvironment("cluster.freeze"), webhook: oncePerEnvironment("cluster.frozen")},
+		"cluster.unfreeze":     {prepare: after(freezeCluster, unfreezeCluster), audit: oncePerEnvironment("cluster.unfreeze"), webhook: oncePerEnvironment("cluster.unfrozen")},
 		"environment.budget":   {prepare: after(budget), audit: "environment.budget", webhook: "environment.budget_changed"},
-		"environment.budget-measured": {prepare: func(f *fixture) fsm.Command {
-			f.do(budget)
+		"environment.budget-measured": {prepare: func(f *matrixFixture) fsm.Command {
+			f.mustApply(budget)
 			return fsm.BudgetMeasured{Scope: env, Of: f.state().Index(), Burn: model.Burn{Tier: model.BurnExhausted, Numbers: "spent"}}
 		}, audit: "environment.freeze", webhook: "environment.frozen"},
 
@@ -380,5 +389,5 @@ func commandMatrix() map[string]commandRow {
 	}
 }
 
-// thrice repeats an event for each environment of the tenant.
-func thrice(event string) string { return event + " " + event + " " + event }
+// oncePerEnvironment repeats an event for each environment of the tenant.
+func oncePerEnvironment(event string) string { return event + " " + event + " " + event }

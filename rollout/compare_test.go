@@ -17,77 +17,77 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// shop is a world with a collector that counts its users.
-type shop struct {
+// simulatedShop is a world with a collector that counts its users.
+type simulatedShop struct {
 	*world
-	collector *collector.Collector
-	random    *rand.Rand
-	users     int
-	event     string // name under which the application reports errors
-	lost      string // a variant of which half of the exposures never arrive
-	renamed   string // a variant that reports its errors under another ID
-	regulars  int    // if set, the same users visit in turn
-	outsiders int    // errors per second of users who are not in the rollout
+	collector               *collector.Collector
+	random                  *rand.Rand
+	users                   int
+	errorEventName          string // name under which the application reports errors
+	variantLosingExposures  string // a variant of which half of the exposures never arrive
+	variantWithOtherID      string // a variant that reports its errors under another ID
+	returningUsers          int    // if set, the same users visit in turn
+	outsiderErrorsPerSecond int    // errors per second of users who are not in the rollout
 }
 
-// visited runs a test with a shop that has a steady stream of new users.
-func visited(t *testing.T, margin model.Percent, test func(s *shop)) {
+// withTraffic runs a test with a shop that has a steady stream of new users.
+func withTraffic(t *testing.T, margin model.Percent, test func(s *simulatedShop)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, nil)
 		defer w.close()
-		s := &shop{world: w, event: "error", collector: collector.New(collector.Config{Store: w.store, Cluster: w}), random: rand.New(rand.NewPCG(1, 2))}
+		s := &simulatedShop{world: w, errorEventName: "error", collector: collector.New(collector.Config{Store: w.store, Cluster: w}), random: rand.New(rand.NewPCG(1, 2))}
 		ctx, cancel := context.WithCancel(context.Background())
 		done := make(chan struct{})
 		go func() { defer close(done); s.collector.Run(ctx) }()
 		defer func() { cancel(); <-done }()
-		w.flag("checkout")
-		w.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Name: "checkout errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000, Margin: margin}})
+		w.createFlag("checkout")
+		w.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Name: "checkout errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 60_000, Margin: margin}})
 		test(s)
 	})
 }
 
-// visit sends new users every second until the time limit, or until the rollout ends or needs an operator. errors is the error rate by
+// sendTraffic sends new users every second until the time limit, or until the rollout ends or needs an operator. errors is the error rate by
 // variant.
-func (s *shop) visit(id string, each int, errors map[string]float64, most time.Duration) *model.Rollout {
-	for end := time.Now().Add(most); time.Now().Before(end); s.after(time.Second) {
-		if r := s.get(id); !r.Phase.Live() || r.NeedsHuman() {
+func (s *simulatedShop) sendTraffic(id string, each int, errors map[string]float64, most time.Duration) *model.Rollout {
+	for end := time.Now().Add(most); time.Now().Before(end); s.advanceTime(time.Second) {
+		if r := s.rollout(id); !r.Phase.Live() || r.NeedsHuman() {
 			return r
 		}
 		live, _ := s.store.Live(dev.Tenant, dev.Environment)
-		for i := range s.outsiders {
-			_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: s.event, Units: map[string]string{"targetingKey": fmt.Sprint("outsider-", i)}}}})
+		for i := range s.outsiderErrorsPerSecond {
+			_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: s.errorEventName, Units: map[string]string{"targetingKey": fmt.Sprint("outsider-", i)}}}})
 			require.NoError(s.t, err)
 		}
 		for range each {
 			s.users++
 			user := fmt.Sprint("user-", s.users)
-			if s.regulars > 0 {
-				user = fmt.Sprint("user-", s.users%s.regulars)
+			if s.returningUsers > 0 {
+				user = fmt.Sprint("user-", s.users%s.returningUsers)
 			}
 			about := evaluator.NewContext(user)
 			result := live.Snapshot().Evaluate("checkout", about)
-			if result.Variant != s.lost || s.users%2 == 0 {
+			if result.Variant != s.variantLosingExposures || s.users%2 == 0 {
 				s.collector.Exposed(dev, "checkout", &result, about)
 			}
-			if result.Variant == s.renamed {
+			if result.Variant == s.variantWithOtherID {
 				user = "session-" + user
 			}
 			if s.random.Float64() < errors[result.Variant] {
-				_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: s.event, Value: 1, Units: map[string]string{"targetingKey": user}}}})
+				_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: s.errorEventName, Value: 1, Units: map[string]string{"targetingKey": user}}}})
 				require.NoError(s.t, err)
 			}
 		}
 	}
-	return s.get(id)
+	return s.rollout(id)
 }
 
-const comparing = `{kind: RolloutPlan, name: guarded, flag: checkout, target: {variant: "on"},
+const outcomePlanFormat = `{kind: RolloutPlan, name: guarded, flag: checkout, target: {variant: "on"},
   steps: [{setWeight: 10}, {hold: 10m}, {setWeight: 50}, {hold: 10m}, {setWeight: 100}, {hold: 10m}],
   analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}%s}]}}%s}`
 
 func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
-	visited(t, 0, func(s *shop) {
-		r := s.visit(s.start(fmt.Sprintf(comparing, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
+	withTraffic(t, 0, func(s *simulatedShop) {
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Regexp(t, `^checkout errors: [\d.]+ % more, [\d.]+ to [\d.]+ at 99 % confidence; \d+ outcomes matched, \d+ unmatched$`, r.Cause)
 		require.Less(t, r.EndedAt-r.CreatedAt, (10 * time.Minute).Milliseconds(), "at 10 %% already")
@@ -96,8 +96,8 @@ func TestGuardedRollout_RollsBackOnHarm(t *testing.T) {
 }
 
 func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
-	visited(t, 0, func(s *shop) {
-		r := s.visit(s.start(fmt.Sprintf(comparing, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
+	withTraffic(t, 0, func(s *simulatedShop) {
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.GreaterOrEqual(t, r.EndedAt-r.CreatedAt, (30 * time.Minute).Milliseconds())
 		require.Positive(t, r.Rounds[2].People[1])
@@ -106,16 +106,16 @@ func TestGuardedRollout_CompletesWithoutHarm(t *testing.T) {
 }
 
 func TestGuardedRollout_EndsHoldEarlyWithinMargin(t *testing.T) {
-	visited(t, 5000, func(s *shop) {
-		r := s.visit(s.start(fmt.Sprintf(comparing, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")), 50, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
+	withTraffic(t, 5000, func(s *simulatedShop) {
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true")), 50, map[string]float64{"off": 0.02, "on": 0.02}, time.Hour)
 		require.Equal(t, model.PhaseCompleted, r.Phase, r.Cause)
 		require.Less(t, r.EndedAt-r.CreatedAt, (25 * time.Minute).Milliseconds())
 	})
 }
 
 func TestGuardedRollout_ExtendsHoldUntilDecided(t *testing.T) {
-	visited(t, 1000, func(s *shop) {
-		r := s.visit(s.start(fmt.Sprintf(comparing, "", "")), 1, map[string]float64{"off": 0.02, "on": 0.02}, 40*time.Minute)
+	withTraffic(t, 1000, func(s *simulatedShop) {
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 1, map[string]float64{"off": 0.02, "on": 0.02}, 40*time.Minute)
 		require.Equal(t, model.PhaseHolding, r.Phase)
 		require.Equal(t, model.Percent(10_000), r.Weight)
 		last := r.LastRun(model.RunBackground).Metrics[0].Newest()
@@ -126,21 +126,21 @@ func TestGuardedRollout_ExtendsHoldUntilDecided(t *testing.T) {
 
 // Users exposed just before a weight increase do not count, so a short hold is extended until some users' windows have ended.
 func TestGuardedRollout_HoldCoversMetricWindow(t *testing.T) {
-	visited(t, 0, func(s *shop) {
-		s.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: model.Duration(time.Hour / time.Millisecond)}})
-		id := s.start(fmt.Sprintf(comparing, "", ""))
+	withTraffic(t, 0, func(s *simulatedShop) {
+		s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: model.Duration(time.Hour / time.Millisecond)}})
+		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
 		errors := map[string]float64{"off": 0.02, "on": 0.02}
-		require.Equal(t, model.Percent(10_000), s.visit(id, 1, errors, time.Hour).Weight)
-		r := s.visit(id, 1, errors, 30*time.Minute)
+		require.Equal(t, model.Percent(10_000), s.sendTraffic(id, 1, errors, time.Hour).Weight)
+		r := s.sendTraffic(id, 1, errors, 30*time.Minute)
 		require.Equal(t, model.Percent(50_000), r.Weight, r.Cause)
 		require.GreaterOrEqual(t, r.Rounds[0].People[1], int64(20))
 	})
 }
 
 func TestGuardedRollout_PausesOnSampleRatioMismatch(t *testing.T) {
-	visited(t, 0, func(s *shop) {
-		s.lost = "on"
-		r := s.visit(s.start(fmt.Sprintf(comparing, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
+	withTraffic(t, 0, func(s *simulatedShop) {
+		s.variantLosingExposures = "on"
+		r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, "", "")), 20, map[string]float64{"off": 0.02, "on": 0.2}, time.Hour)
 		require.Equal(t, model.PhasePaused, r.Phase)
 		require.Equal(t, model.ReasonInconclusive, r.Reason)
 		require.Contains(t, r.Waiting()[0].Why, "users are split")
@@ -149,14 +149,14 @@ func TestGuardedRollout_PausesOnSampleRatioMismatch(t *testing.T) {
 
 // The candidate fails only under full load.
 func TestGuardedRollout_FixedLimitAppliesWithoutControlGroup(t *testing.T) {
-	visited(t, 0, func(s *shop) {
+	withTraffic(t, 0, func(s *simulatedShop) {
 		errors := map[string]float64{"off": 0.02, "on": 0.02}
-		id := s.start(fmt.Sprintf(comparing, ", failureCondition: result > 0.1", ""))
-		for s.get(id).Weight < model.All {
-			s.visit(id, 20, errors, time.Minute)
+		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, ", failureCondition: result > 0.1", ""))
+		for s.rollout(id).Weight < model.All {
+			s.sendTraffic(id, 20, errors, time.Minute)
 		}
 		errors["on"] = 0.3
-		r := s.visit(id, 20, errors, time.Hour)
+		r := s.sendTraffic(id, 20, errors, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Contains(t, r.Cause, "result > 0.1")
 	})
@@ -165,51 +165,51 @@ func TestGuardedRollout_FixedLimitAppliesWithoutControlGroup(t *testing.T) {
 func TestGuardedRollout_MissingEvent(t *testing.T) {
 	harmful, none := map[string]float64{"on": 0.5}, map[string]float64{}
 	t.Run("a misspelt event holds the rollout until it is corrected", func(t *testing.T) {
-		visited(t, 1000, func(s *shop) {
-			s.event = "eror"
-			id := s.start(fmt.Sprintf(comparing, "", ""))
-			r := s.visit(id, 20, harmful, 15*time.Minute)
+		withTraffic(t, 1000, func(s *simulatedShop) {
+			s.errorEventName = "eror"
+			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
+			r := s.sendTraffic(id, 20, harmful, 15*time.Minute)
 			require.Equal(t, model.ReasonNoData, r.Reason)
 			require.Equal(t, model.Percent(10_000), r.Weight)
 			require.Contains(t, r.LastRun(model.RunBackground).Metrics[0].Newest().Detail, `has never accepted the event "error"`)
 			require.Zero(t, r.Compared[0].Evidence[0].Safe.Most, "missing data must not latch the margin")
-			s.event = "error"
-			r = s.visit(id, 20, harmful, time.Hour)
+			s.errorEventName = "error"
+			r = s.sendTraffic(id, 20, harmful, time.Hour)
 			require.Equal(t, model.PhaseRolledBack, r.Phase)
 			require.Len(t, r.Rounds, 1, "the users from before the correction do not pass the step")
 		})
 	})
 	t.Run("zero errors are a measurement once an event has matched a user", func(t *testing.T) {
-		visited(t, 0, func(s *shop) {
-			id := s.start(fmt.Sprintf(comparing, "", ""))
-			require.Equal(t, model.ReasonNoData, s.visit(id, 2, none, 15*time.Minute).Reason)
+		withTraffic(t, 0, func(s *simulatedShop) {
+			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, "", ""))
+			require.Equal(t, model.ReasonNoData, s.sendTraffic(id, 2, none, 15*time.Minute).Reason)
 			probe := func(user string) {
 				_, err := s.collector.Ingest(dev, collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: map[string]string{"targetingKey": user}}}})
 				require.NoError(t, err)
 			}
 			probe("never-exposed")
-			require.Equal(t, model.ReasonNoData, s.visit(id, 2, none, 10*time.Minute).Reason)
+			require.Equal(t, model.ReasonNoData, s.sendTraffic(id, 2, none, 10*time.Minute).Reason)
 			probe(fmt.Sprint("user-", s.users))
-			require.Equal(t, model.PhaseCompleted, s.visit(id, 2, none, time.Hour).Phase)
+			require.Equal(t, model.PhaseCompleted, s.sendTraffic(id, 2, none, time.Hour).Phase)
 		})
 	})
 	t.Run("noData: pass needs exposures but no event", func(t *testing.T) {
-		visited(t, 5000, func(s *shop) {
-			id := s.start(fmt.Sprintf(comparing, ", noData: pass", ""))
-			require.Equal(t, model.Percent(10_000), s.visit(id, 0, none, 15*time.Minute).Weight)
-			require.Equal(t, model.PhaseCompleted, s.visit(id, 5, none, time.Hour).Phase)
+		withTraffic(t, 5000, func(s *simulatedShop) {
+			id := s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: pass", ""))
+			require.Equal(t, model.Percent(10_000), s.sendTraffic(id, 0, none, 15*time.Minute).Weight)
+			require.Equal(t, model.PhaseCompleted, s.sendTraffic(id, 5, none, time.Hour).Phase)
 		})
 	})
 	t.Run("noData: fail rolls back", func(t *testing.T) {
-		visited(t, 0, func(s *shop) {
-			r := s.visit(s.start(fmt.Sprintf(comparing, ", noData: fail", "")), 2, none, time.Hour)
+		withTraffic(t, 0, func(s *simulatedShop) {
+			r := s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noData: fail", "")), 2, none, time.Hour)
 			require.Equal(t, model.PhaseRolledBack, r.Phase)
 			require.Contains(t, r.Cause, "no data")
 		})
 	})
 	t.Run("noDataTimeout asks an operator", func(t *testing.T) {
-		visited(t, 0, func(s *shop) {
-			require.Equal(t, model.ReasonNoDataTimeout, s.visit(s.start(fmt.Sprintf(comparing, ", noDataTimeout: 5m", "")), 2, none, 20*time.Minute).Reason)
+		withTraffic(t, 0, func(s *simulatedShop) {
+			require.Equal(t, model.ReasonNoDataTimeout, s.sendTraffic(s.startRollout(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 5m", "")), 2, none, 20*time.Minute).Reason)
 		})
 	})
 }
@@ -221,7 +221,7 @@ func TestGuardedRollout_RejectsInvalidPlans(t *testing.T) {
 		"a metric without data": {", noData: evaluate", "", "remove noData"},
 		"two sources":           {", web: {url: 'http://a/{{args.cohort}}'}, failureCondition: result > 1", "", "exactly one"},
 	} {
-		require.ErrorContains(t, parse(fmt.Sprintf(comparing, c.metric, c.rest)), c.want, name)
+		require.ErrorContains(t, parse(fmt.Sprintf(outcomePlanFormat, c.metric, c.rest)), c.want, name)
 	}
 	require.ErrorContains(t, parse(`{name: a, flag: a, target: {variant: "on"}, steps: [{setWeight: 100}, {hold: 1m}],
 		analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`), "no control group to compare with")
@@ -229,13 +229,13 @@ func TestGuardedRollout_RejectsInvalidPlans(t *testing.T) {
 		require.ErrorContains(t, parse(`{name: a, flag: a, target: {variant: "on"}, steps: `+steps+`,
 			analysis: {background: {metrics: [{name: errors, interval: 10s, outcomes: {metric: errors}}]}}}`), "no users have the new variant in step")
 	}
-	visited(t, 0, func(s *shop) {
-		s.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeMean, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
+	withTraffic(t, 0, func(s *simulatedShop) {
+		s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeMean, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
 		for metric, want := range map[string]string{"missing": "not found", "sales": "is a mean", "errors": "give it a margin"} {
 			p, err := rollout.ParsePlan(fmt.Appendf(nil, `{name: a, flag: checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1m}], earlyPromote: true,
 				analysis: {background: {metrics: [{name: errors, interval: 10s, consecutiveSuccessLimit: 1, outcomes: {metric: %s}}]}}}`, metric))
 			require.NoError(t, err)
-			_, err = s.try(fsm.StartRollout{Scope: dev, Plan: p})
+			_, err = s.tryApply(fsm.StartRollout{Scope: dev, Plan: p})
 			require.ErrorContains(t, err, want)
 		}
 	})

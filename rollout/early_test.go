@@ -12,18 +12,18 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-var early = strings.ReplaceAll(canary, "interval: 10s", "interval: 10s\n        consecutiveSuccessLimit: 3") + "\nearlyPromote: true\n"
+var earlyPromotePlan = strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        consecutiveSuccessLimit: 3") + "\nearlyPromote: true\n"
 
 // Complete evidence ends a hold early. Each weight needs its own evidence.
 func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
+	withController(t, func(w *world) {
+		w.createFlag("f")
 		begin := time.Now()
-		id := w.start(early)
-		w.after(5 * time.Minute)
-		r := w.get(id)
+		id := w.startRollout(earlyPromotePlan)
+		w.advanceTime(5 * time.Minute)
+		r := w.rollout(id)
 		require.Equal(t, model.PhaseCompleted, r.Phase)
-		require.Equal(t, []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}, events(r))
+		require.Equal(t, []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}, eventKinds(r))
 		require.Less(t, time.UnixMilli(r.EndedAt).Sub(begin), 70*time.Second, "three answers at each of three weights, not three minutes")
 		require.Equal(t, 3, r.RunCount, "one run for each weight")
 		for _, e := range r.History() {
@@ -32,7 +32,7 @@ func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
 				require.Contains(t, e.Why, "skipped")
 			}
 		}
-		for _, x := range replay(t, r, nil) {
+		for _, x := range replayRollout(t, r, nil) {
 			require.Empty(t, x.Doubts)
 		}
 	})
@@ -40,19 +40,19 @@ func TestEarlyAdvance_CompleteEvidenceShortensHold(t *testing.T) {
 
 // Without enough successes since the weight increase, the hold runs in full, and a failed measurement still causes a rollback.
 func TestEarlyAdvance_IncompleteEvidenceKeepsHold(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
+	withController(t, func(w *world) {
+		w.createFlag("f")
 		queries := 0
-		w.provide(func(rollout.Query) (rollout.Response, error) { // never three successes in a row
+		w.setProvider(func(rollout.Query) (rollout.Response, error) { // never three successes in a row
 			queries++
 			return rollout.Response{Value: []float64{[]float64{0, 0, 0.03}[queries%3]}}, nil
 		})
-		id := w.start(strings.ReplaceAll(early, "inconclusiveLimit: 1", "inconclusiveLimit: -1"))
-		w.after(55 * time.Second)
-		require.Equal(t, 1, w.get(id).Step)
-		w.after(10 * time.Second)
-		require.Equal(t, 3, w.get(id).Step)
-		for _, e := range w.get(id).History() {
+		id := w.startRollout(strings.ReplaceAll(earlyPromotePlan, "inconclusiveLimit: 1", "inconclusiveLimit: -1"))
+		w.advanceTime(55 * time.Second)
+		require.Equal(t, 1, w.rollout(id).Step)
+		w.advanceTime(10 * time.Second)
+		require.Equal(t, 3, w.rollout(id).Step)
+		for _, e := range w.rollout(id).History() {
 			require.NotEqual(t, rolloutrule.EarlyAdvance, e.Rule)
 		}
 	})

@@ -10,11 +10,11 @@ import (
 )
 
 func TestEventOf_FailedChangeCarriesTheErrorMessage(t *testing.T) {
-	f := newFixture(t)
+	f := newMatrixFixture(t)
 	flag := matrixFlag("new")
-	id := f.open(fsm.OpenChange{Scope: matrixEnv, Title: "serve new", Commands: []fsm.Command{fsm.PutFlag{Scope: matrixEnv, Flag: flag}}})
+	id := f.openChange(fsm.OpenChange{Scope: matrixEnv, Title: "serve new", Commands: []fsm.Command{fsm.PutFlag{Scope: matrixEnv, Flag: flag}}})
 	due := f.state().Now() + 60_000
-	f.do(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApprove},
+	f.mustApply(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionApprove},
 		fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionSchedule, At: due}, fsm.DeleteFlag{Scope: matrixEnv, Key: flag.Key})
 	p := &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, At: due, Command: f.encode(fsm.TransitionChange{Scope: matrixEnv, ID: id, Move: fsm.ChangeActionDue})}
 	require.NoError(t, f.store.Apply([]fsm.Entry{{Index: f.state().Index() + 1, Term: 1, Data: p.Encode()}})[0].Err)

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// guardedPlan is a plan with one background metric, which has the given fields.
-func guardedPlan(steps, metric string) string {
+// planWithMetric is a plan with one background metric, which has the given fields.
+func planWithMetric(steps, metric string) string {
 	return fmt.Sprintf("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [%s]\nanalysis: {background: {metrics: [{name: m, %s}]}}\n", steps, metric)
 }
 
@@ -77,17 +77,17 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 		{`successCondition: 'count(result, # > 1) == 1 && (result[0] > 1 ? false : true) && sort(result)[0] == min(result)'`, []float64{0, 2}, nil, success, ""},
 	} {
 		t.Run(c.fields, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(func(q rollout.Query) (rollout.Response, error) {
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(func(q rollout.Query) (rollout.Response, error) {
 					if strings.HasSuffix(q.Address, "/off") {
 						return rollout.Response{Value: c.stable}, nil
 					}
 					return rollout.Response{Value: c.value}, nil
 				})
-				id := w.start(guardedPlan("{setWeight: 10}, {hold: 1m}", "interval: 5s, "+c.fields+", "+webSource))
-				w.after(2 * time.Second)
-				got := w.get(id).Runs[0].Metrics[0].Last[0]
+				id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, "+c.fields+", "+webSource))
+				w.advanceTime(2 * time.Second)
+				got := w.rollout(id).Runs[0].Metrics[0].Last[0]
 				require.Equal(w.t, c.want, got.Verdict, got.Detail)
 				require.Contains(w.t, got.Detail, c.detail)
 			})
@@ -96,7 +96,7 @@ func TestCondition_MissingValueIsNoData(t *testing.T) {
 }
 
 func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
-	plan, err := rollout.ParsePlan([]byte(guardedPlan("{setWeight: 10}, {hold: 1m}", "interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource)))
+	plan, err := rollout.ParsePlan([]byte(planWithMetric("{setWeight: 10}, {hold: 1m}", "interval: 5s, failureCondition: 'asFloat(result) > 0.05', "+webSource)))
 	require.NoError(t, err)
 	verifier := &rollout.Verifier{Plan: plan, Read: func(_ *model.Metric, raw []byte) (any, error) { return decodeJSON(t, string(raw)), nil }}
 	for recorded, valid := range map[model.Verdict]bool{model.VerdictNoData: true, model.VerdictSuccessful: true, model.VerdictFailed: false} {
@@ -111,17 +111,17 @@ func TestVerifier_AcceptsVerdictsOfEarlierReleases(t *testing.T) {
 func TestBurnRate_EmptyWindowIsNoData(t *testing.T) {
 	const source = `interval: 10s, burnRate: {address: "http://p", objective: 0.999, bad: 'e{v="{{args.cohort}}"}[{{window}}]', total: 't[{{window}}]'}`
 	for noData, want := range map[string]model.Phase{"wait": model.PhasePaused, "fail": model.PhaseRolledBack, "pass": model.PhaseCompleted} {
-		within(t, func(w *world) {
-			w.flag("f")
-			w.provide(func(q rollout.Query) (rollout.Response, error) {
+		withController(t, func(w *world) {
+			w.createFlag("f")
+			w.setProvider(func(q rollout.Query) (rollout.Response, error) {
 				if strings.Contains(q.Text, "[5m]") {
 					return rollout.Response{Value: []float64{math.NaN()}}, nil
 				}
 				return rollout.Response{Value: []float64{0}}, nil
 			})
-			id := w.start(guardedPlan("{setWeight: 10}, {hold: 1m}", "noData: "+noData+", "+source))
-			w.after(5 * time.Minute)
-			require.Equal(w.t, want, w.get(id).Phase, noData)
+			id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: 1m}", "noData: "+noData+", "+source))
+			w.advanceTime(5 * time.Minute)
+			require.Equal(w.t, want, w.rollout(id).Phase, noData)
 		})
 	}
 }
@@ -133,16 +133,16 @@ func TestDecide_HoldNeedsEvidenceUntilItsEnd(t *testing.T) {
 		"provider hangs": func() error { time.Sleep(time.Minute); return errors.New("timeout") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				id := w.start(guardedPlan("{setWeight: 100}, {hold: 1m}", "interval: 5s, failureCondition: 'result[0] > 0.05', "+webSource))
-				w.after(32 * time.Second)
-				w.provide(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, outage() })
-				w.after(30 * time.Second)
-				require.Equal(w.t, model.PhaseHolding, w.get(id).Phase)
-				w.provide(values(0))
-				w.after(2 * time.Minute)
-				require.Equal(w.t, model.PhaseCompleted, w.get(id).Phase, "the provider is back")
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				id := w.startRollout(planWithMetric("{setWeight: 100}, {hold: 1m}", "interval: 5s, failureCondition: 'result[0] > 0.05', "+webSource))
+				w.advanceTime(32 * time.Second)
+				w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, outage() })
+				w.advanceTime(30 * time.Second)
+				require.Equal(w.t, model.PhaseHolding, w.rollout(id).Phase)
+				w.setProvider(constantProvider(0))
+				w.advanceTime(2 * time.Minute)
+				require.Equal(w.t, model.PhaseCompleted, w.rollout(id).Phase, "the provider is back")
 			})
 		})
 	}
@@ -150,37 +150,37 @@ func TestDecide_HoldNeedsEvidenceUntilItsEnd(t *testing.T) {
 
 // A query that began at 10 % returns after the raise to 100 %, where the candidate fails.
 func TestController_DropsSuccessFromBeforeRaise(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(func(q rollout.Query) (rollout.Response, error) {
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(func(q rollout.Query) (rollout.Response, error) {
 			time.Sleep(5 * time.Second)
 			if strings.HasSuffix(q.Address, "/100") {
 				return rollout.Response{Value: 1.0}, nil
 			}
 			return rollout.Response{Value: 0.0}, nil
 		})
-		id := w.start(strings.Replace(guardedPlan("{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}",
+		id := w.startRollout(strings.Replace(planWithMetric("{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}",
 			`interval: 1h, failureCondition: 'result > 0.05', web: {url: "http://w/{{args.cohort}}/{{args.weight}}"}`), "{metrics", "{startingStep: 1, metrics", 1))
-		w.after(time.Second)
-		w.transition(id, model.RolloutActionPromote)
-		w.after(5 * time.Minute)
-		require.Equal(w.t, model.PhaseRolledBack, w.get(id).Phase)
+		w.advanceTime(time.Second)
+		w.transitionRollout(id, model.RolloutActionPromote)
+		w.advanceTime(5 * time.Minute)
+		require.Equal(w.t, model.PhaseRolledBack, w.rollout(id).Phase)
 	})
 }
 
 func TestAdvance_ReasonNamesEvidenceOnlyWithAnalysis(t *testing.T) {
-	withoutAnalysis, _, _ := strings.Cut(canary, "analysis:")
+	withoutAnalysis, _, _ := strings.Cut(canaryPlan, "analysis:")
 	for plan, want := range map[string]string{
-		canary:                             "step 1 is done: the hold has elapsed and the evidence is there",
+		canaryPlan:                         "step 1 is done: the hold has elapsed and the evidence is there",
 		withoutAnalysis + "analysis: none": "step 1 is done: the hold has elapsed",
 	} {
-		within(t, func(w *world) {
-			w.flag("f")
-			w.provide(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil })
-			id := w.start(plan)
-			w.after(90 * time.Second)
+		withController(t, func(w *world) {
+			w.createFlag("f")
+			w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil })
+			id := w.startRollout(plan)
+			w.advanceTime(90 * time.Second)
 			var reasons []string
-			for _, e := range w.get(id).History() {
+			for _, e := range w.rollout(id).History() {
 				reasons = append(reasons, e.Why)
 			}
 			require.Contains(t, reasons, want)

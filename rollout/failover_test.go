@@ -20,18 +20,18 @@ func TestController_LeaderFailsAroundEveryEntry(t *testing.T) {
 			var want []string
 			entries := 0
 			run := func(killAt int, post bool) {
-				within(t, func(w *world) {
-					w.flag("f")
-					w.provide(values(response))
-					w.kill(killAt, post)
-					id := w.start(canary)
-					w.after(5 * time.Minute)
-					r := w.get(id)
+				withController(t, func(w *world) {
+					w.createFlag("f")
+					w.setProvider(constantProvider(response))
+					w.failLeaderAtEntry(killAt, post)
+					id := w.startRollout(canaryPlan)
+					w.advanceTime(5 * time.Minute)
+					r := w.rollout(id)
 					if want == nil {
-						want, entries = events(r), w.made
+						want, entries = eventKinds(r), w.controllerEntries
 					}
 					at := fmt.Sprintf("killed at %d (after the entry: %v)", killAt, post)
-					require.Equal(t, want, events(r), at)
+					require.Equal(t, want, eventKinds(r), at)
 					seqs := map[uint64]bool{}
 					for _, e := range r.History() {
 						require.False(t, seqs[e.Seq], at)
@@ -60,19 +60,19 @@ func TestController_LeaderFailsAroundEveryEntry(t *testing.T) {
 // After an abort, no operation in flight may increase the exposure.
 func TestAbort_ExposureNeverRises(t *testing.T) {
 	for at := time.Second; at < 190*time.Second; at += 3700 * time.Millisecond {
-		within(t, func(w *world) {
-			w.flag("f")
-			id := w.start(canary)
-			w.after(at)
-			if !w.get(id).Phase.Live() {
+		withController(t, func(w *world) {
+			w.createFlag("f")
+			id := w.startRollout(canaryPlan)
+			w.advanceTime(at)
+			if !w.rollout(id).Phase.Live() {
 				return
 			}
-			w.transition(id, model.RolloutActionAbort)
+			w.transitionRollout(id, model.RolloutActionAbort)
 			revision := w.store.State().Index()
-			w.after(10 * time.Minute)
+			w.advanceTime(10 * time.Minute)
 			env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 			require.Empty(t, env.Overrides("f"))
-			for _, e := range w.get(id).History() {
+			for _, e := range w.rollout(id).History() {
 				require.LessOrEqual(t, e.Revision, revision)
 			}
 		})
@@ -81,11 +81,11 @@ func TestAbort_ExposureNeverRises(t *testing.T) {
 
 // A leader that was suspended during an election cannot apply a transition, because its term has ended.
 func TestController_DeposedLeaderIsFenced(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(canary)
-		w.after(5 * time.Second)
-		r := w.get(id)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(5 * time.Second)
+		r := w.rollout(id)
 		revision := r.Revision
 		command, err := fsm.EncodeCommand(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionRollback, Seq: r.Seq + 1, Reason: "old news"})
 		require.NoError(t, err)
@@ -97,24 +97,24 @@ func TestController_DeposedLeaderIsFenced(t *testing.T) {
 		var e *model.Error
 		require.ErrorAs(t, out.Err, &e)
 		require.Equal(t, model.KindFenced, e.Kind)
-		w.after(5 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
+		w.advanceTime(5 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 	})
 }
 
 // A slow provider's responses arrive after the abort and are ignored.
 func TestController_DropsMeasurementsOfEndedRun(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(func(rollout.Query) (rollout.Response, error) {
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(func(rollout.Query) (rollout.Response, error) {
 			time.Sleep(10 * time.Second)
 			return rollout.Response{Value: []float64{0.9}}, nil
 		})
-		id := w.start(canary)
-		w.after(5 * time.Second)
-		w.transition(id, model.RolloutActionAbort)
-		w.after(time.Minute)
-		require.Equal(t, model.PhaseAborted, w.get(id).Phase)
-		require.Zero(t, w.get(id).Runs[0].Metrics[0].Count)
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(5 * time.Second)
+		w.transitionRollout(id, model.RolloutActionAbort)
+		w.advanceTime(time.Minute)
+		require.Equal(t, model.PhaseAborted, w.rollout(id).Phase)
+		require.Zero(t, w.rollout(id).Runs[0].Metrics[0].Count)
 	})
 }

@@ -14,16 +14,16 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-const gatedHead = "name: p\nflag: f\ntarget: {variant: \"on\"}\n"
+const planHeader = "name: p\nflag: f\ntarget: {variant: \"on\"}\n"
 
-func gated(gates string) string {
-	return gatedHead + "analysis: none\nsteps: [{gates: [" + gates + "]}, {setWeight: 50}, {hold: {}}]"
+func planWithGates(gates string) string {
+	return planHeader + "analysis: none\nsteps: [{gates: [" + gates + "]}, {setWeight: 50}, {hold: {}}]"
 }
 
-const upGate = `{name: up, prometheus: {address: "http://p", query: up}, successCondition: "result[0] == 1"}`
+const prometheusUpGate = `{name: up, prometheus: {address: "http://p", query: up}, successCondition: "result[0] == 1"}`
 
-func (w *world) gates(id string) (out []string) {
-	for _, v := range w.get(id).Gates {
+func (w *world) gateVerdicts(id string) (out []string) {
+	for _, v := range w.rollout(id).Gates {
 		out = append(out, v.Name+" "+string(v.State)+": "+v.Why)
 	}
 	return out
@@ -31,82 +31,82 @@ func (w *world) gates(id string) (out []string) {
 
 // Virtual time starts on Saturday, 1 January 2000, at midnight UTC.
 func TestGates_MustAllBeOpenTogether(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(gated(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + upGate))
-		w.after(time.Second)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(planWithGates(`{name: hours, window: {from: "09:00", until: "10:00"}}, {name: rules, policy: {}}, ` + prometheusUpGate))
+		w.advanceTime(time.Second)
 		require.Equal(t, []string{"hours closed: opens Sat 1 Jan 09:00 UTC", "rules open: the environment asks for no approval",
-			"up closed: the result is [0]; the gate opens when result[0] == 1"}, w.gates(id))
-		require.False(t, w.get(id).NeedsHuman())
-		before := w.entries()
-		w.after(8 * time.Hour)
-		require.Equal(t, before, w.entries(), "the same answers write nothing")
-		w.after(time.Hour)
-		require.Equal(t, "gates not open: up", w.get(id).Waiting()[0].Why)
-		w.after(time.Hour)
-		w.provide(values(1))
-		w.after(23*time.Hour - 2*time.Second)
-		require.Equal(t, "gates not open: hours", w.get(id).Waiting()[0].Why, "each was open once")
-		w.after(2 * time.Second)
-		require.EqualValues(t, 50_000, w.get(id).Weight)
-		require.Equal(t, []string{"step", "paused", "resumed", "step", "paused"}, events(w.get(id)))
-		undoubted(t, w.get(id))
+			"up closed: the result is [0]; the gate opens when result[0] == 1"}, w.gateVerdicts(id))
+		require.False(t, w.rollout(id).NeedsHuman())
+		before := w.logLength()
+		w.advanceTime(8 * time.Hour)
+		require.Equal(t, before, w.logLength(), "the same answers write nothing")
+		w.advanceTime(time.Hour)
+		require.Equal(t, "gates not open: up", w.rollout(id).Waiting()[0].Why)
+		w.advanceTime(time.Hour)
+		w.setProvider(constantProvider(1))
+		w.advanceTime(23*time.Hour - 2*time.Second)
+		require.Equal(t, "gates not open: hours", w.rollout(id).Waiting()[0].Why, "each was open once")
+		w.advanceTime(2 * time.Second)
+		require.EqualValues(t, 50_000, w.rollout(id).Weight)
+		require.Equal(t, []string{"step", "paused", "resumed", "step", "paused"}, eventKinds(w.rollout(id)))
+		requireTransitionsReplay(t, w.rollout(id))
 	})
 }
 
 func TestGates_OpenOnlyOnCompleteSuccess(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(gated(upGate))
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(planWithGates(prometheusUpGate))
 		for why, response := range map[string]func(rollout.Query) (rollout.Response, error){
-			"has no value": values(),
+			"has no value": constantProvider(),
 			"refused?":     func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("refused\x1b") },
 			"is partial": func(rollout.Query) (rollout.Response, error) {
 				return rollout.Response{Value: []float64{1}, Partial: "a store is away"}, nil
 			},
 		} {
-			w.provide(response)
-			w.after(time.Hour)
-			require.Equal(t, model.ReasonGate, w.get(id).Reason)
-			require.Contains(t, w.gates(id)[0], why)
+			w.setProvider(response)
+			w.advanceTime(time.Hour)
+			require.Equal(t, model.ReasonGate, w.rollout(id).Reason)
+			require.Contains(t, w.gateVerdicts(id)[0], why)
 		}
 	})
 }
 
 func TestGates_NewLeaderQueriesAgain(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(gated(upGate))
-		w.transition(id, model.RolloutActionPause)
-		w.provide(values(1))
-		w.after(time.Minute)
-		require.True(t, w.get(id).Gates.Open())
-		require.Equal(t, model.ReasonManual, w.get(id).Reason, "open gates do not end a person's pause")
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(planWithGates(prometheusUpGate))
+		w.transitionRollout(id, model.RolloutActionPause)
+		w.setProvider(constantProvider(1))
+		w.advanceTime(time.Minute)
+		require.True(t, w.rollout(id).Gates.Open())
+		require.Equal(t, model.ReasonManual, w.rollout(id).Reason, "open gates do not end a person's pause")
 		w.failOver()
-		w.provide(values(0))
-		w.transition(id, model.RolloutActionResume)
-		w.after(time.Minute)
-		require.Zero(t, w.get(id).Weight)
+		w.setProvider(constantProvider(0))
+		w.transitionRollout(id, model.RolloutActionResume)
+		w.advanceTime(time.Minute)
+		require.Zero(t, w.rollout(id).Weight)
 	})
 }
 
 func TestGates_GeneratedBeforeEveryRaiseWhileMetricsRun(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values()) // no user gets the candidate
-		id := w.start(gatedHead + `generate: {list: [10, 50], hold: 2h, gates: [{name: hours, window: {from: "09:00", until: "10:00"}}]}
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider()) // no user gets the candidate
+		id := w.startRollout(planHeader + `generate: {list: [10, 50], hold: 2h, gates: [{name: hours, window: {from: "09:00", until: "10:00"}}]}
 analysis: {background: {metrics: [{name: e, interval: 10m, failureCondition: "result[0] > 0", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}`)
-		w.after(9*time.Hour + time.Minute)
-		require.EqualValues(t, 10_000, w.get(id).Weight)
-		w.provide(values(0))
-		w.after(30 * time.Hour)
-		require.EqualValues(t, 50_000, w.get(id).Weight)
-		require.Equal(t, model.ReasonGate, w.get(id).Reason, "the completion is a raise too")
-		w.provide(values(1))
-		w.after(time.Hour)
-		require.Equal(t, model.PhaseRolledBack, w.get(id).Phase)
-		require.Empty(t, w.get(id).Gates)
-		undoubted(t, w.get(id))
+		w.advanceTime(9*time.Hour + time.Minute)
+		require.EqualValues(t, 10_000, w.rollout(id).Weight)
+		w.setProvider(constantProvider(0))
+		w.advanceTime(30 * time.Hour)
+		require.EqualValues(t, 50_000, w.rollout(id).Weight)
+		require.Equal(t, model.ReasonGate, w.rollout(id).Reason, "the completion is a raise too")
+		w.setProvider(constantProvider(1))
+		w.advanceTime(time.Hour)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+		require.Empty(t, w.rollout(id).Gates)
+		requireTransitionsReplay(t, w.rollout(id))
 	})
 }
 
@@ -120,15 +120,15 @@ func TestGates_TimeWindows(t *testing.T) {
 		{`from: "02:30", until: "04:00", zone: Europe/Berlin`, "2026-03-29T00:00:00Z", "closed: opens Sun 29 Mar 03:00 CEST"},
 		{`days: [sun], from: "02:10", until: "02:50", zone: Europe/Berlin`, "2026-03-22T12:00:00Z", "closed: opens Sun 5 Apr 02:10 CEST"},
 	} {
-		within(t, func(w *world) {
+		withController(t, func(w *world) {
 			w.mu.Lock()
-			w.wall = time.Until(utc(t, c.now))
-			w.turn()
+			w.wallClockOffset = time.Until(parseTime(t, c.now))
+			w.startTermClock()
 			w.mu.Unlock()
-			w.flag("f")
-			id := w.start(gated(`{name: w, window: {` + c.window + `}}, {name: stay, approval: {}}`))
-			w.after(time.Second)
-			require.Equal(t, "w "+c.want, w.gates(id)[0], c.window)
+			w.createFlag("f")
+			id := w.startRollout(planWithGates(`{name: w, window: {` + c.window + `}}, {name: stay, approval: {}}`))
+			w.advanceTime(time.Second)
+			require.Equal(t, "w "+c.want, w.gateVerdicts(id)[0], c.window)
 		})
 	}
 }
@@ -153,10 +153,10 @@ func TestGates_ReportsInvalidGates(t *testing.T) {
 		`{name: g, web: {url: "http://p", jsonPath: $.ok}}`:                                     "which result opens the gate",
 		`{name: g, prometheus: {address: "http://p", query: up}, successCondition: result > 0}`: "write result[0]",
 	} {
-		_, err := rollout.ParsePlan([]byte(gated(gates)))
+		_, err := rollout.ParsePlan([]byte(planWithGates(gates)))
 		require.ErrorContains(t, err, want, gates)
 	}
-	_, err := rollout.ParsePlan([]byte(gatedHead + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + upGate + "]}, {setWeight: 50}, {hold: 1h}]"))
+	_, err := rollout.ParsePlan([]byte(planHeader + "analysis: none\nsteps: [{setWeight: 5}, {gates: [" + prometheusUpGate + "]}, {setWeight: 50}, {hold: 1h}]"))
 	require.ErrorContains(t, err, "raises again without a hold", "gates may be open at once")
 }
 
@@ -167,22 +167,22 @@ func (w *world) AwaitFlag(ctx context.Context, _ model.Scope, flag string, waite
 }
 
 func TestGates_DeliveryDelaysTheHold(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(1))
-		id := w.start(gatedHead + "analysis: none\ngenerate: {list: [10, 50], hold: 1m, delivery: true}")
-		w.after(10 * time.Minute)
-		require.Equal(t, []string{"delivery closed: f after 4m0s"}, w.gates(id))
-		require.EqualValues(t, 10_000, w.get(id).Weight)
-		require.Zero(t, w.get(id).HoldEnd)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(1))
+		id := w.startRollout(planHeader + "analysis: none\ngenerate: {list: [10, 50], hold: 1m, delivery: true}")
+		w.advanceTime(10 * time.Minute)
+		require.Equal(t, []string{"delivery closed: f after 4m0s"}, w.gateVerdicts(id))
+		require.EqualValues(t, 10_000, w.rollout(id).Weight)
+		require.Zero(t, w.rollout(id).HoldEnd)
 
-		w.provide(values(0))
-		w.after(time.Minute)
-		require.EqualValues(t, 10_000, w.get(id).Weight, "the hold has its full duration after the delivery")
-		w.after(3 * time.Second)
-		require.EqualValues(t, 50_000, w.get(id).Weight)
-		require.Equal(t, model.PhaseHolding, w.get(id).Phase)
-		require.Equal(t, 1, strings.Count(strings.Join(events(w.get(id)), " "), "paused"), "a prompt delivery does not pause the rollout")
-		undoubted(t, w.get(id))
+		w.setProvider(constantProvider(0))
+		w.advanceTime(time.Minute)
+		require.EqualValues(t, 10_000, w.rollout(id).Weight, "the hold has its full duration after the delivery")
+		w.advanceTime(3 * time.Second)
+		require.EqualValues(t, 50_000, w.rollout(id).Weight)
+		require.Equal(t, model.PhaseHolding, w.rollout(id).Phase)
+		require.Equal(t, 1, strings.Count(strings.Join(eventKinds(w.rollout(id)), " "), "paused"), "a prompt delivery does not pause the rollout")
+		requireTransitionsReplay(t, w.rollout(id))
 	})
 }

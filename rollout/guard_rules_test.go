@@ -17,16 +17,16 @@ func TestGuard_RevertKeepsKillOfFlagThatScheduleEnables(t *testing.T) {
 		defer o.close()
 		f := newColorFlag("search", "blue")
 		f.Enabled = false
-		o.do(fsm.PutFlag{Scope: dev, Flag: f})
-		o.do(fsm.Kill{Scope: dev, Key: "payments"})
-		o.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: f.Key, Action: model.ActionEnable, Start: in(time.Second)}})
-		o.pass(2 * time.Second)
-		f.Prerequisites = requiresOn("payments")
+		o.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
+		o.mustApply(fsm.Kill{Scope: dev, Key: "payments"})
+		o.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: f.Key, Action: model.ActionEnable, Start: instantIn(time.Second)}})
+		o.advanceAndRecord(2 * time.Second)
+		f.Prerequisites = prerequisiteOn("payments")
 		write := o.send(fsm.PutFlag{Scope: dev, Flag: f}, &model.GuardOptions{For: 60_000}, "flag edit")
-		o.provide(values(1))
-		o.pass(time.Minute)
+		o.setProvider(constantProvider(1))
+		o.advanceAndRecord(time.Minute)
 		require.Equal(t, model.GuardConflict, o.guards()[0].Status)
-		require.Equal(t, write.served, o.last().served)
+		require.Equal(t, write.served, o.lastFrame().served)
 	})
 }
 
@@ -46,11 +46,11 @@ func TestGuard_DoesNotPassRuleThatKillTurnedOff(t *testing.T) {
 			defer o.close()
 			f := newColorFlag(c.flag, c.serves)
 			if c.segment != "" {
-				f.Rules = servesSegment(c.segment, "green")
+				f.Rules = segmentRules(c.segment, "green")
 			}
 			o.send(fsm.PutFlag{Scope: dev, Flag: f}, &model.GuardOptions{For: 60_000}, "flag edit")
 			o.send(fsm.Kill{Scope: dev, Key: "payments"}, nil, "flag kill")
-			o.pass(2 * time.Minute)
+			o.advanceAndRecord(2 * time.Minute)
 			require.Equal(t, c.want, o.guards()[0].Status, "%+v", c)
 		})
 	}

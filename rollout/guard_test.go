@@ -21,10 +21,10 @@ func guardPlan(notify ...string) *model.Plan {
 		Analysis: model.Analysis{Args: map[string]string{"job": "shop"}, Background: &model.Background{Metrics: []model.Metric{metric}}}}
 }
 
-// guardWrites makes every later write in dev guarded for a minute.
-func (w *world) guardWrites(notify ...string) {
-	w.do(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan(notify...)}})
-	w.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(60_000))}})
+// enableDefaultGuard makes every later write in dev guarded for a minute.
+func (w *world) enableDefaultGuard(notify ...string) {
+	w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: guardPlan(notify...)}})
+	w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(60_000))}})
 }
 
 // guards returns the guards of dev, newest first.
@@ -36,16 +36,16 @@ func (w *world) guards() []*model.Guard {
 // The worst case is a sample that fails just after a query, while other guards delay the commits of measurements.
 func TestGuard_RevertsWithinIntervalPlusOneSecond(t *testing.T) {
 	for offset := time.Duration(0); offset < 5*time.Second; offset += 370 * time.Millisecond {
-		within(t, func(w *world) {
-			w.delay = 400 * time.Millisecond
-			w.guardWrites()
+		withController(t, func(w *world) {
+			w.providerDelay = 400 * time.Millisecond
+			w.enableDefaultGuard()
 			for i := range 4 {
-				w.flag(fmt.Sprint("f", i))
-				w.after(300 * time.Millisecond)
+				w.createFlag(fmt.Sprint("f", i))
+				w.advanceTime(300 * time.Millisecond)
 			}
-			w.after(20*time.Second + offset)
-			w.provide(values(0.5))
-			w.after(5*time.Second + 100*time.Millisecond)
+			w.advanceTime(20*time.Second + offset)
+			w.setProvider(constantProvider(0.5))
+			w.advanceTime(5*time.Second + 100*time.Millisecond)
 			for _, g := range w.guards() {
 				require.Equal(t, model.GuardReverted, g.Status, "guard %s, offset %s", g.ID, offset)
 			}
@@ -56,13 +56,13 @@ func TestGuard_RevertsWithinIntervalPlusOneSecond(t *testing.T) {
 func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 	for entry := 1; entry <= 4; entry++ {
 		for _, committed := range []bool{false, true} {
-			within(t, func(w *world) {
-				w.guardWrites()
-				w.kill(entry, committed)
-				w.flag("f")
-				w.after(7 * time.Second)
-				w.provide(values(0.5))
-				w.after(2 * time.Minute)
+			withController(t, func(w *world) {
+				w.enableDefaultGuard()
+				w.failLeaderAtEntry(entry, committed)
+				w.createFlag("f")
+				w.advanceTime(7 * time.Second)
+				w.setProvider(constantProvider(0.5))
+				w.advanceTime(2 * time.Minute)
 				var verbs []string
 				for _, row := range w.store.State().Audit(2, 100) {
 					verbs = append(verbs, row.Verb+" "+row.Target)
@@ -78,37 +78,37 @@ func TestGuard_RevertsOnceWhereverLeaderFails(t *testing.T) {
 
 func TestGuard_EndsOnTimeAndNotifiesOnce(t *testing.T) {
 	for want, provider := range map[string]func(rollout.Query) (rollout.Response, error){
-		"guard.passed":   values(0),
-		"guard.no-data":  values(),
-		"guard.reverted": values(0.5),
+		"guard.passed":   constantProvider(0),
+		"guard.no-data":  constantProvider(),
+		"guard.reverted": constantProvider(0.5),
 	} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			c.want(func(e *rollout.Event) bool { return model.MatchKey("guard.*", e.Type) })
+			c.subscribeTo(func(e *rollout.Event) bool { return model.MatchKey("guard.*", e.Type) })
 			for _, notify := range [][]string{nil, {"webhook:news"}} { // the template may name a receiver that also subscribes
-				w.provide(values(0))
-				w.guardWrites(notify...)
-				w.after(6 * time.Second)
-				w.provide(provider)
-				w.flag(fmt.Sprint("f", len(notify)))
-				w.after(time.Minute + 100*time.Millisecond)
+				w.setProvider(constantProvider(0))
+				w.enableDefaultGuard(notify...)
+				w.advanceTime(6 * time.Second)
+				w.setProvider(provider)
+				w.createFlag(fmt.Sprint("f", len(notify)))
+				w.advanceTime(time.Minute + 100*time.Millisecond)
 				g := w.guards()[0]
 				require.NotEqual(t, model.GuardRunning, g.Status)
 				require.Equal(t, "errors{env='dev',job='shop'}", g.Metrics[0].State.Query)
-				w.after(5 * time.Second)
+				w.advanceTime(5 * time.Second)
 			}
-			kinds, _ := c.kinds()
+			kinds, _ := c.receivedKinds()
 			require.Equal(t, []string{"guard.started", want, "guard.started", want}, kinds)
-			w.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
-			w.after(time.Second)
+			w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
+			w.advanceTime(time.Second)
 			queries := w.queryCount()
-			w.after(time.Hour)
+			w.advanceTime(time.Hour)
 			require.Equal(t, queries, w.queryCount(), "an ended guard is not measured")
 		})
 	}
 }
 
 func TestProbeGuard_ReportsUnhealthyMetrics(t *testing.T) {
-	within(t, func(w *world) {
+	withController(t, func(w *world) {
 		g, problems := model.NewGuard("standard", guardPlan(), 60_000, 0)
 		require.Empty(t, problems)
 		probe := func() string {
@@ -116,16 +116,16 @@ func TestProbeGuard_ReportsUnhealthyMetrics(t *testing.T) {
 			return fmt.Sprint(warnings, err)
 		}
 		assert.Equal(t, "[] <nil>", probe())
-		w.provide(values())
+		w.setProvider(constantProvider())
 		assert.Contains(t, probe(), `[metric errors of template "standard" has no data`)
-		w.provide(values(0.5))
+		w.setProvider(constantProvider(0.5))
 		assert.Contains(t, probe(), "already fails with [0.5]")
-		w.provide(func(rollout.Query) (rollout.Response, error) {
+		w.setProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{}, errors.New("connection refused")
 		})
 		assert.Contains(t, probe(), "cannot be measured: connection refused")
 		began := time.Now()
-		w.delay = time.Hour
+		w.providerDelay = time.Hour
 		assert.Contains(t, probe(), "cannot be measured")
 		assert.Equal(t, 5*time.Second, time.Since(began))
 	})

@@ -13,7 +13,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func (w *world) serves(key string) bool {
+func (w *world) servesFlag(key string) bool {
 	env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 	_, _, ok := env.Snapshot().Flag(key)
 	return ok
@@ -33,21 +33,21 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 		"recovers and fails again": {bad, []float64{bad, ok, ok, ok, bad}, model.GuardReverted},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.guardWrites()
-				w.after(time.Minute)
-				w.provide(values(c.before))
-				w.after(7 * time.Second)
-				w.provide(values(c.after[0]))
-				w.flag("f")
+			withController(t, func(w *world) {
+				w.enableDefaultGuard()
+				w.advanceTime(time.Minute)
+				w.setProvider(constantProvider(c.before))
+				w.advanceTime(7 * time.Second)
+				w.setProvider(constantProvider(c.after[0]))
+				w.createFlag("f")
 				for _, value := range c.after[1:] {
-					w.after(2500 * time.Millisecond)
-					w.provide(values(value))
-					w.after(2500 * time.Millisecond)
+					w.advanceTime(2500 * time.Millisecond)
+					w.setProvider(constantProvider(value))
+					w.advanceTime(2500 * time.Millisecond)
 				}
-				w.after(2 * time.Minute)
+				w.advanceTime(2 * time.Minute)
 				assert.Equal(t, c.want, w.guards()[0].Status, w.guards()[0].Reason)
-				assert.Equal(t, c.want != model.GuardReverted, w.serves("f"))
+				assert.Equal(t, c.want != model.GuardReverted, w.servesFlag("f"))
 			})
 		})
 	}
@@ -55,15 +55,15 @@ func TestGuard_DefaultKeepsWriteIfMetricWasFailing(t *testing.T) {
 
 func TestGuard_CountsTimeUnderKill(t *testing.T) {
 	for killed, want := range map[time.Duration]model.GuardStatus{28 * time.Second: model.GuardPassed, 32 * time.Second: model.GuardInconclusive} {
-		within(t, func(w *world) {
-			w.guardWrites()
-			w.flag("f")
-			w.after(6 * time.Second)
-			w.do(fsm.Kill{Scope: dev, Key: "f"})
-			w.after(killed)
-			w.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
-			w.do(fsm.Unkill{Scope: dev, Key: "f"})
-			w.after(time.Minute)
+		withController(t, func(w *world) {
+			w.enableDefaultGuard()
+			w.createFlag("f")
+			w.advanceTime(6 * time.Second)
+			w.mustApply(fsm.Kill{Scope: dev, Key: "f"})
+			w.advanceTime(killed)
+			w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(0))}})
+			w.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
+			w.advanceTime(time.Minute)
 			assert.Equal(t, want, w.guards()[0].Status, "killed for %s", killed)
 		})
 	}
@@ -80,22 +80,22 @@ func (c *slowClients) AwaitRevision(_ context.Context, _ model.Scope, revision u
 }
 
 func TestGuard_CountsTimeWithLaggingClients(t *testing.T) {
-	within(t, func(w *world) {
+	withController(t, func(w *world) {
 		clients := &slowClients{world: w}
-		w.after(time.Second) // the controller is idle
+		w.advanceTime(time.Second) // the controller is idle
 		w.controller.Clients = clients
-		w.guardWrites()
+		w.enableDefaultGuard()
 		for _, key := range []string{"prompt", "late", "too-late"} {
-			w.flag(key)
+			w.createFlag(key)
 		}
 		guards := w.guards()
 		clients.applied.Store(guards[2].Revision)
-		w.after(20 * time.Second)
+		w.advanceTime(20 * time.Second)
 		clients.applied.Store(guards[1].Revision)
 		w.failOver()
-		w.after(20 * time.Second)
+		w.advanceTime(20 * time.Second)
 		clients.applied.Store(guards[0].Revision)
-		w.after(time.Minute)
+		w.advanceTime(time.Minute)
 		guards = w.guards()
 		require.Equal(t, []model.GuardStatus{model.GuardPassed, model.GuardPassed, model.GuardInconclusive}, []model.GuardStatus{guards[2].Status, guards[1].Status, guards[0].Status})
 		assert.Contains(t, guards[0].Reason, "most clients")

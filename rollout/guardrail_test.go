@@ -17,20 +17,20 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 	for _, pause := range []bool{true, false} {
 		t.Run(fmt.Sprint("pause=", pause), func(t *testing.T) {
 			withSubscriber(t, func(w *world, c *subscriber) {
-				w.flag("button")
+				w.createFlag("button")
 				for _, key := range []string{"sales", "errors"} {
-					w.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}})
+					w.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}})
 				}
-				w.do(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: []string{"errors"},
+				w.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: []string{"errors"},
 					PauseOnGuardrail: pause, Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
-				w.do(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
-				w.after(2 * time.Second)
-				earlier, _ := c.kinds()
+				w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
+				w.advanceTime(2 * time.Second)
+				earlier, _ := c.receivedKinds()
 				record := func(metric string, seq uint64, worse bool) (notifications []string) {
-					w.system(fsm.RecordOutcomes{Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: metric, Seq: seq,
+					w.mustApplyAsSystem(fsm.RecordOutcomes{Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: metric, Seq: seq,
 						Arms: []model.OutcomeCount{{People: 50}, {People: 50}}, Verdicts: []model.OutcomeVerdict{{Arm: 1, Worse: worse}}}}})
-					w.after(2 * time.Second)
-					kinds, _ := c.kinds()
+					w.advanceTime(2 * time.Second)
+					kinds, _ := c.receivedKinds()
 					notifications, earlier = kinds[len(earlier):], kinds
 					return notifications
 				}
@@ -38,7 +38,7 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 				require.Empty(t, record("errors", 1, false))
 				require.Equal(t, []string{"experiment.guardrail_failed"}, record("errors", 2, true))
 				var storeChanged rollout.ChangeNotification
-				require.NoError(t, json.Unmarshal(c.got[len(c.got)-1].Data, &storeChanged))
+				require.NoError(t, json.Unmarshal(c.received[len(c.received)-1].Data, &storeChanged))
 				require.Equal(t, "critical", storeChanged.Severity)
 				require.Equal(t, rollout.NotifiedChange{Type: "experiment.guardrail_failed", Subject: "experiment/x", Reason: `guardrail "errors" is significantly worse with "on"`}, storeChanged.Changes[0])
 				require.Equal(t, pause, storeChanged.Changes[len(storeChanged.Changes)-1].Type == "experiment.paused", storeChanged.Changes)
@@ -55,27 +55,27 @@ func TestGuardrail_NotifiesAndPausesOnce(t *testing.T) {
 func TestShipNotifications_NameEveryBlocker(t *testing.T) {
 	for _, through := range []string{"a direct write", "a change request"} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			w.flag("button")
+			w.createFlag("button")
 			keys := []string{"sales", "refunds", "errors", "complaints", "crashes", "timeouts"}
 			for _, key := range keys {
-				w.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}})
+				w.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: model.OutcomeRate, Event: key, Good: model.GoodUp, Window: 60_000}})
 			}
-			w.do(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: keys[1:],
+			w.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "x", Flag: "button", Metric: "sales", Guardrails: keys[1:],
 				Arms: []model.ExperimentArm{{Variant: "off", Weight: 50_000}, {Variant: "on", Weight: 50_000}}}})
-			w.do(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
-			w.system(fsm.RecordOutcomes{Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: "sales", Seq: 1,
+			w.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart})
+			w.mustApplyAsSystem(fsm.RecordOutcomes{Scope: dev, Experiment: "x", Round: 1, Blocks: []model.OutcomeBlock{{Metric: "sales", Seq: 1,
 				Arms: []model.OutcomeCount{{People: 500, Events: 50}, {People: 500, Events: 150}}}}})
-			w.after(2 * time.Second)
+			w.advanceTime(2 * time.Second)
 			ship := fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentShip, Variant: "on", Reason: "it sells"}
 			want := `"experiment.shipped","subject":"experiment/x","reason":"it sells; `
 			if through == "a direct write" {
-				w.do(ship)
+				w.mustApply(ship)
 			} else {
-				w.do(fsm.OpenChange{Scope: dev, Title: "ship", Commands: []fsm.Command{ship}})
+				w.mustApply(fsm.OpenChange{Scope: dev, Title: "ship", Commands: []fsm.Command{ship}})
 				want = `"change.opened","subject":"change/[^"]+","reason":"[^"]*experiment x: on is `
 			}
-			w.after(2 * time.Second)
-			require.Regexp(t, want+`not safe to ship: guardrail refunds has no result.*guardrail timeouts has no result yet: .* needs 20"`, string(c.got[len(c.got)-1].Data))
+			w.advanceTime(2 * time.Second)
+			require.Regexp(t, want+`not safe to ship: guardrail refunds has no result.*guardrail timeouts has no result yet: .* needs 20"`, string(c.received[len(c.received)-1].Data))
 		})
 	}
 }

@@ -22,22 +22,22 @@ func TestController_ThousandRolloutsCostOneEntryPerSecond_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a thousand rollouts")
 	}
-	within(t, func(w *world) {
-		plan := strings.NewReplacer("hold: 60s", "hold: 1h", "startingStep: 1", "startingStep: 0").Replace(canary)
+	withController(t, func(w *world) {
+		plan := strings.NewReplacer("hold: 60s", "hold: 1h", "startingStep: 1", "startingStep: 0").Replace(canaryPlan)
 		for i := range 1000 {
-			w.flag(fmt.Sprintf("f%d", i))
-			w.start(strings.Replace(plan, "flag: f\n", fmt.Sprintf("flag: f%d\n", i), 1))
+			w.createFlag(fmt.Sprintf("f%d", i))
+			w.startRollout(strings.Replace(plan, "flag: f\n", fmt.Sprintf("flag: f%d\n", i), 1))
 		}
-		w.after(time.Minute)
+		w.advanceTime(time.Minute)
 		w.mu.Lock()
-		before, queries := w.made, w.queries
+		before, queries := w.controllerEntries, w.queries
 		w.mu.Unlock()
 		cpu := cpuTime(t)
 		const virtual = 2 * time.Minute
-		w.after(virtual)
+		w.advanceTime(virtual)
 		used := cpuTime(t) - cpu
 		w.mu.Lock()
-		made, queryCount := w.made-before, w.queries-queries
+		made, queryCount := w.controllerEntries-before, w.queries-queries
 		w.mu.Unlock()
 		require.LessOrEqual(t, made, int(virtual/time.Second)+2)
 		require.GreaterOrEqual(t, queryCount, 10_000)

@@ -57,13 +57,13 @@ func TestMeasure_Verdicts(t *testing.T) {
 		"compared with the stable cohort": {"failureCondition: 'result > 2 * stable'", value(1.0), model.VerdictSuccessful},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(c.response)
-				id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(c.response)
+				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
 					c.conditions + `, web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n")
-				w.after(2 * time.Second)
-				require.Equal(t, c.want, w.get(id).Runs[0].Metrics[0].Last[0].Verdict, "%+v", w.get(id).Runs[0].Metrics[0].Last[0])
+				w.advanceTime(2 * time.Second)
+				require.Equal(t, c.want, w.rollout(id).Runs[0].Metrics[0].Last[0].Verdict, "%+v", w.rollout(id).Runs[0].Metrics[0].Last[0])
 			})
 		})
 	}
@@ -87,16 +87,16 @@ func TestCondition_ExplainsEvaluationError(t *testing.T) {
 		"a number, no answer": {"result + 1", 1.0, "result + 1 does not evaluate to a boolean: it returns 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: c.value}, nil })
-				id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: c.value}, nil })
+				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
 					"failureCondition: '" + c.condition + `', web: {url: "http://w/{{args.cohort}}"}}]}}` + "\n")
-				w.after(2 * time.Second)
-				require.Contains(t, w.get(id).Runs[0].Metrics[0].Last[0].Detail, c.want)
-				w.after(2 * time.Minute)
-				require.Equal(t, model.PhaseRolledBack, w.get(id).Phase)
-				require.Contains(t, w.get(id).Cause, c.want)
+				w.advanceTime(2 * time.Second)
+				require.Contains(t, w.rollout(id).Runs[0].Metrics[0].Last[0].Detail, c.want)
+				w.advanceTime(2 * time.Minute)
+				require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+				require.Contains(t, w.rollout(id).Cause, c.want)
 			})
 		})
 	}
@@ -118,23 +118,23 @@ func TestMeasure_PartialResponseIsNotSuccess(t *testing.T) {
 		"good, compared to stable": {"guardStable: true, ", 0.001, model.VerdictNoData, model.PhasePaused},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(func(rollout.Query) (rollout.Response, error) {
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(func(rollout.Query) (rollout.Response, error) {
 					return rollout.Response{Value: []float64{c.rate}, Raw: fmt.Append(nil, c.rate), Partial: "eu-west is unavailable"}, nil
 				})
-				id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
+				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, " +
 					c.more + `successCondition: 'result[0] < 0.05', prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` + "\n")
-				w.after(10 * time.Second)
-				first := w.get(id).Runs[0].Metrics[0].Last[0]
+				w.advanceTime(10 * time.Second)
+				first := w.rollout(id).Runs[0].Metrics[0].Last[0]
 				require.Equal(t, c.want, first.Verdict)
 				require.Contains(t, first.Detail, "eu-west is unavailable")
-				require.Equal(t, c.phase, w.get(id).Phase)
+				require.Equal(t, c.phase, w.rollout(id).Phase)
 				j := &rollout.Verifier{Read: func(spec *model.Metric, raw []byte) (any, error) {
-					value, err := number(spec, raw)
+					value, err := readNumber(spec, raw)
 					return rollout.Response{Value: value, Partial: "eu-west is unavailable"}, err
 				}}
-				for _, x := range w.logged(t) {
+				for _, x := range w.rolloutLog(t) {
 					if x.Plan != nil {
 						j.Plan = x.Plan
 					}
@@ -164,13 +164,13 @@ func TestMeasure_WarnsAboutFirstOfSeveralSeries(t *testing.T) {
 		"all":           {"any(result, # > 5)", "e{c='{{args.cohort}}'}", []float64{0.01, 0.9}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(values(c.value...))
-				id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, failureCondition: '" +
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(constantProvider(c.value...))
+				id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 1m}]\nanalysis: {background: {metrics: [{name: m, interval: 5s, failureCondition: '" +
 					c.condition + `', prometheus: {address: "http://p", query: "` + c.query + `"}}]}}` + "\n")
-				w.after(2 * time.Second)
-				last := w.get(id).Runs[0].Metrics[0].Last[0]
+				w.advanceTime(2 * time.Second)
+				last := w.rollout(id).Runs[0].Metrics[0].Last[0]
 				require.Equal(t, model.VerdictSuccessful, last.Verdict)
 				require.Equal(t, c.named, strings.Contains(last.Detail, "only the first of 2 series was evaluated"), last.Detail)
 			})
@@ -204,9 +204,9 @@ analysis:
 		"no requests":         {map[string]float64{"1h": math.NaN()}, model.PhasePaused, model.ReasonNoData},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(func(q rollout.Query) (rollout.Response, error) {
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(func(q rollout.Query) (rollout.Response, error) {
 					for window, ratio := range c.ratio {
 						if strings.Contains(q.Text, "["+window+"]") {
 							return rollout.Response{Value: []float64{ratio}}, nil
@@ -214,12 +214,12 @@ analysis:
 					}
 					return rollout.Response{Value: []float64{0}}, nil
 				})
-				id := w.start(gate)
-				if w.after(5 * time.Second); c.pause == model.ReasonNoData {
-					w.after(time.Minute) // the second measurement pauses
+				id := w.startRollout(gate)
+				if w.advanceTime(5 * time.Second); c.pause == model.ReasonNoData {
+					w.advanceTime(time.Minute) // the second measurement pauses
 				}
-				require.Equal(t, c.want, w.get(id).Phase, "%+v", w.get(id).Runs[0].Metrics[0].Last)
-				require.Equal(t, c.pause, w.get(id).Reason)
+				require.Equal(t, c.want, w.rollout(id).Phase, "%+v", w.rollout(id).Runs[0].Metrics[0].Last)
+				require.Equal(t, c.pause, w.rollout(id).Reason)
 			})
 		})
 	}

@@ -17,7 +17,7 @@ import (
 
 // subscriber is an inbox with one receiver, named news, that subscribes to the events that wants selects.
 type subscriber struct {
-	inbox
+	fakeReceiver
 	wants func(e *rollout.Event) bool // nil: no events
 }
 
@@ -36,19 +36,19 @@ func (c *subscriber) Listeners(e *rollout.Event) []string {
 	return nil
 }
 
-func (c *subscriber) want(f func(e *rollout.Event) bool) {
+func (c *subscriber) subscribeTo(f func(e *rollout.Event) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.wants = f
 }
 
-func all(*rollout.Event) bool { return true }
+func allEvents(*rollout.Event) bool { return true }
 
 func withSubscriber(t *testing.T, test func(w *world, c *subscriber)) {
 	t.Helper()
-	c := &subscriber{wants: all}
-	messenger(t, c, func(w *world) {
-		w.after(2 * time.Second)
+	c := &subscriber{wants: allEvents}
+	withNotifier(t, c, func(w *world) {
+		w.advanceTime(2 * time.Second)
 		test(w, c)
 	})
 }
@@ -57,7 +57,7 @@ func TestNotifier_SendsEveryKindOfChange(t *testing.T) {
 	flag := func(w *world, more string) {
 		f, err := evaluator.DecodeFlag([]byte(`{"key":"f","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}` + more + `}`))
 		require.NoError(w.t, err)
-		w.do(fsm.PutFlag{Scope: dev, Flag: f})
+		w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
 	}
 	withSubscriber(t, func(w *world, c *subscriber) {
 		for _, step := range []struct {
@@ -66,25 +66,25 @@ func TestNotifier_SendsEveryKindOfChange(t *testing.T) {
 		}{
 			{func() { flag(w, "") }, "flag.created"},
 			{func() { flag(w, `,"owner":"team"`) }, "flag.changed"},
-			{func() { w.do(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}) }, "flag.enabled"},
-			{func() { w.do(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"}) }, "flag.killed"},
-			{func() { w.do(fsm.Unkill{Scope: dev, Key: "f"}) }, "flag.unkilled"},
-			{func() { w.do(fsm.SetArchived{Scope: dev, Key: "f", Archived: true}) }, "flag.archived"},
-			{func() { w.do(fsm.DeleteFlag{Scope: dev, Key: "f"}) }, "flag.deleted"},
-			{func() { w.do(fsm.Freeze{Scope: dev, Reason: "incident"}) }, "environment.frozen"},
-			{func() { w.do(fsm.Unfreeze{Scope: dev}) }, "environment.unfrozen"},
-			{func() { w.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s"}}) }, "segment.created"},
-			{func() { w.do(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"ann"}}) }, "segment.changed"},
+			{func() { w.mustApply(fsm.SetEnabled{Scope: dev, Key: "f", Enabled: true}) }, "flag.enabled"},
+			{func() { w.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"}) }, "flag.killed"},
+			{func() { w.mustApply(fsm.Unkill{Scope: dev, Key: "f"}) }, "flag.unkilled"},
+			{func() { w.mustApply(fsm.SetArchived{Scope: dev, Key: "f", Archived: true}) }, "flag.archived"},
+			{func() { w.mustApply(fsm.DeleteFlag{Scope: dev, Key: "f"}) }, "flag.deleted"},
+			{func() { w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"}) }, "environment.frozen"},
+			{func() { w.mustApply(fsm.Unfreeze{Scope: dev}) }, "environment.unfrozen"},
+			{func() { w.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s"}}) }, "segment.created"},
+			{func() { w.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"ann"}}) }, "segment.changed"},
 		} {
 			step.does()
-			w.after(2 * time.Second)
-			kinds, _ := c.kinds()
+			w.advanceTime(2 * time.Second)
+			kinds, _ := c.receivedKinds()
 			require.Equal(t, step.is, kinds[len(kinds)-1])
 		}
-		kinds, repeats := c.kinds()
+		kinds, repeats := c.receivedKinds()
 		require.Len(t, kinds, 11)
 		require.Zero(t, repeats)
-		killed := c.got[3]
+		killed := c.received[3]
 		require.Equal(t, "ann", killed.Actor.ID)
 		require.Equal(t, "flag/f", killed.Subject)
 		require.JSONEq(t, `{"summary":"A killed flag serves its off variant to everyone, and so does every flag that requires it.",
@@ -101,15 +101,15 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 			require.NoError(t, err)
 			commands = append(commands, fsm.PutFlag{Scope: dev, Flag: f})
 		}
-		w.do(fsm.Batch{Scope: dev, Commands: commands})
-		w.after(2 * time.Second)
-		kinds, _ := c.kinds()
+		w.mustApply(fsm.Batch{Scope: dev, Commands: commands})
+		w.advanceTime(2 * time.Second)
+		kinds, _ := c.receivedKinds()
 		require.Equal(t, []string{"changes"}, kinds)
 		var data rollout.ChangeNotification
-		require.NoError(t, json.Unmarshal(c.got[0].Data, &data))
+		require.NoError(t, json.Unmarshal(c.received[0].Data, &data))
 		require.Equal(t, 50, data.Count)
 		require.Len(t, data.Changes, 20)
-		require.Equal(t, "environment/dev", c.got[0].Subject)
+		require.Equal(t, "environment/dev", c.received[0].Subject)
 	})
 }
 
@@ -117,20 +117,20 @@ func TestNotifier_OneNotificationPerWrite(t *testing.T) {
 func TestNotifier_SurvivesLeaderFailure(t *testing.T) {
 	for killAt := 1; killAt <= 6; killAt++ {
 		for _, post := range []bool{false, true} {
-			c := &subscriber{wants: all}
-			messenger(t, c, func(w *world) {
-				w.kill(killAt, post)
-				w.after(3 * time.Second)
+			c := &subscriber{wants: allEvents}
+			withNotifier(t, c, func(w *world) {
+				w.failLeaderAtEntry(killAt, post)
+				w.advanceTime(3 * time.Second)
 				for i := range 5 {
-					w.flag(fmt.Sprint("f", i))
-					w.after(400 * time.Millisecond)
+					w.createFlag(fmt.Sprint("f", i))
+					w.advanceTime(400 * time.Millisecond)
 				}
-				w.after(time.Minute)
+				w.advanceTime(time.Minute)
 				var subjects []string
 				c.mu.Lock()
 				defer c.mu.Unlock()
 				seen := map[string]bool{}
-				for _, n := range c.got {
+				for _, n := range c.received {
 					if !seen[n.ID] {
 						subjects = append(subjects, n.Subject)
 					}
@@ -145,23 +145,23 @@ func TestNotifier_SurvivesLeaderFailure(t *testing.T) {
 // A restore resets the sequence numbers of audit events and notifications to those of the backup. Later changes must be sent immediately.
 func TestNotifier_ResumesAfterRestore(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.flag("f")
-		w.after(2 * time.Second)
+		w.createFlag("f")
+		w.advanceTime(2 * time.Second)
 		backup := w.store.State()
 		for i := range 5 {
-			w.flag(fmt.Sprint("lost", i))
-			w.start(strings.Replace(heard, "flag: f", fmt.Sprint("flag: lost", i), 1))
-			w.after(2 * time.Second)
+			w.createFlag(fmt.Sprint("lost", i))
+			w.startRollout(strings.Replace(notifyingPlan, "flag: f", fmt.Sprint("flag: lost", i), 1))
+			w.advanceTime(2 * time.Second)
 		}
-		w.after(time.Minute)
-		w.restore(backup)
-		w.after(2 * time.Second)
+		w.advanceTime(time.Minute)
+		w.restoreBackup(backup)
+		w.advanceTime(2 * time.Second)
 		c.mu.Lock()
-		c.got = nil
+		c.received = nil
 		c.mu.Unlock()
-		w.do(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
-		w.after(2 * time.Second)
-		kinds, _ := c.kinds()
+		w.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
+		w.advanceTime(2 * time.Second)
+		kinds, _ := c.receivedKinds()
 		require.Equal(t, []string{"flag.killed"}, kinds)
 	})
 }
@@ -170,36 +170,36 @@ func TestNotifier_ResumesAfterRestore(t *testing.T) {
 func TestNotifier_SendsRolloutEventsOnce(t *testing.T) {
 	for notify, times := range map[string]int{"": 1, "\nnotify: [webhook:news]\n": 1} {
 		withSubscriber(t, func(w *world, c *subscriber) {
-			w.flag("f")
-			c.want(func(e *rollout.Event) bool { return strings.HasPrefix(e.Type, "rollout.") })
-			w.start(strings.Replace(heard, "notify: [webhook:releases]", "", 1) + notify)
-			w.after(time.Minute)
-			kinds, _ := c.kinds()
+			w.createFlag("f")
+			c.subscribeTo(func(e *rollout.Event) bool { return strings.HasPrefix(e.Type, "rollout.") })
+			w.startRollout(strings.Replace(notifyingPlan, "notify: [webhook:releases]", "", 1) + notify)
+			w.advanceTime(time.Minute)
+			kinds, _ := c.receivedKinds()
 			kinds = slices.DeleteFunc(kinds, func(k string) bool { return !strings.HasPrefix(k, "rollout.") })
-			require.Equal(t, slices.Repeat(wholeStory, times), kinds)
+			require.Equal(t, slices.Repeat(completedRolloutEvents, times), kinds)
 		})
 	}
 }
 
 func TestNotifier_WritesNothingWithoutSubscribers(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		w.flag("f")
-		w.after(2 * time.Second)
-		c.want(nil)
-		w.flag("g")
-		w.after(2 * time.Second)
+		w.createFlag("f")
+		w.advanceTime(2 * time.Second)
+		c.subscribeTo(nil)
+		w.createFlag("g")
+		w.advanceTime(2 * time.Second)
 		require.Zero(t, w.store.State().NextToNotify())
 		at := w.store.State().Index()
-		w.flag("h")
-		w.after(time.Hour)
+		w.createFlag("h")
+		w.advanceTime(time.Hour)
 		require.Equal(t, at+1, w.store.State().Index())
-		c.want(all)
-		w.flag("i")
-		w.after(2 * time.Minute)
-		w.flag("j")
-		w.after(2 * time.Second)
+		c.subscribeTo(allEvents)
+		w.createFlag("i")
+		w.advanceTime(2 * time.Minute)
+		w.createFlag("j")
+		w.advanceTime(2 * time.Second)
 		var subjects []string
-		for _, n := range c.got {
+		for _, n := range c.received {
 			subjects = append(subjects, n.Subject)
 		}
 		require.Equal(t, []string{"flag/f", "flag/j"}, subjects, "events without a subscriber are not delivered later")
@@ -209,40 +209,40 @@ func TestNotifier_WritesNothingWithoutSubscribers(t *testing.T) {
 // A new receiver gets no old events, although a new leader starts at the stored audit cursor.
 func TestNotifier_NewReceiverGetsOnlyNewEvents(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		c.want(func(*rollout.Event) bool { return false })
+		c.subscribeTo(func(*rollout.Event) bool { return false })
 		before := w.store.State().Index()
 		for i := range 600 {
-			w.flag(fmt.Sprint("old", i))
-			w.after(time.Second)
+			w.createFlag(fmt.Sprint("old", i))
+			w.advanceTime(time.Second)
 		}
-		w.after(time.Minute)
+		w.advanceTime(time.Minute)
 		at := w.store.State().Index()
 		require.LessOrEqual(t, at-before, uint64(600+12), "one entry a minute says how far it is")
-		w.after(time.Hour)
+		w.advanceTime(time.Hour)
 		require.Equal(t, at, w.store.State().Index(), "none while nothing changes")
-		c.want(all)
+		c.subscribeTo(allEvents)
 		w.failOver()
-		w.after(2 * time.Second)
-		w.flag("new")
-		w.after(2 * time.Second)
-		kinds, _ := c.kinds()
+		w.advanceTime(2 * time.Second)
+		w.createFlag("new")
+		w.advanceTime(2 * time.Second)
+		kinds, _ := c.receivedKinds()
 		require.Equal(t, []string{"flag.created"}, kinds)
-		require.Equal(t, "flag/new", c.got[0].Subject)
+		require.Equal(t, "flag/new", c.received[0].Subject)
 	})
 }
 
 func TestNotifier_OnlyFlagEventsHaveTags(t *testing.T) {
 	withSubscriber(t, func(w *world, c *subscriber) {
-		c.want(func(e *rollout.Event) bool { return slices.Contains(e.Tags(), "payments") })
+		c.subscribeTo(func(e *rollout.Event) bool { return slices.Contains(e.Tags(), "payments") })
 		for _, tags := range []string{`[]`, `["payments"]`} {
 			f, err := evaluator.DecodeFlag([]byte(`{"key":"f` + fmt.Sprint(len(tags)) + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"},"tags":` + tags + `}`))
 			require.NoError(t, err)
-			w.do(fsm.PutFlag{Scope: dev, Flag: f})
-			w.do(fsm.DeleteFlag{Scope: dev, Key: f.Key})
+			w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
+			w.mustApply(fsm.DeleteFlag{Scope: dev, Key: f.Key})
 		}
-		w.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-		w.after(5 * time.Second)
-		kinds, _ := c.kinds()
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		w.advanceTime(5 * time.Second)
+		kinds, _ := c.receivedKinds()
 		require.Equal(t, []string{"flag.created", "flag.deleted"}, kinds)
 	})
 }

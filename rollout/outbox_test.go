@@ -17,7 +17,7 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-const heard = `
+const notifyingPlan = `
 name: p
 flag: f
 target: {variant: "on"}
@@ -26,15 +26,15 @@ analysis: none
 notify: [webhook:releases]
 `
 
-// inbox is a fake receiver that can fail.
-type inbox struct {
-	mu      sync.Mutex
-	got     []fsm.Notification
-	times   []time.Time
-	respond func(n *fsm.Notification) error // nil: accepts everything
+// fakeReceiver is a fake receiver that can fail.
+type fakeReceiver struct {
+	mu       sync.Mutex
+	received []fsm.Notification
+	times    []time.Time
+	respond  func(n *fsm.Notification) error // nil: accepts everything
 }
 
-func (b *inbox) Deliver(_ context.Context, n *fsm.Notification) error {
+func (b *fakeReceiver) Deliver(_ context.Context, n *fsm.Notification) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.times = append(b.times, time.Now())
@@ -43,22 +43,22 @@ func (b *inbox) Deliver(_ context.Context, n *fsm.Notification) error {
 			return err
 		}
 	}
-	b.got = append(b.got, *n)
+	b.received = append(b.received, *n)
 	return nil
 }
 
-func (b *inbox) become(respond func(n *fsm.Notification) error) {
+func (b *fakeReceiver) respondWith(respond func(n *fsm.Notification) error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.respond = respond
 }
 
-// kinds returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number of duplicates.
-func (b *inbox) kinds() (kinds []string, repeats int) {
+// receivedKinds returns the types of the received notifications, deduplicated by ID in order of first arrival, and the number of duplicates.
+func (b *fakeReceiver) receivedKinds() (kinds []string, repeats int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	seen := map[string]bool{}
-	for _, n := range b.got {
+	for _, n := range b.received {
 		if seen[n.ID] {
 			repeats++
 			continue
@@ -69,28 +69,28 @@ func (b *inbox) kinds() (kinds []string, repeats int) {
 	return kinds, repeats
 }
 
-var wholeStory = []string{"rollout.started", "rollout.holding", "rollout.step", "rollout.holding", "rollout.step", "rollout.completed"}
+var completedRolloutEvents = []string{"rollout.started", "rollout.holding", "rollout.step", "rollout.holding", "rollout.step", "rollout.completed"}
 
-func away(*fsm.Notification) error { return errors.New("connection refused") }
+func refuseConnection(*fsm.Notification) error { return errors.New("connection refused") }
 
-// listening is like within, with a receiver.
-func listening(t *testing.T, test func(w *world, b *inbox)) {
+// withReceiver is like within, with a receiver.
+func withReceiver(t *testing.T, test func(w *world, b *fakeReceiver)) {
 	t.Helper()
-	b := &inbox{}
-	messenger(t, b, func(w *world) { test(w, b) })
+	b := &fakeReceiver{}
+	withNotifier(t, b, func(w *world) { test(w, b) })
 }
 
 func TestOutbox_DeliversPhaseChangesOnceInOrder(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		w.flag("f")
-		w.start(heard)
-		w.after(time.Minute)
-		kinds, repeats := b.kinds()
-		require.Equal(t, wholeStory, kinds)
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		w.createFlag("f")
+		w.startRollout(notifyingPlan)
+		w.advanceTime(time.Minute)
+		kinds, repeats := b.receivedKinds()
+		require.Equal(t, completedRolloutEvents, kinds)
 		require.Zero(t, repeats)
 		r, _ := w.store.State().Receiver("releases")
 		require.Empty(t, r.Waiting())
-		require.EqualValues(t, len(wholeStory), r.Delivered)
+		require.EqualValues(t, len(completedRolloutEvents), r.Delivered)
 	})
 }
 
@@ -99,14 +99,14 @@ func TestOutbox_DeliversPhaseChangesOnceInOrder(t *testing.T) {
 func TestOutbox_SurvivesLeaderFailure(t *testing.T) {
 	for killAt := 1; killAt <= 9; killAt++ {
 		for _, post := range []bool{false, true} {
-			listening(t, func(w *world, b *inbox) {
-				w.flag("f")
-				w.kill(killAt, post)
-				w.start(heard)
-				w.after(2 * time.Minute)
+			withReceiver(t, func(w *world, b *fakeReceiver) {
+				w.createFlag("f")
+				w.failLeaderAtEntry(killAt, post)
+				w.startRollout(notifyingPlan)
+				w.advanceTime(2 * time.Minute)
 				at := fmt.Sprintf("killed at %d (after the entry: %v)", killAt, post)
-				kinds, repeats := b.kinds()
-				require.Equal(t, wholeStory, kinds, at)
+				kinds, repeats := b.receivedKinds()
+				require.Equal(t, completedRolloutEvents, kinds, at)
 				require.LessOrEqual(t, repeats, 3, at)
 				r, _ := w.store.State().Receiver("releases")
 				require.Empty(t, r.Waiting(), at)
@@ -117,29 +117,29 @@ func TestOutbox_SurvivesLeaderFailure(t *testing.T) {
 
 // A restore resets the sequence numbers of notifications, but delivery must continue.
 func TestOutbox_DeliversAfterRestore(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		w.flag("f")
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		w.createFlag("f")
 		backup := w.store.State()
-		w.start(heard)
-		w.after(time.Minute)
-		w.restore(backup)
-		w.after(time.Second)
-		w.start(heard)
-		w.after(time.Minute)
-		kinds, repeats := b.kinds()
-		require.Equal(t, slices.Concat(wholeStory, wholeStory), kinds)
+		w.startRollout(notifyingPlan)
+		w.advanceTime(time.Minute)
+		w.restoreBackup(backup)
+		w.advanceTime(time.Second)
+		w.startRollout(notifyingPlan)
+		w.advanceTime(time.Minute)
+		kinds, repeats := b.receivedKinds()
+		require.Equal(t, slices.Concat(completedRolloutEvents, completedRolloutEvents), kinds)
 		require.Zero(t, repeats)
 	})
 }
 
 func TestOutbox_DeliversBacklogAfterOutage(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		b.become(away)
-		w.flag("f")
-		w.start(heard)
-		w.after(12 * time.Hour)
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		b.respondWith(refuseConnection)
+		w.createFlag("f")
+		w.startRollout(notifyingPlan)
+		w.advanceTime(12 * time.Hour)
 		r, _ := w.store.State().Receiver("releases")
-		require.Len(t, r.Waiting(), len(wholeStory))
+		require.Len(t, r.Waiting(), len(completedRolloutEvents))
 		require.Equal(t, "connection refused", r.Failing)
 		b.mu.Lock()
 		tries := b.times
@@ -151,10 +151,10 @@ func TestOutbox_DeliversBacklogAfterOutage(t *testing.T) {
 			require.GreaterOrEqual(t, gap, 150*time.Second)
 			require.LessOrEqual(t, gap, 300*time.Second)
 		}
-		b.become(nil)
-		w.after(6 * time.Minute)
-		kinds, repeats := b.kinds()
-		require.Equal(t, wholeStory, kinds)
+		b.respondWith(nil)
+		w.advanceTime(6 * time.Minute)
+		kinds, repeats := b.receivedKinds()
+		require.Equal(t, completedRolloutEvents, kinds)
 		require.Zero(t, repeats)
 		r, _ = w.store.State().Receiver("releases")
 		require.Empty(t, r.Failing)
@@ -162,31 +162,31 @@ func TestOutbox_DeliversBacklogAfterOutage(t *testing.T) {
 }
 
 func TestOutbox_DropsAndCountsExpiredNotifications(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		b.become(away)
-		w.flag("f")
-		w.start(heard)
-		w.after(73 * time.Hour)
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		b.respondWith(refuseConnection)
+		w.createFlag("f")
+		w.startRollout(notifyingPlan)
+		w.advanceTime(73 * time.Hour)
 		r, _ := w.store.State().Receiver("releases")
 		require.Empty(t, r.Waiting())
-		require.EqualValues(t, len(wholeStory), r.Dropped)
+		require.EqualValues(t, len(completedRolloutEvents), r.Dropped)
 		require.Contains(t, r.DroppedWhy, "72h")
 	})
 }
 
 // A permanently rejected notification does not block later ones.
 func TestOutbox_DropsRejectedNotification(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		b.become(func(n *fsm.Notification) error {
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		b.respondWith(func(n *fsm.Notification) error {
 			if n.Kind == "rollout.holding" {
 				return fmt.Errorf("it answers 422: %w", rollout.ErrRejected)
 			}
 			return nil
 		})
-		w.flag("f")
-		w.start(heard)
-		w.after(time.Minute)
-		kinds, _ := b.kinds()
+		w.createFlag("f")
+		w.startRollout(notifyingPlan)
+		w.advanceTime(time.Minute)
+		kinds, _ := b.receivedKinds()
 		require.Equal(t, []string{"rollout.started", "rollout.step", "rollout.step", "rollout.completed"}, kinds)
 		r, _ := w.store.State().Receiver("releases")
 		require.EqualValues(t, 2, r.Dropped)
@@ -196,37 +196,37 @@ func TestOutbox_DropsRejectedNotification(t *testing.T) {
 
 // If a receiver is gone, its queue is dropped without further attempts. It gets new notifications when it returns.
 func TestOutbox_DropsQueueOfGoneReceiver(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		b.become(away)
-		w.flag("f")
-		w.start(heard)
-		w.after(15 * time.Second)
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		b.respondWith(refuseConnection)
+		w.createFlag("f")
+		w.startRollout(notifyingPlan)
+		w.advanceTime(15 * time.Second)
 		queries := 0
-		b.become(func(*fsm.Notification) error { queries++; return fmt.Errorf("it answers 410: %w", rollout.ErrGone) })
-		w.after(30 * time.Second)
+		b.respondWith(func(*fsm.Notification) error { queries++; return fmt.Errorf("it answers 410: %w", rollout.ErrGone) })
+		w.advanceTime(30 * time.Second)
 		r, _ := w.store.State().Receiver("releases")
 		require.Empty(t, r.Waiting())
-		require.EqualValues(t, len(wholeStory), r.Dropped)
+		require.EqualValues(t, len(completedRolloutEvents), r.Dropped)
 		require.Contains(t, r.DroppedWhy, "410")
 		require.LessOrEqual(t, queries, 3, "four waited already")
-		b.become(nil)
-		w.flag("g")
-		w.start(strings.Replace(heard, "flag: f", "flag: g", 1))
-		w.after(time.Minute)
-		kinds, _ := b.kinds()
-		require.Equal(t, wholeStory, kinds)
+		b.respondWith(nil)
+		w.createFlag("g")
+		w.startRollout(strings.Replace(notifyingPlan, "flag: f", "flag: g", 1))
+		w.advanceTime(time.Minute)
+		kinds, _ := b.receivedKinds()
+		require.Equal(t, completedRolloutEvents, kinds)
 	})
 }
 
 func TestOutbox_HonorsRetryAfter(t *testing.T) {
 	for asks, gets := range map[time.Duration]time.Duration{20 * time.Minute: 20 * time.Minute, 48 * time.Hour: time.Hour, time.Millisecond: 0} {
-		listening(t, func(w *world, b *inbox) {
-			b.become(func(*fsm.Notification) error {
+		withReceiver(t, func(w *world, b *fakeReceiver) {
+			b.respondWith(func(*fsm.Notification) error {
 				return &rollout.RetryAfterError{For: asks, Err: errors.New("it answers 503")}
 			})
-			w.flag("f")
-			w.start(heard)
-			w.after(3 * time.Hour)
+			w.createFlag("f")
+			w.startRollout(notifyingPlan)
+			w.advanceTime(3 * time.Hour)
 			require.Greater(t, len(b.times), 2)
 			for i := 1; i < len(b.times); i++ {
 				gap := b.times[i].Sub(b.times[i-1])
@@ -241,32 +241,32 @@ func TestOutbox_HonorsRetryAfter(t *testing.T) {
 
 // Missing data causes one notification, not one per measurement.
 func TestOutbox_NotifiesNoDataOnce(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
-		w.flag("f")
-		w.provide(values())
-		id := w.start(canary + "\nnotify: [webhook:releases]\n")
-		w.after(10 * time.Minute)
-		require.Equal(t, model.ReasonNoData, w.get(id).Reason)
-		kinds, _ := b.kinds()
+	withReceiver(t, func(w *world, b *fakeReceiver) {
+		w.createFlag("f")
+		w.setProvider(constantProvider())
+		id := w.startRollout(canaryPlan + "\nnotify: [webhook:releases]\n")
+		w.advanceTime(10 * time.Minute)
+		require.Equal(t, model.ReasonNoData, w.rollout(id).Reason)
+		kinds, _ := b.receivedKinds()
 		require.Equal(t, []string{"rollout.started", "rollout.holding", "rollout.no-data"}, kinds)
 	})
 }
 
 // At most one log entry per second records deliveries, regardless of their number.
 func TestOutbox_BatchesDeliveryResults(t *testing.T) {
-	listening(t, func(w *world, b *inbox) {
+	withReceiver(t, func(w *world, b *fakeReceiver) {
 		for i := range 50 {
-			w.flag(fmt.Sprint("f", i))
+			w.createFlag(fmt.Sprint("f", i))
 		}
 		before := len(w.log)
 		for i := range 50 {
-			p, err := rollout.ParsePlan([]byte(heard))
+			p, err := rollout.ParsePlan([]byte(notifyingPlan))
 			require.NoError(t, err)
 			p.Flag, p.Name = fmt.Sprint("f", i), fmt.Sprint("p", i)
-			w.do(fsm.StartRollout{Scope: dev, Plan: p})
+			w.mustApply(fsm.StartRollout{Scope: dev, Plan: p})
 		}
-		w.after(5 * time.Second)
-		kinds, _ := b.kinds()
+		w.advanceTime(5 * time.Second)
+		kinds, _ := b.receivedKinds()
 		require.Len(t, kinds, 100)
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// drawPlan generates a valid plan with weight increases and decreases, and a waiting step after each increase.
-func drawPlan(t *rapid.T) string {
+// generatePlan generates a valid plan with weight increases and decreases, and a waiting step after each increase.
+func generatePlan(t *rapid.T) string {
 	text := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps:\n"
 	for range rapid.IntRange(1, 4).Draw(t, "steps") {
 		text += fmt.Sprintf("  - setWeight: %d\n", rapid.IntRange(1, 100).Draw(t, "weight"))
@@ -36,32 +36,32 @@ func drawPlan(t *rapid.T) string {
 	return text + "analysis: none\n"
 }
 
-// disturb applies a random action or fault to a live rollout, its controller, its provider or its environment.
-func (w *world) disturb(t *rapid.T, id string) {
+// applyRandomFault applies a random action or fault to a live rollout, its controller, its provider or its environment.
+func (w *world) applyRandomFault(t *rapid.T, id string) {
 	switch rapid.IntRange(0, 9).Draw(t, "what") {
 	case 0:
 		w.failOver()
 	case 1:
 		w.mu.Lock()
-		w.killAt, w.killPost = w.made+rapid.IntRange(1, 3).Draw(t, "entries"), rapid.Bool().Draw(t, "post")
+		w.failAtEntry, w.failAfterCommit = w.controllerEntries+rapid.IntRange(1, 3).Draw(t, "entries"), rapid.Bool().Draw(t, "post")
 		w.mu.Unlock()
 	case 2:
-		w.provide(values(rapid.SampledFrom([]float64{0, 0.1, 0.3, 0.9}).Draw(t, "value")))
+		w.setProvider(constantProvider(rapid.SampledFrom([]float64{0, 0.1, 0.3, 0.9}).Draw(t, "value")))
 	case 3:
-		_, _ = w.try(fsm.Freeze{Scope: dev, Reason: "r", For: model.Duration(rapid.SampledFrom([]int64{0, 15_000}).Draw(t, "for"))}) // a rejection is acceptable
+		_, _ = w.tryApply(fsm.Freeze{Scope: dev, Reason: "r", For: model.Duration(rapid.SampledFrom([]int64{0, 15_000}).Draw(t, "for"))}) // a rejection is acceptable
 	case 4:
-		_, _ = w.try(fsm.Unfreeze{Scope: dev})
+		_, _ = w.tryApply(fsm.Unfreeze{Scope: dev})
 	default:
-		_, _ = w.try(fsm.TransitionRollout{Scope: dev, ID: id, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
+		_, _ = w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Reason: "r", Move: rapid.SampledFrom([]model.RolloutAction{
 			model.RolloutActionPause, model.RolloutActionResume, model.RolloutActionPromote, model.RolloutActionSkip, model.RolloutActionApprove}).Draw(t, "move")})
 	}
 }
 
-func (w *world) exposed(id string) (model.Percent, bool) {
+func (w *world) exposedWeight(id string) (model.Percent, bool) {
 	env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 	for _, x := range env.Overrides("f") {
 		if x.Owner == model.OwnerRollout+id {
-			return w.get(id).Weight, true
+			return w.rollout(id).Weight, true
 		}
 	}
 	return 0, false
@@ -74,38 +74,38 @@ func TestAbort_ExposureNeverRisesProperty(t *testing.T) {
 		proptest.Check(t, func(rt *rapid.T) {
 			w := newWorld(t, nil)
 			defer w.close()
-			w.flag("f")
+			w.createFlag("f")
 			before := w.store.State().DomainHash()
-			plan, err := rollout.ParsePlan([]byte(drawPlan(rt)))
+			plan, err := rollout.ParsePlan([]byte(generatePlan(rt)))
 			require.NoError(rt, err)
-			id := model.RolloutID("p", w.do(fsm.StartRollout{Scope: dev, Plan: plan}).Revision)
+			id := model.RolloutID("p", w.mustApply(fsm.StartRollout{Scope: dev, Plan: plan}).Revision)
 			for range rapid.IntRange(0, 8).Draw(rt, "disturbances") {
-				w.after(time.Duration(rapid.IntRange(100, 30_000).Draw(rt, "ms")) * time.Millisecond)
-				w.disturb(rt, id)
+				w.advanceTime(time.Duration(rapid.IntRange(100, 30_000).Draw(rt, "ms")) * time.Millisecond)
+				w.applyRandomFault(rt, id)
 			}
-			if w.get(id).Phase == model.PhaseCompleted {
+			if w.rollout(id).Phase == model.PhaseCompleted {
 				return
 			}
 			end := rapid.SampledFrom([]fsm.Command{
 				fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "stop"},
 				fsm.Kill{Scope: dev, Key: "f", Reason: "stop"}, fsm.KillRollouts{Scope: dev, Reason: "stop"}}).Draw(rt, "end")
-			w.do(end)
+			w.mustApply(end)
 			audit, _ := w.store.State().AuditHead()
 			revision := w.store.State().Index()
 			for range 3 {
-				w.do(end)
-				w.after(time.Duration(rapid.IntRange(1, 300_000).Draw(rt, "later")) * time.Millisecond)
-				_, exposed := w.exposed(id)
+				w.mustApply(end)
+				w.advanceTime(time.Duration(rapid.IntRange(1, 300_000).Draw(rt, "later")) * time.Millisecond)
+				_, exposed := w.exposedWeight(id)
 				require.False(rt, exposed)
 			}
-			r := w.get(id)
+			r := w.rollout(id)
 			require.Contains(rt, []model.Phase{model.PhaseAborted, model.PhaseRolledBack}, r.Phase)
 			for _, e := range r.History() {
 				require.LessOrEqual(rt, e.Revision, revision)
 			}
-			_, _ = w.try(fsm.Unfreeze{Scope: dev})
+			_, _ = w.tryApply(fsm.Unfreeze{Scope: dev})
 			if _, killed := end.(fsm.Kill); killed {
-				w.do(fsm.Unkill{Scope: dev, Key: "f"})
+				w.mustApply(fsm.Unkill{Scope: dev, Key: "f"})
 			} else if after, _ := w.store.State().AuditHead(); true {
 				require.LessOrEqual(rt, after, audit+2, "a freeze may have ended; nothing else happened")
 			}

@@ -14,47 +14,47 @@ import (
 
 // A step is done only when every proxy is in sync with the flag. A failing proxy blocks the rollout, but never its rollback.
 func TestController_WaitsForProxies(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.do(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: "f", User: "cookie:uid", Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}})
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.mustApply(fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: "f", User: "cookie:uid", Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: "v2"}}}})
 		report := func(revision uint64, problem string) {
-			w.do(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{{Route: "shop", RouteOutput: model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Problem: problem}}}})
+			w.mustApply(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{{Route: "shop", RouteOutput: model.RouteOutput{Name: "web-1", Kind: "haproxy", Revision: revision, Problem: problem}}}})
 		}
 		report(1, "")
-		id := w.start(unwatched)
-		w.after(time.Hour)
-		require.EqualValues(t, 10_000, w.get(id).Weight, "nothing was heard of the proxy since")
+		id := w.startRollout(planWithoutMetrics)
+		w.advanceTime(time.Hour)
+		require.EqualValues(t, 10_000, w.rollout(id).Weight, "nothing was heard of the proxy since")
 		report(1, "the socket is not there")
-		w.after(time.Hour)
-		require.EqualValues(t, 10_000, w.get(id).Weight)
+		w.advanceTime(time.Hour)
+		require.EqualValues(t, 10_000, w.rollout(id).Weight)
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		require.Equal(t, "web-1 of route shop: the socket is not there", env.RoutesLack("f"))
-		report(w.get(id).Revision, "")
-		w.after(time.Minute)
-		require.EqualValues(t, model.All, w.get(id).Weight, "the rollout resumes automatically")
+		report(w.rollout(id).Revision, "")
+		w.advanceTime(time.Minute)
+		require.EqualValues(t, model.All, w.rollout(id).Weight, "the rollout resumes automatically")
 		report(1, "the socket is not there")
-		w.transition(id, model.RolloutActionAbort)
-		require.Equal(t, model.PhaseAborted, w.get(id).Phase)
+		w.transitionRollout(id, model.RolloutActionAbort)
+		require.Equal(t, model.PhaseAborted, w.rollout(id).Phase)
 	})
 }
 
 // Otherwise the first proxy to report would jump to the last step, and no earlier weight would have been tested.
 func TestController_WaitsForFirstProxyOfRoute(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.do(routeTo("f", "v2"))
-		id := w.start(unwatched)
-		w.after(time.Hour)
-		require.EqualValues(w.t, 10_000, w.get(id).Weight)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.mustApply(putRouteCommand("f", "v2"))
+		id := w.startRollout(planWithoutMetrics)
+		w.advanceTime(time.Hour)
+		require.EqualValues(w.t, 10_000, w.rollout(id).Weight)
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		require.Contains(w.t, env.RoutesLack("f"), "route shop has no proxy")
-		w.do(fsm.DeleteRoute{Scope: dev, Key: "shop"})
-		w.after(time.Hour)
-		require.EqualValues(w.t, model.All, w.get(id).Weight)
+		w.mustApply(fsm.DeleteRoute{Scope: dev, Key: "shop"})
+		w.advanceTime(time.Hour)
+		require.EqualValues(w.t, model.All, w.rollout(id).Weight)
 	})
 }
 
-const byTraffic = `kind: RolloutPlan
+const trafficMetricPlan = `kind: RolloutPlan
 name: p
 flag: f
 target: {variant: "on"}
@@ -64,7 +64,7 @@ analysis:
     metrics: [{name: errors, interval: 5s, failureCondition: result > 0.05 + stable, traffic: {route: shop}}]
 `
 
-func routeTo(flag, canary string) fsm.PutRoute {
+func putRouteCommand(flag, canary string) fsm.PutRoute {
 	return fsm.PutRoute{Scope: dev, Plan: &model.RoutePlan{Key: "shop", Flag: flag, User: "cookie:uid",
 		Targets: []model.RouteTarget{{Variant: "off", Target: "v1"}, {Variant: "on", Target: canary}}}}
 }
@@ -91,31 +91,31 @@ func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 		"of an earlier step":    {one: counted(100, 0), behind: true, verdict: model.VerdictNoData, detail: "one has no recent counts"},
 		"of an edge that ended": {one: counted(100, 0), later: time.Minute, verdict: model.VerdictNoData, detail: "one has no recent counts"},
 		"a target went silent":  {one: silent, verdict: model.VerdictNoData, detail: "one: no calls reach v2"},
-		"the targets are one":   {one: counted(100, 0), edit: routeTo("f", "v1"), verdict: model.VerdictError, detail: "sends both variants to v1"},
-		"of another flag":       {one: counted(100, 0), edit: routeTo("g", "v2"), verdict: model.VerdictError, detail: `follows flag "g"`},
+		"the targets are one":   {one: counted(100, 0), edit: putRouteCommand("f", "v1"), verdict: model.VerdictError, detail: "sends both variants to v1"},
+		"of another flag":       {one: counted(100, 0), edit: putRouteCommand("g", "v2"), verdict: model.VerdictError, detail: `follows flag "g"`},
 		"silent after errors":   {one: &model.RouteTraffic{Counts: counted(100, 50).Counts, Problem: silent.Problem}, verdict: model.VerdictFailed, detail: "50 of 100"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.flag("g")
-				w.do(routeTo("f", "v2"))
-				id := w.start(byTraffic)
-				w.after(3 * time.Second)
-				require.Nil(w.t, w.get(id).Runs[0].Metrics[0].Newest(), "it waits for the first counts")
-				revision := w.get(id).Revision
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.createFlag("g")
+				w.mustApply(putRouteCommand("f", "v2"))
+				id := w.startRollout(trafficMetricPlan)
+				w.advanceTime(3 * time.Second)
+				require.Nil(w.t, w.rollout(id).Runs[0].Metrics[0].Newest(), "it waits for the first counts")
+				revision := w.rollout(id).Revision
 				if c.behind {
 					revision = 1
 				}
 				if c.edit.Plan != nil {
-					w.do(c.edit)
+					w.mustApply(c.edit)
 					revision = math.MaxInt32
 				}
-				w.do(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{
+				w.mustApply(fsm.ReportRoutes{Scope: dev, Reports: []fsm.RouteReport{
 					{Route: "shop", RouteOutput: model.RouteOutput{Name: "one", Kind: "haproxy", Revision: revision, Traffic: c.one}},
 					{Route: "shop", RouteOutput: model.RouteOutput{Name: "two", Kind: "haproxy", Revision: revision, Traffic: c.two}}}})
-				w.after(20*time.Second + c.later)
-				last := w.get(id).Runs[0].Metrics[0].Newest()
+				w.advanceTime(20*time.Second + c.later)
+				last := w.rollout(id).Runs[0].Metrics[0].Newest()
 				require.Equal(w.t, c.verdict, last.Verdict, last.Detail)
 				require.Contains(w.t, last.Detail, c.detail)
 			})
@@ -124,19 +124,19 @@ func TestTrafficMetric_UsesProxyCounts(t *testing.T) {
 }
 
 func TestTrafficMetric_RequiresDistinctTargets(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.flag("g")
-		plan, err := rollout.ParsePlan([]byte(byTraffic))
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.createFlag("g")
+		plan, err := rollout.ParsePlan([]byte(trafficMetricPlan))
 		require.NoError(w.t, err)
 		rejected := func(why string) {
-			_, err := w.try(fsm.StartRollout{Scope: dev, Plan: plan})
+			_, err := w.tryApply(fsm.StartRollout{Scope: dev, Plan: plan})
 			require.ErrorContains(w.t, err, why)
 		}
 		rejected(`route "shop" not found`)
-		w.do(routeTo("g", "v2"))
+		w.mustApply(putRouteCommand("g", "v2"))
 		rejected(`follows flag "g"`)
-		w.do(routeTo("f", "v1"))
+		w.mustApply(putRouteCommand("f", "v1"))
 		rejected("sends both variants to v1")
 	})
 }

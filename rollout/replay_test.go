@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// replay re-evaluates a rollout from its records in their wire format.
-func replay(t *testing.T, r *model.Rollout, other *model.Plan) []rollout.Replayed {
+// replayRollout re-evaluates a rollout from its records in their wire format.
+func replayRollout(t *testing.T, r *model.Rollout, other *model.Plan) []rollout.Replayed {
 	t.Helper()
 	var events []*model.Event
 	var records [][]byte
@@ -38,19 +38,19 @@ func TestReplay_ReproducesEveryTransition(t *testing.T) {
 		"half":         {0.01, 0.04, 0.01},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
+			withController(t, func(w *world) {
+				w.createFlag("f")
 				queries := 0
-				w.provide(func(rollout.Query) (rollout.Response, error) {
+				w.setProvider(func(rollout.Query) (rollout.Response, error) {
 					queries++
 					return rollout.Response{Value: []float64{responses[queries%len(responses)]}}, nil
 				})
-				id := w.start(strings.ReplaceAll(canary, "interval: 10s", "interval: 10s\n        guardStable: true"))
-				w.after(70 * time.Second)
-				w.provide(values(0))
-				w.after(3 * time.Minute)
+				id := w.startRollout(strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        guardStable: true"))
+				w.advanceTime(70 * time.Second)
+				w.setProvider(constantProvider(0))
+				w.advanceTime(3 * time.Minute)
 				actions := 0
-				for _, x := range replay(t, w.get(id), nil) {
+				for _, x := range replayRollout(t, w.rollout(id), nil) {
 					require.Empty(t, x.Doubts, "%s", x.Event.Kind)
 					if x.Event.Rule != "" {
 						actions++
@@ -64,12 +64,12 @@ func TestReplay_ReproducesEveryTransition(t *testing.T) {
 }
 
 func TestReplay_DetectsAlteredRecord(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(0.4))
-		id := w.start(canary)
-		w.after(2 * time.Minute)
-		r := w.get(id)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(0.4))
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(2 * time.Minute)
+		r := w.rollout(id)
 		last := r.History()[len(r.History())-1]
 		require.Equal(t, model.EventRolledBack, last.Kind)
 		alter := func(change func(e *model.Event)) []rollout.Replayed {
@@ -88,16 +88,16 @@ func TestReplay_DetectsAlteredRecord(t *testing.T) {
 
 // On the same measurements, a stricter plan would have rolled back and a more lenient one would not.
 func TestReplay_AlternativePlan(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(0.015))
-		id := w.start(canary)
-		w.after(4 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
-		stricter, err := rollout.ParsePlan([]byte(strings.ReplaceAll(canary, "> 0.05", "> 0.01")))
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(0.015))
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(4 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
+		stricter, err := rollout.ParsePlan([]byte(strings.ReplaceAll(canaryPlan, "> 0.05", "> 0.01")))
 		require.NoError(t, err)
 		first := ""
-		for _, x := range replay(t, w.get(id), stricter) {
+		for _, x := range replayRollout(t, w.rollout(id), stricter) {
 			if x.Other != nil && x.Other.Move == model.RolloutActionRollback && first == "" {
 				first = x.Other.Why
 				require.Equal(t, 2, x.Event.Step, "at the first move after the first answer")
@@ -105,15 +105,15 @@ func TestReplay_AlternativePlan(t *testing.T) {
 		}
 		require.Contains(t, first, "metric errors is Failed")
 	})
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(0.08))
-		id := w.start(canary)
-		w.after(time.Minute)
-		require.Equal(t, model.PhaseRolledBack, w.get(id).Phase)
-		laxer, err := rollout.ParsePlan([]byte(strings.ReplaceAll(strings.ReplaceAll(canary, "> 0.05", "> 0.5"), "<= 0.02", "<= 0.4")))
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(0.08))
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(time.Minute)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+		laxer, err := rollout.ParsePlan([]byte(strings.ReplaceAll(strings.ReplaceAll(canaryPlan, "> 0.05", "> 0.5"), "<= 0.02", "<= 0.4")))
 		require.NoError(t, err)
-		all := replay(t, w.get(id), laxer)
+		all := replayRollout(t, w.rollout(id), laxer)
 		require.Empty(t, all[len(all)-1].Other.Move)
 		require.Equal(t, rolloutrule.StepPending, all[len(all)-1].Other.Rule)
 	})

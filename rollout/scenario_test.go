@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-const canary = `
+const canaryPlan = `
 kind: RolloutPlan
 name: p
 flag: f
@@ -42,13 +42,13 @@ analysis:
 
 // A healthy canary completes without an operator.
 func TestController_CompletesHealthyCanary(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(canary)
-		w.after(4 * time.Minute)
-		r := w.get(id)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(4 * time.Minute)
+		r := w.rollout(id)
 		require.Equal(t, model.PhaseCompleted, r.Phase)
-		require.Equal(t, []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}, events(r))
+		require.Equal(t, []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}, eventKinds(r))
 		require.GreaterOrEqual(t, r.EndedAt-r.CreatedAt, (180 * time.Second).Milliseconds(), "no hold is cut short")
 		require.Equal(t, model.RunSuccessful, r.Runs[0].Phase)
 		require.Equal(t, 1, r.RunCount)
@@ -58,15 +58,15 @@ func TestController_CompletesHealthyCanary(t *testing.T) {
 
 // A failing canary is rolled back automatically within one interval.
 func TestController_RollsBackFailingCanary(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(func(q rollout.Query) (rollout.Response, error) {
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(func(q rollout.Query) (rollout.Response, error) {
 			require.Equal(t, `e{c="on"}`, q.Text)
 			return rollout.Response{Value: []float64{0.4}}, nil
 		})
-		id := w.start(canary)
-		w.after(15 * time.Second)
-		r := w.get(id)
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(15 * time.Second)
+		r := w.rollout(id)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Contains(t, r.Cause, "errors")
 		require.Contains(t, r.Cause, "[0.4]")
@@ -75,42 +75,42 @@ func TestController_RollsBackFailingCanary(t *testing.T) {
 		require.Equal(t, rolloutrule.Failure, last.Rule)
 		require.Equal(t, "[0.4]", last.Evidence[0].Last[0].Value)
 		queries := w.queryCount()
-		w.after(time.Hour)
+		w.advanceTime(time.Hour)
 		require.Equal(t, queries, w.queryCount(), "nothing is measured after the end")
-		require.Equal(t, []string{"step", "holding", "rolled_back"}, events(w.get(id)))
+		require.Equal(t, []string{"step", "holding", "rolled_back"}, eventKinds(w.rollout(id)))
 	})
 }
 
 // A provider's response becomes part of the reason. The rollback must succeed for any content.
 func TestController_RollsBackWithAnyProviderText(t *testing.T) {
 	for _, message := range []string{"\x1b[31mred", "\u202eright to left", "\x00", "\xff", strings.Repeat("ü", 2000)} {
-		within(t, func(w *world) {
-			w.flag("f")
-			w.provide(func(rollout.Query) (rollout.Response, error) {
+		withController(t, func(w *world) {
+			w.createFlag("f")
+			w.setProvider(func(rollout.Query) (rollout.Response, error) {
 				return rollout.Response{Value: []any{0.4, message}}, nil
 			})
-			id := w.start(canary)
-			w.after(15 * time.Second)
-			require.Equal(t, model.PhaseRolledBack, w.get(id).Phase, "%q", message)
+			id := w.startRollout(canaryPlan)
+			w.advanceTime(15 * time.Second)
+			require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase, "%q", message)
 		})
 	}
 }
 
 // Neither condition is true, so an operator must decide.
 func TestController_PausesWhenInconclusive(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(0.03))
-		id := w.start(canary)
-		w.after(30 * time.Second)
-		require.Equal(t, model.ReasonInconclusive, w.get(id).Reason)
-		w.after(24 * time.Hour)
-		require.Equal(t, model.PhasePaused, w.get(id).Phase)
-		require.Equal(t, model.Percent(10_000), w.get(id).Weight)
-		w.provide(values(0))
-		w.transition(id, model.RolloutActionResume)
-		w.after(5 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(0.03))
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(30 * time.Second)
+		require.Equal(t, model.ReasonInconclusive, w.rollout(id).Reason)
+		w.advanceTime(24 * time.Hour)
+		require.Equal(t, model.PhasePaused, w.rollout(id).Phase)
+		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
+		w.setProvider(constantProvider(0))
+		w.transitionRollout(id, model.RolloutActionResume)
+		w.advanceTime(5 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 	})
 }
 
@@ -118,49 +118,49 @@ func TestController_PausesWhenInconclusive(t *testing.T) {
 func TestController_PausesWithoutDataAndResumes(t *testing.T) {
 	for name, nothing := range map[string][]float64{"an empty vector": {}, "NaN": {math.NaN()}} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				w.provide(values(nothing...))
-				id := w.start(canary)
-				w.after(10 * time.Minute)
-				r := w.get(id)
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				w.setProvider(constantProvider(nothing...))
+				id := w.startRollout(canaryPlan)
+				w.advanceTime(10 * time.Minute)
+				r := w.rollout(id)
 				require.Equal(t, model.ReasonNoData, r.Reason)
 				require.False(t, r.NeedsHuman())
 				require.Equal(t, model.Percent(10_000), r.Weight)
 				require.Zero(t, r.Runs[0].Metrics[0].Successful)
-				require.Equal(t, []string{"step", "holding", "paused"}, events(r), "one event, not one per measurement")
-				w.provide(values(0))
-				w.after(5 * time.Minute)
-				require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
+				require.Equal(t, []string{"step", "holding", "paused"}, eventKinds(r), "one event, not one per measurement")
+				w.setProvider(constantProvider(0))
+				w.advanceTime(5 * time.Minute)
+				require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 			})
 		})
 	}
 }
 
 func TestController_NoDataTimeoutNeedsOperator(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values())
-		id := w.start(canary)
-		w.after(62 * time.Minute)
-		require.Equal(t, model.ReasonNoDataTimeout, w.get(id).Reason)
-		require.True(t, w.get(id).NeedsHuman())
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider())
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(62 * time.Minute)
+		require.Equal(t, model.ReasonNoDataTimeout, w.rollout(id).Reason)
+		require.True(t, w.rollout(id).NeedsHuman())
 	})
 }
 
 // A rollout never advances while its provider is down, and five consecutive errors roll it back.
 func TestController_ProviderDownNeverAdvances(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(func(rollout.Query) (rollout.Response, error) {
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{}, errors.New("connection refused")
 		})
-		id := w.start(canary)
-		w.after(35 * time.Second)
-		d := rollout.Decide(time.Now(), w.get(id), rollout.Gates{})
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(35 * time.Second)
+		d := rollout.Decide(time.Now(), w.rollout(id), rollout.Gates{})
 		require.Equal(t, rollout.ProviderDown, d.Conditions[0].Name)
-		w.after(30 * time.Second)
-		r := w.get(id)
+		w.advanceTime(30 * time.Second)
+		r := w.rollout(id)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Equal(t, model.RunError, r.Runs[0].Phase)
 	})
@@ -168,13 +168,13 @@ func TestController_ProviderDownNeverAdvances(t *testing.T) {
 
 // A rollout does not roll back to a stable variant that is also failing.
 func TestController_PausesWhenBothCohortsFail(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(0.9))
-		id := w.start(strings.Replace(canary, "inconclusiveLimit: 1", "guardStable: true", 1))
-		w.after(20 * time.Second)
-		require.Equal(t, model.ReasonStableUnhealthy, w.get(id).Reason)
-		require.Equal(t, model.Percent(10_000), w.get(id).Weight)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(0.9))
+		id := w.startRollout(strings.Replace(canaryPlan, "inconclusiveLimit: 1", "guardStable: true", 1))
+		w.advanceTime(20 * time.Second)
+		require.Equal(t, model.ReasonStableUnhealthy, w.rollout(id).Reason)
+		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
 	})
 }
 
@@ -182,49 +182,49 @@ func TestController_PausesWhenBothCohortsFail(t *testing.T) {
 func TestController_InlineAnalysisEndsItsStep(t *testing.T) {
 	inline := `{analysis: {metrics: [{name: m, count: 2, interval: 10s, successCondition: 'result > 0', web: {url: "http://w/{{args.cohort}}"}}]}}`
 	plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, " + inline + ", {hold: {}}, " + inline + ", " + inline + "]\n"
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: 1.0}, nil })
-		id := w.start(plan)
-		w.after(time.Hour)
-		require.Equal(t, model.ReasonHold, w.get(id).Reason, "no success ends an indefinite hold")
-		require.Equal(t, 1, w.get(id).RunCount)
-		w.transition(id, model.RolloutActionPromote)
-		w.after(time.Hour)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
-		require.Equal(t, 3, w.get(id).RunCount)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: 1.0}, nil })
+		id := w.startRollout(plan)
+		w.advanceTime(time.Hour)
+		require.Equal(t, model.ReasonHold, w.rollout(id).Reason, "no success ends an indefinite hold")
+		require.Equal(t, 1, w.rollout(id).RunCount)
+		w.transitionRollout(id, model.RolloutActionPromote)
+		w.advanceTime(time.Hour)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
+		require.Equal(t, 3, w.rollout(id).RunCount)
 	})
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: -1.0}, nil })
-		id := w.start(plan)
-		w.after(time.Minute)
-		require.Equal(t, model.PhaseRolledBack, w.get(id).Phase)
-		require.Zero(t, w.get(id).Weight)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: -1.0}, nil })
+		id := w.startRollout(plan)
+		w.advanceTime(time.Minute)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+		require.Zero(t, w.rollout(id).Weight)
 	})
 }
 
 // The deadline counts only the time in which the rollout is due to advance and cannot.
 func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 	plan := func(on string) string {
-		return strings.Replace(canary, "interval: 10s", "interval: 10s\n        initialDelay: 5m", 1) + "progressDeadline: 5s\nonDeadline: " + on + "\n"
+		return strings.Replace(canaryPlan, "interval: 10s", "interval: 10s\n        initialDelay: 5m", 1) + "progressDeadline: 5s\nonDeadline: " + on + "\n"
 	}
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(canary + "progressDeadline: 5s\n")
-		w.after(5 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
-		require.NotContains(t, events(w.get(id)), "stalled", "holds do not count")
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(canaryPlan + "progressDeadline: 5s\n")
+		w.advanceTime(5 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
+		require.NotContains(t, eventKinds(w.rollout(id)), "stalled", "holds do not count")
 	})
 	for on, want := range map[string]model.Phase{"none": model.PhaseHolding, "rollback": model.PhaseRolledBack, "pause": model.PhasePaused} {
-		within(t, func(w *world) {
-			w.flag("f")
-			id := w.start(plan(on))
-			w.after(80 * time.Second)
-			require.Equal(t, want, w.get(id).Phase, on)
+		withController(t, func(w *world) {
+			w.createFlag("f")
+			id := w.startRollout(plan(on))
+			w.advanceTime(80 * time.Second)
+			require.Equal(t, want, w.rollout(id).Phase, on)
 			if on == "none" {
-				require.True(t, w.get(id).Stalled)
-				require.Equal(t, []string{"step", "holding", "stalled"}, events(w.get(id)))
+				require.True(t, w.rollout(id).Stalled)
+				require.Equal(t, []string{"step", "holding", "stalled"}, eventKinds(w.rollout(id)))
 			}
 		})
 	}
@@ -232,33 +232,33 @@ func TestProgressDeadline_CountsOnlyStuckTime(t *testing.T) {
 
 // A freeze stops the rollout and extends its hold by the duration of the freeze.
 func TestController_FreezeExtendsHold(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(canary)
-		w.after(30 * time.Second)
-		end := w.get(id).HoldEnd
-		w.do(fsm.Freeze{Scope: dev, Reason: "incident", For: model.Duration((7 * time.Minute).Milliseconds())})
-		w.after(6 * time.Minute)
-		require.Equal(t, model.Percent(10_000), w.get(id).Weight)
-		require.Equal(t, rolloutrule.Blocked, rollout.Decide(time.Now(), w.get(id), rollout.Gates{Frozen: frozen(w)}).Rule)
-		w.after(61 * time.Second)
-		require.Nil(t, frozen(w), "the rollout ended without another write")
-		require.Equal(t, end+(7*time.Minute).Milliseconds(), w.get(id).HoldEnd)
-		w.after(5 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(30 * time.Second)
+		end := w.rollout(id).HoldEnd
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident", For: model.Duration((7 * time.Minute).Milliseconds())})
+		w.advanceTime(6 * time.Minute)
+		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
+		require.Equal(t, rolloutrule.Blocked, rollout.Decide(time.Now(), w.rollout(id), rollout.Gates{Frozen: activeFreeze(w)}).Rule)
+		w.advanceTime(61 * time.Second)
+		require.Nil(t, activeFreeze(w), "the rollout ended without another write")
+		require.Equal(t, end+(7*time.Minute).Milliseconds(), w.rollout(id).HoldEnd)
+		w.advanceTime(5 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 	})
-	within(t, func(w *world) {
-		w.flag("f")
-		id := w.start(canary)
-		w.after(30 * time.Second)
-		w.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-		w.provide(values(0.9))
-		w.after(30 * time.Second)
-		require.Equal(t, model.PhaseRolledBack, w.get(id).Phase, "a rollback goes through")
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		id := w.startRollout(canaryPlan)
+		w.advanceTime(30 * time.Second)
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		w.setProvider(constantProvider(0.9))
+		w.advanceTime(30 * time.Second)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase, "a rollback goes through")
 	})
 }
 
-func frozen(w *world) *model.Frozen {
+func activeFreeze(w *world) *model.Frozen {
 	env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 	return env.Frozen()
 }
@@ -284,43 +284,43 @@ blueGreen:
 			return rollout.Response{Value: 1.0}, nil
 		}
 	}
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(bad("//pre"))
-		id := w.start(plan)
-		w.after(time.Minute)
-		require.Equal(t, model.PhaseRolledBack, w.get(id).Phase)
-		require.Equal(t, 1, w.get(id).RunCount)
-		w.provide(bad("//post"))
-		w.transition(id, model.RolloutActionRetry)
-		w.after(5 * time.Minute)
-		require.Zero(t, w.get(id).Weight, "the clock of autoPromote began with the success of the analysis")
-		w.after(5*time.Minute + 30*time.Second)
-		require.Equal(t, model.PhaseRolledBack, w.get(id).Phase)
-		w.provide(bad("nobody"))
-		w.transition(id, model.RolloutActionRetry)
-		w.after(15 * time.Minute)
-		require.Equal(t, model.All, w.get(id).Weight)
-		require.Equal(t, model.PhaseHolding, w.get(id).Phase, "until wayBack an abort is the instant way back")
-		w.after(30 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(bad("//pre"))
+		id := w.startRollout(plan)
+		w.advanceTime(time.Minute)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+		require.Equal(t, 1, w.rollout(id).RunCount)
+		w.setProvider(bad("//post"))
+		w.transitionRollout(id, model.RolloutActionRetry)
+		w.advanceTime(5 * time.Minute)
+		require.Zero(t, w.rollout(id).Weight, "the clock of autoPromote began with the success of the analysis")
+		w.advanceTime(5*time.Minute + 30*time.Second)
+		require.Equal(t, model.PhaseRolledBack, w.rollout(id).Phase)
+		w.setProvider(bad("nobody"))
+		w.transitionRollout(id, model.RolloutActionRetry)
+		w.advanceTime(15 * time.Minute)
+		require.Equal(t, model.All, w.rollout(id).Weight)
+		require.Equal(t, model.PhaseHolding, w.rollout(id).Phase, "until wayBack an abort is the instant way back")
+		w.advanceTime(30 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 	})
 }
 
 // onFailure: pause keeps the weight and waits for an operator. Resuming restarts the measurements.
 func TestController_PausesOnFailureIfConfigured(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		w.provide(values(0.9))
-		id := w.start(canary + "onFailure: pause\n")
-		w.after(20 * time.Second)
-		require.Equal(t, model.ReasonFailed, w.get(id).Reason)
-		require.Equal(t, model.Percent(10_000), w.get(id).Weight)
-		w.after(time.Hour)
-		require.Equal(t, []string{"step", "holding", "paused"}, events(w.get(id)))
-		w.provide(values(0))
-		w.transition(id, model.RolloutActionResume)
-		w.after(5 * time.Minute)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		w.setProvider(constantProvider(0.9))
+		id := w.startRollout(canaryPlan + "onFailure: pause\n")
+		w.advanceTime(20 * time.Second)
+		require.Equal(t, model.ReasonFailed, w.rollout(id).Reason)
+		require.Equal(t, model.Percent(10_000), w.rollout(id).Weight)
+		w.advanceTime(time.Hour)
+		require.Equal(t, []string{"step", "holding", "paused"}, eventKinds(w.rollout(id)))
+		w.setProvider(constantProvider(0))
+		w.transitionRollout(id, model.RolloutActionResume)
+		w.advanceTime(5 * time.Minute)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
 	})
 }

@@ -15,22 +15,22 @@ func TestScheduledChange_AppliesOnceAcrossLeaders(t *testing.T) {
 	for killAt := range 3 {
 		for _, post := range []bool{false, true} {
 			t.Run(fmt.Sprintf("killed at %d, after the entry: %v", killAt, post), func(t *testing.T) {
-				within(t, func(w *world) {
-					w.flag("f")
-					opened := w.do(fsm.OpenChange{Scope: dev, Title: "off at noon", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}}})
+				withController(t, func(w *world) {
+					w.createFlag("f")
+					opened := w.mustApply(fsm.OpenChange{Scope: dev, Title: "off at noon", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}}})
 					env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 					change, ok := env.Opened(opened.Revision)
 					require.True(t, ok)
 					at := w.Now().Add(10 * time.Minute)
-					w.do(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
+					w.mustApply(fsm.TransitionChange{Scope: dev, ID: change.ID, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
 					w.mu.Lock()
-					w.killAt, w.killPost = w.made+killAt, post
+					w.failAtEntry, w.failAfterCommit = w.controllerEntries+killAt, post
 					w.mu.Unlock()
-					w.after(9 * time.Minute)
+					w.advanceTime(9 * time.Minute)
 					env, _ = w.store.State().Environment(dev.Tenant, dev.Environment)
 					change, _ = env.Change(change.ID)
 					require.Equal(t, fsm.ChangeScheduled, change.Status)
-					w.after(2 * time.Minute)
+					w.advanceTime(2 * time.Minute)
 					env, _ = w.store.State().Environment(dev.Tenant, dev.Environment)
 					change, _ = env.Change(change.ID)
 					require.Equal(t, fsm.ChangeApplied, change.Status, change.Cause)

@@ -11,31 +11,31 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func (w *world) scheduled() []model.Override {
+func (w *world) scheduleOverrides() []model.Override {
 	env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 	return env.Scheduled()
 }
 
-func (w *world) enabled(flag string) bool {
+func (w *world) isEnabled(flag string) bool {
 	env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 	return env.Snapshot().Evaluate(flag, evaluator.NewContext("u")).Reason != evaluator.ReasonDisabled
 }
 
-func in(d time.Duration) string { return model.Instant(time.Now().Add(d).UnixMilli()) }
+func instantIn(d time.Duration) string { return model.Instant(time.Now().Add(d).UnixMilli()) }
 
 // Each occurrence runs once, whether the leader fails before or after any log entry.
 func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 	for kill := range 6 {
 		for _, after := range []bool{false, true} {
-			within(t, func(w *world) {
-				w.flag("a")
+			withController(t, func(w *world) {
+				w.createFlag("a")
 				declared, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
-				w.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: in(time.Hour), End: in(2 * time.Hour)}})
-				w.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionEnable, Cron: "30 * * * *", Zone: "Europe/Berlin", End: in(150 * time.Minute)}})
-				w.kill(kill, after)
-				w.after(4 * time.Hour)
+				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour), End: instantIn(2 * time.Hour)}})
+				w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionEnable, Cron: "30 * * * *", Zone: "Europe/Berlin", End: instantIn(150 * time.Minute)}})
+				w.failLeaderAtEntry(kill, after)
+				w.advanceTime(4 * time.Hour)
 				runs := map[string]int{}
-				for _, x := range w.scheduled() {
+				for _, x := range w.scheduleOverrides() {
 					require.Equal(t, x.Schedule.Cron == "", x.ScheduleStatus() == "ended", "%s: %s", x.Schedule.ID, x.ScheduleStatus())
 					for _, run := range x.Progress.Runs {
 						require.Zero(t, run.Skipped, run.Why)
@@ -54,26 +54,26 @@ func TestSchedule_RunsEachOccurrenceOnceAcrossLeaders(t *testing.T) {
 }
 
 func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("a")
-		w.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "0 * * * *", Zone: "UTC"}})
-		w.after(time.Second)
+	withController(t, func(w *world) {
+		w.createFlag("a")
+		w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Cron: "0 * * * *", Zone: "UTC"}})
+		w.advanceTime(time.Second)
 		w.mu.Lock()
 		w.leadsAt = time.Now().Add(5*time.Hour + 10*time.Minute) // there is no leader until then
-		w.raise()
+		w.signalChange()
 		w.mu.Unlock()
-		w.after(5 * time.Hour)
-		require.True(t, w.enabled("a"))
+		w.advanceTime(5 * time.Hour)
+		require.True(t, w.isEnabled("a"))
 		w.mu.Lock()
-		w.raise()
+		w.signalChange()
 		w.mu.Unlock()
-		w.after(11 * time.Minute)
+		w.advanceTime(11 * time.Minute)
 		w.mu.Lock()
-		w.raise()
+		w.signalChange()
 		w.mu.Unlock()
-		w.after(time.Minute)
-		require.False(t, w.enabled("a"))
-		runs := w.scheduled()[0].Progress.Runs
+		w.advanceTime(time.Minute)
+		require.False(t, w.isEnabled("a"))
+		runs := w.scheduleOverrides()[0].Progress.Runs
 		require.Len(t, runs, 2)
 		require.Equal(t, 4, runs[0].Skipped)
 		require.Zero(t, runs[1].Skipped)
@@ -81,14 +81,14 @@ func TestSchedule_RunsNewestMissedOccurrence(t *testing.T) {
 }
 
 func TestSchedule_WaitsDuringFreeze(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("a")
-		w.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: in(time.Hour)}})
-		w.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-		w.after(2 * time.Hour)
-		require.True(t, w.enabled("a"))
-		w.do(fsm.Unfreeze{Scope: dev})
-		w.after(time.Minute)
-		require.False(t, w.enabled("a"))
+	withController(t, func(w *world) {
+		w.createFlag("a")
+		w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Action: model.ActionDisable, Start: instantIn(time.Hour)}})
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		w.advanceTime(2 * time.Hour)
+		require.True(t, w.isEnabled("a"))
+		w.mustApply(fsm.Unfreeze{Scope: dev})
+		w.advanceTime(time.Minute)
+		require.False(t, w.isEnabled("a"))
 	})
 }

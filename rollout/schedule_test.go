@@ -13,8 +13,8 @@ import (
 
 // The test runs in virtual time.
 func TestSchedule_RunsOnTime(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("a")
+	withController(t, func(w *world) {
+		w.createFlag("a")
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		record, _ := env.Flag("a")
 		base := record.Flag().Default.Variant
@@ -25,7 +25,7 @@ func TestSchedule_RunsOnTime(t *testing.T) {
 			}
 		}
 		in := func(d time.Duration) string { return time.Now().Add(d).UTC().Format(model.InstantLayout) }
-		w.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Variant: other, Base: base, Salt: "s",
+		w.mustApply(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "a", Variant: other, Base: base, Salt: "s",
 			Levels: []model.Level{{At: in(time.Hour), Weight: 30_000}, {At: in(2 * time.Hour), Weight: 100_000}}}})
 		served := func() string {
 			env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
@@ -35,16 +35,16 @@ func TestSchedule_RunsOnTime(t *testing.T) {
 			env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 			return env.Overrides("a")[0].Progress.Reached
 		}
-		w.after(59 * time.Minute)
+		w.advanceTime(59 * time.Minute)
 		require.Equal(t, 0, reached())
 		require.Equal(t, base, served())
-		w.after(2 * time.Minute)
+		w.advanceTime(2 * time.Minute)
 		require.Equal(t, 1, reached())
-		w.after(time.Hour)
+		w.advanceTime(time.Hour)
 		require.Equal(t, 2, reached())
 		require.Equal(t, other, served())
-		entries := w.made
-		w.after(time.Hour)
-		require.Equal(t, entries, w.made, "nothing is proposed when nothing is due")
+		entries := w.controllerEntries
+		w.advanceTime(time.Hour)
+		require.Equal(t, entries, w.controllerEntries, "nothing is proposed when nothing is due")
 	})
 }

@@ -16,34 +16,34 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-const once = `{name: m, count: %d, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}`
+const countedMetricFormat = `{name: m, count: %d, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}`
 
 // Promote ends a long hold and a running analysis. A full promote completes an aborted rollout without creating runs that were never due.
 func TestPromote_SkipsPlannedSteps(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		step := "analysis: {metrics: [" + fmt.Sprintf(once, 1000) + "]}"
-		id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 24h}, {" + step + "}, {hold: {}}, {" + step + "}]\n" +
-			"analysis: {background: {startingStep: 4, metrics: [" + fmt.Sprintf(once, 1) + "]}}\n")
-		w.after(time.Second)
-		require.Equal(t, 1, w.get(id).Step)
-		w.transition(id, model.RolloutActionPromote)
-		w.after(time.Second)
-		require.Equal(t, 2, w.get(id).Step)
-		require.Equal(t, model.RunRunning, w.get(id).Runs[0].Phase)
-		w.transition(id, model.RolloutActionPromote)
-		w.after(time.Second)
-		r := w.get(id)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		step := "analysis: {metrics: [" + fmt.Sprintf(countedMetricFormat, 1000) + "]}"
+		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 24h}, {" + step + "}, {hold: {}}, {" + step + "}]\n" +
+			"analysis: {background: {startingStep: 4, metrics: [" + fmt.Sprintf(countedMetricFormat, 1) + "]}}\n")
+		w.advanceTime(time.Second)
+		require.Equal(t, 1, w.rollout(id).Step)
+		w.transitionRollout(id, model.RolloutActionPromote)
+		w.advanceTime(time.Second)
+		require.Equal(t, 2, w.rollout(id).Step)
+		require.Equal(t, model.RunRunning, w.rollout(id).Runs[0].Phase)
+		w.transitionRollout(id, model.RolloutActionPromote)
+		w.advanceTime(time.Second)
+		r := w.rollout(id)
 		require.Equal(t, model.ReasonHold, r.Reason)
 		require.Equal(t, model.RunOverridden, r.Runs[0].Phase)
 		require.Equal(t, "ann", r.Runs[0].By.ID)
-		w.transition(id, model.RolloutActionAbort)
-		require.Equal(t, model.PhaseAborted, w.get(id).Phase)
-		_, err := w.try(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
+		w.transitionRollout(id, model.RolloutActionAbort)
+		require.Equal(t, model.PhaseAborted, w.rollout(id).Phase)
+		_, err := w.tryApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote})
 		require.ErrorContains(t, err, "retry")
-		w.transition(id, model.RolloutActionPromoteFull)
-		w.after(time.Minute)
-		r = w.get(id)
+		w.transitionRollout(id, model.RolloutActionPromoteFull)
+		w.advanceTime(time.Minute)
+		r = w.rollout(id)
 		require.Equal(t, model.PhaseCompleted, r.Phase)
 		require.Equal(t, 1, r.RunCount, "one run ever")
 		last := r.History()[len(r.History())-1]
@@ -55,46 +55,46 @@ func TestPromote_SkipsPlannedSteps(t *testing.T) {
 
 // The background analysis starts at its step, and continues while the rollout waits for an operator.
 func TestBackgroundAnalysis_StartsAtItsStep(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
+	withController(t, func(w *world) {
+		w.createFlag("f")
 		plan := "name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: 20s}, {setWeight: 50}, {hold: {}}]\n" +
 			`analysis: {background: {startingStep: 3, metrics: [{name: m, interval: 5s, failureCondition: "result[0] > 0.5", prometheus: {address: "http://p", query: "{{args.cohort}}"}}]}}` + "\n"
-		id := w.start(plan)
-		w.after(19 * time.Second)
-		require.Empty(t, w.get(id).Runs)
+		id := w.startRollout(plan)
+		w.advanceTime(19 * time.Second)
+		require.Empty(t, w.rollout(id).Runs)
 		require.Zero(t, w.queryCount())
-		w.after(30 * time.Second)
-		r := w.get(id)
+		w.advanceTime(30 * time.Second)
+		r := w.rollout(id)
 		require.Equal(t, model.ReasonHold, r.Reason)
 		require.Len(t, r.Runs, 1)
 		require.Equal(t, model.RunRunning, r.Runs[0].Phase)
 		require.GreaterOrEqual(t, r.Runs[0].Metrics[0].Successful, 5)
-		w.after(time.Hour)
-		require.Equal(t, model.ReasonHold, w.get(id).Reason, "success never ends an indefinite hold")
-		w.transition(id, model.RolloutActionPromote)
-		require.Equal(t, model.PhaseCompleted, w.get(id).Phase)
-		require.Equal(t, model.RunSuccessful, w.get(id).Runs[0].Phase)
+		w.advanceTime(time.Hour)
+		require.Equal(t, model.ReasonHold, w.rollout(id).Reason, "success never ends an indefinite hold")
+		w.transitionRollout(id, model.RolloutActionPromote)
+		require.Equal(t, model.PhaseCompleted, w.rollout(id).Phase)
+		require.Equal(t, model.RunSuccessful, w.rollout(id).Runs[0].Phase)
 	})
-	within(t, func(w *world) { // promoted before the first measurement
-		w.flag("f")
-		w.provide(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("down") })
-		id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: {}}]\n" +
-			"analysis: {background: {metrics: [" + fmt.Sprintf(once, 3) + "]}}\n")
-		w.after(2 * time.Second)
-		w.transition(id, model.RolloutActionPromote)
-		require.Equal(t, model.RunCancelled, w.get(id).Runs[0].Phase, "nothing unmeasured is called successful")
+	withController(t, func(w *world) { // promoted before the first measurement
+		w.createFlag("f")
+		w.setProvider(func(rollout.Query) (rollout.Response, error) { return rollout.Response{}, errors.New("down") })
+		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nsteps: [{setWeight: 10}, {hold: {}}]\n" +
+			"analysis: {background: {metrics: [" + fmt.Sprintf(countedMetricFormat, 3) + "]}}\n")
+		w.advanceTime(2 * time.Second)
+		w.transitionRollout(id, model.RolloutActionPromote)
+		require.Equal(t, model.RunCancelled, w.rollout(id).Runs[0].Phase, "nothing unmeasured is called successful")
 	})
 }
 
 // The plan serves a ring of users, runs an analysis of three measurements, and then serves all users.
 func TestRing_IsMeasuredThenCompletes(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
+	withController(t, func(w *world) {
+		w.createFlag("f")
 		segment, err := evaluator.DecodeSegment([]byte(`{"key":"testers","rules":[{"if":[{"attribute":"agent","operator":"in","values":["tester"]}]}]}`))
 		require.NoError(t, err)
-		w.do(fsm.PutSegment{Scope: dev, Segment: segment})
-		id := w.start("name: p\nflag: f\ntarget: {variant: \"on\"}\nstrategy: rings\nrings: [{name: inner, segments: [testers]}]\n" +
-			"steps: [{setRing: inner}, {analysis: {metrics: [" + fmt.Sprintf(once, 3) + "]}}]\n")
+		w.mustApply(fsm.PutSegment{Scope: dev, Segment: segment})
+		id := w.startRollout("name: p\nflag: f\ntarget: {variant: \"on\"}\nstrategy: rings\nrings: [{name: inner, segments: [testers]}]\n" +
+			"steps: [{setRing: inner}, {analysis: {metrics: [" + fmt.Sprintf(countedMetricFormat, 3) + "]}}]\n")
 		share := func(agent string) (on int) {
 			live, _ := w.store.Live(dev.Tenant, dev.Environment)
 			for i := range 1000 {
@@ -105,11 +105,11 @@ func TestRing_IsMeasuredThenCompletes(t *testing.T) {
 			}
 			return on
 		}
-		w.after(time.Second)
+		w.advanceTime(time.Second)
 		require.Equal(t, 1000, share("tester"))
 		require.Zero(t, share("browser"))
-		w.after(time.Minute)
-		r := w.get(id)
+		w.advanceTime(time.Minute)
+		r := w.rollout(id)
 		require.Equal(t, model.PhaseCompleted, r.Phase)
 		require.Equal(t, 3, r.Runs[0].Metrics[0].Count)
 		require.Equal(t, 1000, share("browser"))
@@ -135,21 +135,21 @@ func TestController_ProviderFaultsNeverAdvance(t *testing.T) {
 		"a redirect":                {fault("it redirects"), 0, model.PhaseRolledBack, ""},
 		"garbage":                   {fault("the answer is no JSON"), 0, model.PhaseRolledBack, ""},
 		"a value of another kind":   {response(map[string]any{"a": 1.0}), 0, model.PhaseRolledBack, ""},
-		"slower than its timeout":   {values(0), 40 * time.Second, model.PhaseRolledBack, ""},
-		"NaN":                       {values(math.NaN()), 0, model.PhasePaused, model.ReasonNoData},
+		"slower than its timeout":   {constantProvider(0), 40 * time.Second, model.PhaseRolledBack, ""},
+		"NaN":                       {constantProvider(math.NaN()), 0, model.PhasePaused, model.ReasonNoData},
 		"an empty vector":           {response([]float64{}), 0, model.PhasePaused, model.ReasonNoData},
 		"nothing":                   {response(nil), 0, model.PhasePaused, model.ReasonNoData},
-		"slow, but within the time": {values(0), 10 * time.Second, model.PhaseCompleted, ""},
+		"slow, but within the time": {constantProvider(0), 10 * time.Second, model.PhaseCompleted, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
+			withController(t, func(w *world) {
+				w.createFlag("f")
 				w.mu.Lock()
-				w.answer, w.delay = c.response, c.delay
+				w.provider, w.providerDelay = c.response, c.delay
 				w.mu.Unlock()
-				id := w.start(canary)
-				w.after(6 * time.Minute)
-				r := w.get(id)
+				id := w.startRollout(canaryPlan)
+				w.advanceTime(6 * time.Minute)
+				r := w.rollout(id)
 				require.Equal(t, c.phase, r.Phase, "%+v", r.Runs[0].Metrics[0].Newest())
 				require.Equal(t, c.reason, r.Reason)
 				if c.phase == model.PhaseCompleted {
@@ -163,9 +163,9 @@ func TestController_ProviderFaultsNeverAdvance(t *testing.T) {
 	}
 }
 
-func (w *world) wait(ctx context.Context) error {
+func (w *world) simulateProviderDelay(ctx context.Context) error {
 	w.mu.Lock()
-	delay := w.delay
+	delay := w.providerDelay
 	w.mu.Unlock()
 	if delay == 0 {
 		return nil

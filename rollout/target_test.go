@@ -15,10 +15,10 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// targetInbox is a fake messenger for notification targets. A target's stored URL selects the behaviour of its receiver.
-type targetInbox struct{ inbox }
+// fakeTargetReceiver is a fake messenger for notification targets. A target's stored URL selects the behaviour of its receiver.
+type fakeTargetReceiver struct{ fakeReceiver }
 
-func (b *targetInbox) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
+func (b *fakeTargetReceiver) DeliverTo(ctx context.Context, to *fsm.NotificationTarget, n *fsm.Notification) (int, error) {
 	switch to.URL.Data {
 	case "hangs":
 		<-ctx.Done()
@@ -32,42 +32,42 @@ func (b *targetInbox) DeliverTo(ctx context.Context, to *fsm.NotificationTarget,
 	return 200, nil
 }
 
-// take returns and forgets the notifications of a queue, without duplicates.
-func (b *targetInbox) take(queue string) (taken []fsm.Notification) {
+// takeNotifications returns and forgets the notifications of a queue, without duplicates.
+func (b *fakeTargetReceiver) takeNotifications(queue string) (taken []fsm.Notification) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var rest []fsm.Notification
 	seen := map[string]bool{}
-	for _, n := range b.got {
+	for _, n := range b.received {
 		if n.To != queue {
 			rest = append(rest, n)
 		} else if !seen[n.ID] {
 			taken, seen[n.ID] = append(taken, n), true
 		}
 	}
-	b.got = rest
+	b.received = rest
 	return taken
 }
 
-func (b *targetInbox) takeKinds(queue string) string {
+func (b *fakeTargetReceiver) takeKinds(queue string) string {
 	var kinds []string
-	for _, n := range b.take(queue) {
+	for _, n := range b.takeNotifications(queue) {
 		kinds = append(kinds, n.Kind)
 	}
 	return strings.Join(kinds, " ")
 }
 
 // withTargets runs a test in a cluster whose webhooks_file has no subscriptions.
-func withTargets(t *testing.T, test func(w *world, b *targetInbox)) {
+func withTargets(t *testing.T, test func(w *world, b *fakeTargetReceiver)) {
 	t.Helper()
-	b := &targetInbox{}
-	messenger(t, b, func(w *world) { test(w, b) })
+	b := &fakeTargetReceiver{}
+	withNotifier(t, b, func(w *world) { test(w, b) })
 }
 
 func (w *world) addTarget(queue, behaviour string, settings fsm.NotificationSettings) {
 	tenant, key, _ := strings.Cut(queue, "/")
 	settings.Format = "slack"
-	w.do(fsm.PutNotificationTarget{Tenant: tenant, Key: key, Create: true, Settings: &settings, URL: &fsm.Encrypted{KeyID: "k", Data: behaviour}})
+	w.mustApply(fsm.PutNotificationTarget{Tenant: tenant, Key: key, Create: true, Settings: &settings, URL: &fsm.Encrypted{KeyID: "k", Data: behaviour}})
 }
 
 func (w *world) deliveries(key string) []fsm.Delivery {
@@ -76,7 +76,7 @@ func (w *world) deliveries(key string) []fsm.Delivery {
 	return w.store.State().Deliveries(t)
 }
 
-func ownedFlag(t *testing.T, key, owner string) fsm.PutFlag {
+func ownedFlagCommand(t *testing.T, key, owner string) fsm.PutFlag {
 	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"owner":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},
 		{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`, key, owner))
 	require.NoError(t, err)
@@ -84,67 +84,67 @@ func ownedFlag(t *testing.T, key, owner string) fsm.PutFlag {
 }
 
 func TestTargets_FilterByOwner(t *testing.T) {
-	withTargets(t, func(w *world, b *targetInbox) {
+	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		w.addTarget("default/a", "ok", fsm.NotificationSettings{Owners: []string{"a"}})
 		w.addTarget("default/b", "ok", fsm.NotificationSettings{Owners: []string{"b"}})
 		expect := func(what, a, other string) {
 			t.Helper()
-			w.after(3 * time.Second)
+			w.advanceTime(3 * time.Second)
 			require.Equal(t, []string{a, other}, []string{b.takeKinds("default/a"), b.takeKinds("default/b")}, what)
 		}
 		lastChange := func(scope string) string {
 			env, _ := w.store.State().Environment(dev.Tenant, scope)
 			return env.Changes()[0].ID
 		}
-		w.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{ownedFlag(t, "f", "a"), ownedFlag(t, "g", "b"), ownedFlag(t, "h", "b"), ownedFlag(t, "free", "")}})
+		w.mustApply(fsm.Batch{Scope: dev, Commands: []fsm.Command{ownedFlagCommand(t, "f", "a"), ownedFlagCommand(t, "g", "b"), ownedFlagCommand(t, "h", "b"), ownedFlagCommand(t, "free", "")}})
 		expect("a batch lists only the owner's changes", "flag.created", "changes")
 
-		w.do(fsm.Kill{Scope: dev, Key: "h", Reason: "errors"})
-		w.do(ownedFlag(t, "h", "a"))
-		w.do(fsm.DeleteFlag{Scope: dev, Key: "h"})
+		w.mustApply(fsm.Kill{Scope: dev, Key: "h", Reason: "errors"})
+		w.mustApply(ownedFlagCommand(t, "h", "a"))
+		w.mustApply(fsm.DeleteFlag{Scope: dev, Key: "h"})
 		expect("the owner at the time of each event", "flag.changed flag.deleted", "flag.killed flag.changed")
 
-		w.do(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Owner: "b"}})
-		w.do(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"u"}})
-		w.do(fsm.DeleteSegment{Scope: dev, Key: "s"})
+		w.mustApply(fsm.PutSegment{Scope: dev, Segment: &evaluator.Segment{Key: "s", Owner: "b"}})
+		w.mustApply(fsm.EditMembers{Scope: dev, Key: "s", Add: []string{"u"}})
+		w.mustApply(fsm.DeleteSegment{Scope: dev, Key: "s"})
 		expect("a segment", "", "segment.created segment.changed segment.deleted")
 
-		w.do(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{ownedFlag(t, "new", "b")}})
-		w.do(fsm.TransitionChange{Scope: dev, ID: lastChange("dev"), Move: fsm.ChangeActionCancel})
-		w.do(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}}})
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{ownedFlagCommand(t, "new", "b")}})
+		w.mustApply(fsm.TransitionChange{Scope: dev, ID: lastChange("dev"), Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.OpenChange{Scope: dev, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: dev, Key: "f"}}})
 		expect("change requests", "change.opened", "change.opened change.cancelled")
 
 		staging := dev
 		staging.Environment = "staging"
-		w.do(fsm.OpenPromotion{Scope: staging, Source: "dev", Type: fsm.PromotionSelective, FlagIDs: []string{"g"}})
-		w.do(fsm.TransitionChange{Scope: staging, ID: lastChange("staging"), Move: fsm.ChangeActionCancel})
+		w.mustApply(fsm.OpenPromotion{Scope: staging, Source: "dev", Type: fsm.PromotionSelective, FlagIDs: []string{"g"}})
+		w.mustApply(fsm.TransitionChange{Scope: staging, ID: lastChange("staging"), Move: fsm.ChangeActionCancel})
 		expect("a promotion", "", "promotion.opened promotion.cancelled")
 
-		w.do(fsm.Kill{Scope: dev, Key: "free", Reason: "errors"})
-		w.do(fsm.Freeze{Scope: dev, Reason: "incident"})
-		w.do(fsm.Unfreeze{Scope: dev})
+		w.mustApply(fsm.Kill{Scope: dev, Key: "free", Reason: "errors"})
+		w.mustApply(fsm.Freeze{Scope: dev, Reason: "incident"})
+		w.mustApply(fsm.Unfreeze{Scope: dev})
 		expect("events without an owner", "", "")
 
-		w.start(strings.Replace(heard, "notify: [webhook:releases]", "", 1))
-		w.after(time.Minute)
-		require.Subset(t, strings.Fields(b.takeKinds("default/a")), wholeStory)
-		require.Empty(t, b.take("default/b"))
+		w.startRollout(strings.Replace(notifyingPlan, "notify: [webhook:releases]", "", 1))
+		w.advanceTime(time.Minute)
+		require.Subset(t, strings.Fields(b.takeKinds("default/a")), completedRolloutEvents)
+		require.Empty(t, b.takeNotifications("default/b"))
 	})
 }
 
 func TestTargets_FilterByTenantEventEnvironmentAndSeverity(t *testing.T) {
-	withTargets(t, func(w *world, b *targetInbox) {
-		w.do(fsm.CreateTenant{Tenant: "acme"})
+	withTargets(t, func(w *world, b *fakeTargetReceiver) {
+		w.mustApply(fsm.CreateTenant{Tenant: "acme"})
 		w.addTarget("acme/all", "ok", fsm.NotificationSettings{})
 		w.addTarget("default/events", "ok", fsm.NotificationSettings{Events: []string{"*.created"}})
 		w.addTarget("default/dev", "ok", fsm.NotificationSettings{Environments: []string{"d*"}})
 		w.addTarget("default/staging", "ok", fsm.NotificationSettings{Environments: []string{"staging"}})
 		w.addTarget("default/critical", "ok", fsm.NotificationSettings{Severity: "critical"})
-		w.flag("f")
-		w.do(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
-		w.do(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
+		w.createFlag("f")
+		w.mustApply(fsm.Kill{Scope: dev, Key: "f", Reason: "errors"})
+		w.mustApply(fsm.CreateEnvironment{Tenant: "acme", Environment: "qa"})
 		w.addTarget("default/late", "ok", fsm.NotificationSettings{})
-		w.after(3 * time.Second)
+		w.advanceTime(3 * time.Second)
 		for queue, want := range map[string]string{"acme/all": "environment.created", "default/dev": "flag.created flag.killed", "default/staging": "",
 			"default/events": strings.Repeat("notification.created ", 3) + "flag.created notification.created", "default/critical": "flag.killed", "default/late": ""} {
 			require.Equal(t, want, b.takeKinds(queue), queue)
@@ -152,46 +152,46 @@ func TestTargets_FilterByTenantEventEnvironmentAndSeverity(t *testing.T) {
 	})
 }
 
-func TestTargets_DeadOnesDelayNoOther(t *testing.T) {
-	withTargets(t, func(w *world, b *targetInbox) {
+func TestTargets_FailingTargetsDoNotDelayOthers(t *testing.T) {
+	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		flags := fsm.NotificationSettings{Events: []string{"flag.*"}}
 		for i := range 70 {
 			w.addTarget(fmt.Sprint("default/dead", i), []string{"hangs", "fails"}[i%2], flags)
 		}
 		w.addTarget("default/live", "ok", flags)
 		for _, key := range []string{"f", "g"} {
-			w.flag(key)
-			w.after(2 * time.Second)
+			w.createFlag(key)
+			w.advanceTime(2 * time.Second)
 			require.Equal(t, "flag.created", b.takeKinds("default/live"))
 		}
 	})
 }
 
 func TestTargets_RecordAttemptsAndRetryAfterRepair(t *testing.T) {
-	withTargets(t, func(w *world, b *targetInbox) {
+	withTargets(t, func(w *world, b *fakeTargetReceiver) {
 		w.addTarget("default/chat", "fails", fsm.NotificationSettings{Events: []string{"flag.*"}})
-		w.flag("f")
-		w.after(time.Hour)
-		w.do(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
-		w.after(10 * time.Minute)
+		w.createFlag("f")
+		w.advanceTime(time.Hour)
+		w.mustApply(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
+		w.advanceTime(10 * time.Minute)
 		got := w.deliveries("chat")
 		require.Len(t, got, 2)
 		require.Equal(t, []any{"flag.created", "retrying", 503, "the receiver returned 503"}, []any{got[0].Kind, got[0].Result, got[0].Attempt.Status, got[0].Error})
 		require.Greater(t, got[0].Attempt.Count, uint32(10))
 		require.Equal(t, []any{"notification.test", "failed", uint32(1)}, []any{got[1].Kind, got[1].Result, got[1].Attempt.Count}, "a test skips the queue, and is not retried")
 
-		b.become(away)
-		w.do(fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", URL: &fsm.Encrypted{KeyID: "k", Data: "ok"}})
-		w.after(3 * time.Second)
+		b.respondWith(refuseConnection)
+		w.mustApply(fsm.PutNotificationTarget{Tenant: dev.Tenant, Key: "chat", URL: &fsm.Encrypted{KeyID: "k", Data: "ok"}})
+		w.advanceTime(3 * time.Second)
 		require.Equal(t, "connection refused", w.deliveries("chat")[0].Error, "an edit ends the backoff")
 
-		b.become(func(*fsm.Notification) error {
+		b.respondWith(func(*fsm.Notification) error {
 			return &rollout.RetryAfterError{For: time.Hour, Err: errors.New("busy")}
 		})
-		w.after(time.Minute)
-		b.become(nil)
-		w.do(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
-		w.after(4 * time.Second)
+		w.advanceTime(time.Minute)
+		b.respondWith(nil)
+		w.mustApply(fsm.TestNotificationTarget{Tenant: dev.Tenant, Key: "chat"})
+		w.advanceTime(4 * time.Second)
 		require.Equal(t, "flag.created", b.takeKinds("default/chat"), "so does a successful test")
 		require.Equal(t, "delivered", w.deliveries("chat")[0].Result)
 	})
@@ -202,31 +202,31 @@ func TestTargets_LargeWriteIsQueuedOnceAcrossLeaderFailures(t *testing.T) {
 	const teams = 40
 	for killAt := 1; killAt <= 3; killAt++ {
 		for _, post := range []bool{false, true} {
-			withTargets(t, func(w *world, b *targetInbox) {
+			withTargets(t, func(w *world, b *fakeTargetReceiver) {
 				var commands []fsm.Command
 				for i := range teams {
 					owner := fmt.Sprint("team", i)
 					w.addTarget("default/"+owner, "ok", fsm.NotificationSettings{Owners: []string{owner}})
-					commands = append(commands, ownedFlag(t, owner, owner))
+					commands = append(commands, ownedFlagCommand(t, owner, owner))
 				}
-				w.do(fsm.Batch{Scope: dev, Commands: commands})
-				w.after(3 * time.Second)
+				w.mustApply(fsm.Batch{Scope: dev, Commands: commands})
+				w.advanceTime(3 * time.Second)
 				commands = nil
 				for i := range teams {
-					b.take(fmt.Sprint("default/team", i))
+					b.takeNotifications(fmt.Sprint("default/team", i))
 					commands = append(commands, fsm.Kill{Scope: dev, Key: fmt.Sprint("team", i), Reason: strings.Repeat("<", 300)})
 				}
 				for i := range 2 * teams {
 					w.addTarget(fmt.Sprint("default/pair", i), "ok", fsm.NotificationSettings{Owners: []string{fmt.Sprint("team", i%teams), fmt.Sprint("team", (i+1+i/teams)%teams)}})
 				}
-				w.after(3 * time.Second)
+				w.advanceTime(3 * time.Second)
 				w.mu.Lock()
-				w.killAt, w.killPost = w.made+killAt, post
+				w.failAtEntry, w.failAfterCommit = w.controllerEntries+killAt, post
 				w.mu.Unlock()
-				w.do(fsm.Batch{Scope: dev, Commands: commands})
-				w.after(time.Minute)
+				w.mustApply(fsm.Batch{Scope: dev, Commands: commands})
+				w.advanceTime(time.Minute)
 				for _, target := range w.store.State().AllNotificationTargets() {
-					got := b.take(target.Queue())
+					got := b.takeNotifications(target.Queue())
 					require.Len(t, got, 1, "%s, killed at %d", target.Key, killAt)
 					require.Equal(t, len(target.Settings.Owners), strings.Count(string(got[0].Data), "flag.killed"))
 				}

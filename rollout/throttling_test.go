@@ -17,15 +17,15 @@ import (
 	"github.com/hoistflags/hoist/rollout/prometheus"
 )
 
-// limitedSource is a Prometheus that rejects all requests until a time, and then reports no errors.
-type limitedSource struct {
+// throttledSource is a Prometheus that rejects all requests until a time, and then reports no errors.
+type throttledSource struct {
 	status   int
 	header   http.Header
 	until    time.Time
 	rejected atomic.Int32
 }
 
-func (s *limitedSource) RoundTrip(*http.Request) (*http.Response, error) {
+func (s *throttledSource) RoundTrip(*http.Request) (*http.Response, error) {
 	r, body := &http.Response{StatusCode: http.StatusOK}, `{"status":"success","data":{"resultType":"vector","result":[{"metric":{},"value":[1,"0"]}]}}`
 	if time.Now().Before(s.until) {
 		s.rejected.Add(1)
@@ -35,17 +35,17 @@ func (s *limitedSource) RoundTrip(*http.Request) (*http.Response, error) {
 	return r, nil
 }
 
-// throttle makes the provider reject all queries for a duration, with the given header and its value.
-func (w *world) throttle(d time.Duration, status int, header, value string) *limitedSource {
-	limited := &limitedSource{status: status, header: http.Header{}, until: time.Now().Add(d)}
+// throttleProvider makes the provider reject all queries for a duration, with the given header and its value.
+func (w *world) throttleProvider(d time.Duration, status int, header, value string) *throttledSource {
+	limited := &throttledSource{status: status, header: http.Header{}, until: time.Now().Add(d)}
 	limited.header.Set(header, value)
 	source := prometheus.New(limited)
-	w.provide(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
+	w.setProvider(func(q rollout.Query) (rollout.Response, error) { return source.Query(w.t.Context(), q) })
 	return limited
 }
 
 func throttledPlan(metric string) string {
-	return gatedHead + "steps: [{setWeight: 10}, {hold: 5m}]\nanalysis: {background: {metrics: [{name: errors, interval: 1m, scope: global, consecutiveErrorLimit: 1, " + metric + "}]}}"
+	return planHeader + "steps: [{setWeight: 10}, {hold: 5m}]\nanalysis: {background: {metrics: [{name: errors, interval: 1m, scope: global, consecutiveErrorLimit: 1, " + metric + "}]}}"
 }
 
 const throttledQuery = `failureCondition: "result[0] > 0.05", prometheus: {address: "http://p", query: "errors{v='{{args.cohort}}'}"}`
@@ -67,19 +67,19 @@ func TestThrottling_RolloutHoldsAndCountsOneError(t *testing.T) {
 		"burn rate":              {429, "Retry-After", "600", burnRate, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
-				source := w.throttle(10*time.Minute, c.status, c.header, c.value)
-				id := w.start(throttledPlan(c.metric))
-				w.after(4 * time.Minute)
+			withController(t, func(w *world) {
+				w.createFlag("f")
+				source := w.throttleProvider(10*time.Minute, c.status, c.header, c.value)
+				id := w.startRollout(throttledPlan(c.metric))
+				w.advanceTime(4 * time.Minute)
 				w.failOver()
-				w.after(6*time.Minute - time.Second)
-				r := w.get(id)
+				w.advanceTime(6*time.Minute - time.Second)
+				r := w.rollout(id)
 				require.Equal(t, model.ReasonNoData, r.Reason)
 				require.Contains(t, r.Runs[0].Metrics[0].Newest().Detail, "quota exceeded")
 				require.Contains(t, r.Waiting()[0].Why, "no data for errors; throttled: ")
-				w.after(15 * time.Minute)
-				r = w.get(id)
+				w.advanceTime(15 * time.Minute)
+				r = w.rollout(id)
 				require.Equal(t, model.PhaseCompleted, r.Phase)
 				require.Equal(t, 1, r.Runs[0].Metrics[0].Errors)
 				require.InDelta(t, c.rejected, source.rejected.Load(), float64(c.rejected)/5)
@@ -96,25 +96,25 @@ func TestThrottling_RolloutHoldsAndCountsOneError(t *testing.T) {
 }
 
 func TestThrottling_WaitIsBounded(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		source := w.throttle(1000*time.Hour, 429, "Retry-After", "3600000")
-		id := w.start(throttledPlan(throttledQuery + ", noDataTimeout: 90m"))
-		w.after(100 * time.Minute)
-		require.Equal(t, model.ReasonNoDataTimeout, w.get(id).Reason)
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		source := w.throttleProvider(1000*time.Hour, 429, "Retry-After", "3600000")
+		id := w.startRollout(throttledPlan(throttledQuery + ", noDataTimeout: 90m"))
+		w.advanceTime(100 * time.Minute)
+		require.Equal(t, model.ReasonNoDataTimeout, w.rollout(id).Reason)
 		require.EqualValues(t, 2, source.rejected.Load(), "the source is asked again after an hour")
 	})
 }
 
 func TestThrottling_GuardNeitherRevertsNorPasses(t *testing.T) {
-	within(t, func(w *world) {
+	withController(t, func(w *world) {
 		plan := guardPlan()
 		plan.Analysis.Background.Metrics[0].NoData = model.NoDataFail
-		w.do(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}})
-		w.do(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(60_000))}})
-		source := w.throttle(5*time.Minute, 429, "Retry-After", "300")
-		w.flag("f")
-		w.after(2 * time.Minute)
+		w.mustApply(fsm.PutTemplate{Scope: dev, Template: &model.PlanTemplate{Key: "standard", Default: true, Plan: plan}})
+		w.mustApply(fsm.SetPolicy{Scope: dev, Policy: model.Policy{Guard: new(model.Duration(60_000))}})
+		source := w.throttleProvider(5*time.Minute, 429, "Retry-After", "300")
+		w.createFlag("f")
+		w.advanceTime(2 * time.Minute)
 		require.Equal(t, model.GuardNoData, w.guards()[0].Status)
 		require.Equal(t, 1, w.guards()[0].Metrics[0].State.Errors)
 		require.EqualValues(t, 1, source.rejected.Load())
@@ -122,19 +122,19 @@ func TestThrottling_GuardNeitherRevertsNorPasses(t *testing.T) {
 }
 
 func TestThrottling_GatesAndBudgetsWait(t *testing.T) {
-	within(t, func(w *world) {
-		w.flag("f")
-		source := w.throttle(10*time.Minute, 429, "Retry-After", "600")
-		id := w.start(gated(`{name: quiet, prometheus: {address: "http://p", query: errors}, successCondition: "result[0] == 0"}`))
-		w.after(time.Second)
-		w.do(fsm.PutBudget{Scope: dev, Budget: &model.Budget{Objective: 0.99, Address: "http://p", Bad: "b[{{window}}]", Total: "t[{{window}}]"}})
-		w.after(9 * time.Minute)
-		require.Contains(t, fmt.Sprint(w.gates(id)), "closed: throttled")
+	withController(t, func(w *world) {
+		w.createFlag("f")
+		source := w.throttleProvider(10*time.Minute, 429, "Retry-After", "600")
+		id := w.startRollout(planWithGates(`{name: quiet, prometheus: {address: "http://p", query: errors}, successCondition: "result[0] == 0"}`))
+		w.advanceTime(time.Second)
+		w.mustApply(fsm.PutBudget{Scope: dev, Budget: &model.Budget{Objective: 0.99, Address: "http://p", Bad: "b[{{window}}]", Total: "t[{{window}}]"}})
+		w.advanceTime(9 * time.Minute)
+		require.Contains(t, fmt.Sprint(w.gateVerdicts(id)), "closed: throttled")
 		env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 		_, burn, _ := env.Budget()
 		require.Contains(t, burn.Failing, "quota exceeded")
-		w.after(2 * time.Minute)
-		require.Equal(t, "50%", w.get(id).Weight.String())
+		w.advanceTime(2 * time.Minute)
+		require.Equal(t, "50%", w.rollout(id).Weight.String())
 		require.EqualValues(t, 1, source.rejected.Load())
 	})
 }

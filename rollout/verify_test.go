@@ -17,15 +17,15 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// number is a Reader that parses one JSON number as a one-element vector.
-func number(_ *model.Metric, raw []byte) (any, error) {
+// readNumber is a Reader that parses one JSON number as a one-element vector.
+func readNumber(_ *model.Metric, raw []byte) (any, error) {
 	var f float64
 	err := json.Unmarshal(raw, &f)
 	return []float64{f}, err
 }
 
-// logged returns the rollout log that a node would store for the world's entries.
-func (w *world) logged(t *testing.T) (out []*model.RolloutRecord) {
+// rolloutLog returns the rollout log that a node would store for the world's entries.
+func (w *world) rolloutLog(t *testing.T) (out []*model.RolloutRecord) {
 	store := fsm.NewStore()
 	for _, e := range w.log {
 		store.Apply([]fsm.Entry{e})
@@ -42,10 +42,10 @@ func (w *world) logged(t *testing.T) (out []*model.RolloutRecord) {
 func TestVerifier_ReproducesEveryVerdict(t *testing.T) {
 	for name, responses := range map[string][]float64{"healthy": {0}, "poisoned": {0.4}, "half": {0.01, 0.04, 0.01}} {
 		t.Run(name, func(t *testing.T) {
-			within(t, func(w *world) {
-				w.flag("f")
+			withController(t, func(w *world) {
+				w.createFlag("f")
 				queries := 0
-				w.provide(func(rollout.Query) (rollout.Response, error) {
+				w.setProvider(func(rollout.Query) (rollout.Response, error) {
 					queries++
 					f := responses[queries%len(responses)]
 					if queries%7 == 0 {
@@ -53,10 +53,10 @@ func TestVerifier_ReproducesEveryVerdict(t *testing.T) {
 					}
 					return rollout.Response{Value: []float64{f}, Raw: fmt.Append(nil, f)}, nil
 				})
-				w.start(strings.ReplaceAll(canary, "interval: 10s", "interval: 10s\n        guardStable: true"))
-				w.after(5 * time.Minute)
-				j, raw, measured := &rollout.Verifier{Read: number}, 0, 0
-				for _, x := range w.logged(t) {
+				w.startRollout(strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        guardStable: true"))
+				w.advanceTime(5 * time.Minute)
+				j, raw, measured := &rollout.Verifier{Read: readNumber}, 0, 0
+				for _, x := range w.rolloutLog(t) {
 					if x.Plan != nil {
 						j.Plan = x.Plan
 					}
@@ -79,14 +79,14 @@ func TestVerifier_ReproducesEveryVerdict(t *testing.T) {
 }
 
 func TestVerifier_DetectsAlteredLog(t *testing.T) {
-	plan, err := rollout.ParsePlan([]byte(canary))
+	plan, err := rollout.ParsePlan([]byte(canaryPlan))
 	require.NoError(t, err)
 	record := func(change func(x *model.MeasuredRecord)) rollout.Verified {
 		digest := sha256.Sum256([]byte("0.4"))
 		x := &model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "errors", Raw: model.NewRawResponse([]byte("0.4")),
 			Measurement: model.Measurement{Verdict: model.VerdictFailed, Value: "[0.4]", Digest: hex.EncodeToString(digest[:])}}
 		change(x)
-		return (&rollout.Verifier{Plan: plan, Read: number}).Measured(x)
+		return (&rollout.Verifier{Plan: plan, Read: readNumber}).Measured(x)
 	}
 	require.Equal(t, rollout.Verified{Verdict: model.VerdictFailed, FromRaw: true}, record(func(*model.MeasuredRecord) {}))
 	require.Contains(t, record(func(x *model.MeasuredRecord) { x.Raw = model.NewRawResponse([]byte("0.0")) }).Doubt, "digest")
@@ -102,7 +102,7 @@ func TestVerifier_DetectsAlteredLog(t *testing.T) {
 		Measurement: model.Measurement{Verdict: model.VerdictSuccessful, Value: "[0]"}}
 	require.Equal(t, "this is Error by its conditions, but Successful was recorded: this is a histogram", unread.Measured(x).Doubt)
 
-	j := &rollout.Verifier{Plan: plan, Read: number}
+	j := &rollout.Verifier{Plan: plan, Read: readNumber}
 	e := &model.Event{Evidence: []model.Evidence{{Run: 1, MetricState: model.MetricState{Name: "errors", Failed: 1, Count: 1}}}}
 	require.Contains(t, j.Event(e)[0], "metric errors of run 1 counted 0 successful, 1 failed")
 	j.Measured(&model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "errors", Measurement: model.Measurement{Verdict: model.VerdictFailed}})
@@ -111,22 +111,22 @@ func TestVerifier_DetectsAlteredLog(t *testing.T) {
 
 // No log entry exceeds the size limit, regardless of the size and number of responses.
 func TestController_SplitsLargeMeasurementBatches(t *testing.T) {
-	within(t, func(w *world) {
+	withController(t, func(w *world) {
 		large := []byte(strings.Repeat("x", 1<<20))
-		w.provide(func(rollout.Query) (rollout.Response, error) {
+		w.setProvider(func(rollout.Query) (rollout.Response, error) {
 			return rollout.Response{Value: []float64{0}, Raw: large}, nil
 		})
 		query := strings.Repeat("q", 6000)
 		for i := range 120 {
-			w.flag(fmt.Sprintf("f%d", i))
-			w.start(strings.NewReplacer("flag: f\n", fmt.Sprintf("flag: f%d\n", i), `e{c=`, `e{q="`+query+`",c=`, "startingStep: 1", "startingStep: 0").Replace(canary))
+			w.createFlag(fmt.Sprintf("f%d", i))
+			w.startRollout(strings.NewReplacer("flag: f\n", fmt.Sprintf("flag: f%d\n", i), `e{c=`, `e{q="`+query+`",c=`, "startingStep: 1", "startingStep: 0").Replace(canaryPlan))
 		}
-		w.after(15 * time.Second)
+		w.advanceTime(15 * time.Second)
 		measured := 0
 		for _, e := range w.log {
 			require.Less(t, len(e.Data), 128<<10)
 		}
-		for _, x := range w.logged(t) {
+		for _, x := range w.rolloutLog(t) {
 			measured += len(x.Measured)
 		}
 		require.GreaterOrEqual(t, measured, 120)
@@ -134,12 +134,12 @@ func TestController_SplitsLargeMeasurementBatches(t *testing.T) {
 }
 
 func TestVerifier_IgnoresTruncatedStableResponse(t *testing.T) {
-	plan, err := rollout.ParsePlan([]byte(strings.ReplaceAll(canary, "interval: 10s", "interval: 10s\n        guardStable: true")))
+	plan, err := rollout.ParsePlan([]byte(strings.ReplaceAll(canaryPlan, "interval: 10s", "interval: 10s\n        guardStable: true")))
 	require.NoError(t, err)
 	x := &model.MeasuredRecord{Run: 1, Kind: model.RunBackground, Metric: "errors", Raw: model.NewRawResponse([]byte("0.4")),
 		StableRaw: model.NewRawResponse([]byte("0.")), Measurement: model.Measurement{Verdict: model.VerdictFailed, Value: "[0.4]"}}
 	x.StableRaw.Size = 9000
-	verified := (&rollout.Verifier{Plan: plan, Read: number}).Measured(x)
+	verified := (&rollout.Verifier{Plan: plan, Read: readNumber}).Measured(x)
 	require.Empty(t, verified.Doubt)
 	require.False(t, verified.FromRaw)
 }

@@ -36,14 +36,14 @@ func TestGuardedRollout_HarmAtALaterWeight(t *testing.T) {
 		"more slow requests": {model.OutcomeMetric{Kind: model.OutcomeQuantile, Good: model.GoodDown, Threshold: 0.5}, 0.5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			visited(t, 0, func(s *shop) {
+			withTraffic(t, 0, func(s *simulatedShop) {
 				c.metric.Key, c.metric.Event, c.metric.Window = "errors", "error", 60_000
-				s.do(fsm.PutMetric{Scope: dev, Metric: &c.metric})
-				id := s.start(strings.Replace(fmt.Sprintf(comparing, "", ""), "setWeight: 10}", "setWeight: 40}", 1))
-				for s.get(id).Weight < 50_000 {
-					require.True(t, s.visit(id, 50, map[string]float64{"off": 0.3, "on": 0.3}, time.Second).Phase.Live())
+				s.mustApply(fsm.PutMetric{Scope: dev, Metric: &c.metric})
+				id := s.startRollout(strings.Replace(fmt.Sprintf(outcomePlanFormat, "", ""), "setWeight: 10}", "setWeight: 40}", 1))
+				for s.rollout(id).Weight < 50_000 {
+					require.True(t, s.sendTraffic(id, 50, map[string]float64{"off": 0.3, "on": 0.3}, time.Second).Phase.Live())
 				}
-				r := s.visit(id, 2, map[string]float64{"off": 0.3, "on": c.harmful}, time.Hour)
+				r := s.sendTraffic(id, 2, map[string]float64{"off": 0.3, "on": c.harmful}, time.Hour)
 				require.Equal(t, model.PhaseRolledBack, r.Phase)
 				require.Contains(t, r.Cause, "at a weight of 50%")
 				requireReplays(t, r)
@@ -53,24 +53,24 @@ func TestGuardedRollout_HarmAtALaterWeight(t *testing.T) {
 }
 
 func TestGuardedRollout_ProvesItsMarginAtEachWeight(t *testing.T) {
-	visited(t, 3000, func(s *shop) {
+	withTraffic(t, 3000, func(s *simulatedShop) {
 		errors := map[string]float64{"off": 0.05, "on": 0.05}
-		id := s.start(fmt.Sprintf(comparing, ", consecutiveSuccessLimit: 1", ", earlyPromote: true"))
-		for s.get(id).Weight < 50_000 {
-			require.True(t, s.visit(id, 50, errors, time.Second).Phase.Live())
+		id := s.startRollout(fmt.Sprintf(outcomePlanFormat, ", consecutiveSuccessLimit: 1", ", earlyPromote: true"))
+		for s.rollout(id).Weight < 50_000 {
+			require.True(t, s.sendTraffic(id, 50, errors, time.Second).Phase.Live())
 		}
 		errors["on"] = 0.29 // so few users arrive that the first 20 per variant cannot show it
-		r := s.visit(id, 1, errors, time.Hour)
+		r := s.sendTraffic(id, 1, errors, time.Hour)
 		require.Equal(t, model.PhaseRolledBack, r.Phase)
 		require.Len(t, r.Rounds, 2)
 	})
 }
 
-func TestGuardedRollout_SameUsersAllTheTime(t *testing.T) {
+func TestGuardedRollout_DecidesWithOnlyReturningUsers(t *testing.T) {
 	for rate, want := range map[float64]model.Phase{0.002: model.PhaseCompleted, 0: model.PhaseCompleted, 0.03: model.PhaseRolledBack} {
-		visited(t, 0, func(s *shop) {
-			s.regulars = 400 // all are exposed before the first weight has settled
-			r := s.visit(s.start(strings.ReplaceAll(fmt.Sprintf(comparing, "", ""), "10m", "2m")), 50, map[string]float64{"off": 0.002, "on": rate}, time.Hour)
+		withTraffic(t, 0, func(s *simulatedShop) {
+			s.returningUsers = 400 // all are exposed before the first weight has settled
+			r := s.sendTraffic(s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "2m")), 50, map[string]float64{"off": 0.002, "on": rate}, time.Hour)
 			require.Equal(t, want, r.Phase, "rate %g: %v", rate, r.Waiting())
 		})
 	}
@@ -78,13 +78,13 @@ func TestGuardedRollout_SameUsersAllTheTime(t *testing.T) {
 
 func TestGuardedRollout_OutcomesMoveToAnotherIDAtALaterWeight(t *testing.T) {
 	for _, weight := range []model.Percent{50_000, model.All} {
-		visited(t, 5000, func(s *shop) {
-			id := s.start(strings.ReplaceAll(fmt.Sprintf(comparing, ", noDataTimeout: 3m", ""), "10m", "4m"))
-			for s.get(id).Weight < weight {
-				require.True(t, s.visit(id, 20, map[string]float64{"off": 0.03, "on": 0.03}, time.Second).Phase.Live())
+		withTraffic(t, 5000, func(s *simulatedShop) {
+			id := s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 3m", ""), "10m", "4m"))
+			for s.rollout(id).Weight < weight {
+				require.True(t, s.sendTraffic(id, 20, map[string]float64{"off": 0.03, "on": 0.03}, time.Second).Phase.Live())
 			}
-			s.renamed = "on"
-			r := s.visit(id, 10, map[string]float64{"off": 0.03, "on": 0.5}, time.Hour)
+			s.variantWithOtherID = "on"
+			r := s.sendTraffic(id, 10, map[string]float64{"off": 0.03, "on": 0.5}, time.Hour)
 			require.Equal(t, model.ReasonNoDataTimeout, r.Reason)
 			require.Equal(t, weight, r.Weight)
 			require.Contains(t, r.Waiting()[0].Why, "at this weight, most outcomes")
@@ -94,16 +94,16 @@ func TestGuardedRollout_OutcomesMoveToAnotherIDAtALaterWeight(t *testing.T) {
 }
 
 func TestGuardedRollout_OutcomesOfOtherUsersDoNotHoldLaterWeights(t *testing.T) {
-	visited(t, 0, func(s *shop) {
-		s.outsiders = 1
-		id := s.start(strings.ReplaceAll(fmt.Sprintf(comparing, "", ""), "10m", "4m"))
-		for s.get(id).Weight < 50_000 {
-			require.True(t, s.visit(id, 10, map[string]float64{"off": 0.02, "on": 0.02}, time.Second).Phase.Live())
+	withTraffic(t, 0, func(s *simulatedShop) {
+		s.outsiderErrorsPerSecond = 1
+		id := s.startRollout(strings.ReplaceAll(fmt.Sprintf(outcomePlanFormat, "", ""), "10m", "4m"))
+		for s.rollout(id).Weight < 50_000 {
+			require.True(t, s.sendTraffic(id, 10, map[string]float64{"off": 0.02, "on": 0.02}, time.Second).Phase.Live())
 		}
-		for s.visit(id, 2, map[string]float64{"off": 0.002, "on": 0.002}, 5*time.Second).Phase.Live() {
-			require.False(t, s.get(id).WaitsFor(model.ReasonNoData))
+		for s.sendTraffic(id, 2, map[string]float64{"off": 0.002, "on": 0.002}, 5*time.Second).Phase.Live() {
+			require.False(t, s.rollout(id).WaitsFor(model.ReasonNoData))
 		}
-		require.Equal(t, model.PhaseCompleted, s.get(id).Phase)
+		require.Equal(t, model.PhaseCompleted, s.rollout(id).Phase)
 	})
 }
 
@@ -121,12 +121,12 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 		"no harm":                       {10_000, 0, 0.02, model.PhaseCompleted},
 	} {
 		t.Run(name, func(t *testing.T) {
-			visited(t, 0, func(s *shop) {
-				s.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: c.window}})
-				id := s.start(strings.NewReplacer("10m", "4m", "setWeight: 10}", "setWeight: 20}").Replace(fmt.Sprintf(comparing, ", noData: pass", "")))
+			withTraffic(t, 0, func(s *simulatedShop) {
+				s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: c.window}})
+				id := s.startRollout(strings.NewReplacer("10m", "4m", "setWeight: 10}", "setWeight: 20}").Replace(fmt.Sprintf(outcomePlanFormat, ", noData: pass", "")))
 				reportedAt, waited := map[string]time.Time{}, false
-				for end := time.Now().Add(3 * time.Hour); s.get(id).Phase.Live() && time.Now().Before(end); s.after(5 * time.Second) {
-					r, events := s.get(id), collector.Events{SentAt: time.Now()}
+				for end := time.Now().Add(3 * time.Hour); s.rollout(id).Phase.Live() && time.Now().Before(end); s.advanceTime(5 * time.Second) {
+					r, events := s.rollout(id), collector.Events{SentAt: time.Now()}
 					live, _ := s.store.Live(dev.Tenant, dev.Environment)
 					for range 80 {
 						s.users++
@@ -152,37 +152,37 @@ func TestGuardedRollout_WaitsForReturningUsers(t *testing.T) {
 						waited = waited || strings.Contains(run.Metrics[0].Newest().Detail, "returning users")
 					}
 				}
-				require.Equal(t, c.want, s.get(id).Phase)
+				require.Equal(t, c.want, s.rollout(id).Phase)
 				require.True(t, waited)
-				requireReplays(t, s.get(id))
+				requireReplays(t, s.rollout(id))
 			})
 		})
 	}
 }
 
 func TestGuardedRollout_NotReady(t *testing.T) {
-	plan := fmt.Sprintf(comparing, ", noDataTimeout: 15m%s", "")
+	plan := fmt.Sprintf(outcomePlanFormat, ", noDataTimeout: 15m%s", "")
 	for name, c := range map[string]struct {
-		setup          func(*shop)
+		setup          func(*simulatedShop)
 		users          int
 		noData, reason string
 		heldAfter      time.Duration
 	}{
-		"the candidate reports errors under another ID": {func(s *shop) { s.renamed = "on" }, 5, "", "do not match exposed users", 5 * time.Minute},
-		"exposures are lost, and no window has ended": {func(s *shop) {
-			s.lost = "on"
-			s.do(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 86_400_000}})
+		"the candidate reports errors under another ID": {func(s *simulatedShop) { s.variantWithOtherID = "on" }, 5, "", "do not match exposed users", 5 * time.Minute},
+		"exposures are lost, and no window has ended": {func(s *simulatedShop) {
+			s.variantLosingExposures = "on"
+			s.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 86_400_000}})
 		}, 25, ", noData: pass", "exposed users are split", 2 * time.Minute},
-		"no users are exposed": {func(*shop) {}, 0, ", noData: pass", "no users were counted", 11 * time.Minute},
+		"no users are exposed": {func(*simulatedShop) {}, 0, ", noData: pass", "no users were counted", 11 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			visited(t, 0, func(s *shop) {
+			withTraffic(t, 0, func(s *simulatedShop) {
 				c.setup(s)
-				id, errors := s.start(fmt.Sprintf(plan, c.noData)), map[string]float64{"off": 0.02, "on": 0.3}
-				r := s.visit(id, c.users, errors, c.heldAfter)
+				id, errors := s.startRollout(fmt.Sprintf(plan, c.noData)), map[string]float64{"off": 0.02, "on": 0.3}
+				r := s.sendTraffic(id, c.users, errors, c.heldAfter)
 				require.Equal(t, model.ReasonNoData, r.Reason)
 				require.Contains(t, r.Waiting()[0].Why, c.reason)
-				r = s.visit(id, min(c.users, 1), errors, 20*time.Minute)
+				r = s.sendTraffic(id, min(c.users, 1), errors, 20*time.Minute)
 				require.Equal(t, model.ReasonNoDataTimeout, r.Reason)
 				require.Contains(t, r.Waiting()[0].Why, c.reason)
 				require.Equal(t, model.Percent(10_000), r.Weight)
@@ -197,15 +197,15 @@ func TestRollout_NoDataPausesOnlyAfterTheFirstInterval(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, nil)
 			defer w.close()
-			w.flag("f")
-			w.provide(values())
-			id := w.start(guardedPlan("{setWeight: 10}, {hold: "+hold+"}", "interval: 1m, failureCondition: 'result[0] > 1', "+webSource))
-			w.after(55 * time.Second)
-			require.Len(t, w.get(id).MetricsWithoutData(), 1)
-			require.False(t, w.get(id).WaitsFor(model.ReasonNoData))
-			w.after(10 * time.Second)
-			require.True(t, w.get(id).WaitsFor(model.ReasonNoData))
-			requireReplays(t, w.get(id))
+			w.createFlag("f")
+			w.setProvider(constantProvider())
+			id := w.startRollout(planWithMetric("{setWeight: 10}, {hold: "+hold+"}", "interval: 1m, failureCondition: 'result[0] > 1', "+webSource))
+			w.advanceTime(55 * time.Second)
+			require.Len(t, w.rollout(id).MetricsWithoutData(), 1)
+			require.False(t, w.rollout(id).WaitsFor(model.ReasonNoData))
+			w.advanceTime(10 * time.Second)
+			require.True(t, w.rollout(id).WaitsFor(model.ReasonNoData))
+			requireReplays(t, w.rollout(id))
 		})
 	}
 }

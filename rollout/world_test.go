@@ -22,37 +22,37 @@ var dev = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
 // world is a test harness in virtual time: one state machine with an in-memory log, a controller and a fake provider. The leader can be
 // killed before or after any entry that the controller proposes.
 type world struct {
-	t          *testing.T
-	store      *fsm.Store
-	mu         sync.Mutex
-	term       uint64
-	leadsAt    time.Time
-	changed    chan struct{}
-	ids        int
-	log        []fsm.Entry
-	made       int           // number of entries that the controller proposed
-	killAt     int           // number of the entry at which the leader fails; 0: never
-	killPost   bool          // the leader fails after that entry is committed
-	wall       time.Duration // offset of the next leader's wall clock
-	drift      float64       // of the leaders' clocks
-	base       time.Time     // the leader's time when its term began
-	turned     time.Time
-	answer     func(q rollout.Query) (rollout.Response, error)
-	delay      time.Duration // latency of the provider
-	queries    int
-	controller *rollout.Controller
-	cancel     context.CancelFunc
-	done       chan struct{}
+	t                 *testing.T
+	store             *fsm.Store
+	mu                sync.Mutex
+	term              uint64
+	leadsAt           time.Time
+	changed           chan struct{}
+	requestCount      int
+	log               []fsm.Entry
+	controllerEntries int           // number of entries that the controller proposed
+	failAtEntry       int           // number of the entry at which the leader fails; 0: never
+	failAfterCommit   bool          // the leader fails after that entry is committed
+	wallClockOffset   time.Duration // offset of the next leader's wall clock
+	clockDrift        float64       // of the leaders' clocks
+	termBaseTime      time.Time     // the leader's time when its term began
+	termStartedAt     time.Time
+	provider          func(q rollout.Query) (rollout.Response, error)
+	providerDelay     time.Duration // latency of the provider
+	queries           int
+	controller        *rollout.Controller
+	cancel            context.CancelFunc
+	done              chan struct{}
 }
 
-// within runs a test in virtual time with a running controller.
-func within(t *testing.T, test func(w *world)) {
+// withController runs a test in virtual time with a running controller.
+func withController(t *testing.T, test func(w *world)) {
 	t.Helper()
-	messenger(t, nil, test)
+	withNotifier(t, nil, test)
 }
 
-// messenger is like within, with a Notifier.
-func messenger(t *testing.T, m rollout.Notifier, test func(w *world)) {
+// withNotifier is like within, with a Notifier.
+func withNotifier(t *testing.T, m rollout.Notifier, test func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, m)
@@ -66,10 +66,10 @@ func newWorld(t *testing.T, m rollout.Notifier) *world { return newWorldAt(t, m,
 // newWorldAt returns a world whose cluster runs the rules of a state version.
 func newWorldAt(t *testing.T, m rollout.Notifier, version int) *world {
 	w := &world{t: t, store: fsm.NewStore(), term: 1, changed: make(chan struct{}), done: make(chan struct{})}
-	w.turn()
-	w.answer = func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil }
-	w.system(fsm.BootstrapCommands("a", "c", "e")[0])
-	w.system(fsm.RaiseVersion{Version: version})
+	w.startTermClock()
+	w.provider = func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: []float64{0}}, nil }
+	w.mustApplyAsSystem(fsm.BootstrapCommands("a", "c", "e")[0])
+	w.mustApplyAsSystem(fsm.RaiseVersion{Version: version})
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
 	audience, _ := m.(rollout.Audience)
@@ -81,12 +81,12 @@ func newWorldAt(t *testing.T, m rollout.Notifier, version int) *world {
 func (w *world) close() { w.cancel(); <-w.done }
 
 func (w *world) Query(ctx context.Context, q rollout.Query) (rollout.Response, error) {
-	if err := w.wait(ctx); err != nil {
+	if err := w.simulateProviderDelay(ctx); err != nil {
 		return rollout.Response{}, err
 	}
 	w.mu.Lock()
 	w.queries++
-	response := w.answer
+	response := w.provider
 	w.mu.Unlock()
 	return response(q)
 }
@@ -98,11 +98,11 @@ func (w *world) queryCount() int {
 	return w.queries
 }
 
-// kill makes the leader fail at the entry with that number, before or after it is committed.
-func (w *world) kill(at int, after bool) {
+// failLeaderAtEntry makes the leader fail at the entry with that number, before or after it is committed.
+func (w *world) failLeaderAtEntry(at int, after bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.killAt, w.killPost = at, after
+	w.failAtEntry, w.failAfterCommit = at, after
 }
 
 func (w *world) Leading() (uint64, bool) {
@@ -114,21 +114,21 @@ func (w *world) Leading() (uint64, bool) {
 func (w *world) Now() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.clock()
+	return w.leaderTime()
 }
 
-// clock returns the leader's time as a real node computes it: a base from the election, not earlier than the state's time, plus the elapsed
+// leaderTime returns the leader's time as a real node computes it: a base from the election, not earlier than the state's time, plus the elapsed
 // time on a clock that may drift.
-func (w *world) clock() time.Time {
-	passed := time.Since(w.turned)
-	return w.base.Add(passed + time.Duration(float64(passed)*w.drift))
+func (w *world) leaderTime() time.Time {
+	passed := time.Since(w.termStartedAt)
+	return w.termBaseTime.Add(passed + time.Duration(float64(passed)*w.clockDrift))
 }
 
-// turn starts the clock of a term. The caller holds mu.
-func (w *world) turn() {
-	w.turned, w.base = time.Now(), time.Now().Add(w.wall)
-	if seen := time.UnixMilli(w.store.State().Now()); w.base.Before(seen) {
-		w.base = seen
+// startTermClock starts the clock of a term. The caller holds mu.
+func (w *world) startTermClock() {
+	w.termStartedAt, w.termBaseTime = time.Now(), time.Now().Add(w.wallClockOffset)
+	if seen := time.UnixMilli(w.store.State().Now()); w.termBaseTime.Before(seen) {
+		w.termBaseTime = seen
 	}
 }
 
@@ -138,7 +138,7 @@ func (w *world) Changed() <-chan struct{} {
 	return w.changed
 }
 
-func (w *world) raise() {
+func (w *world) signalChange() {
 	close(w.changed)
 	w.changed = make(chan struct{})
 }
@@ -147,13 +147,13 @@ func (w *world) raise() {
 func (w *world) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.made++
-	if w.made == w.killAt && !w.killPost {
+	w.controllerEntries++
+	if w.controllerEntries == w.failAtEntry && !w.failAfterCommit {
 		w.electLocked()
 		return fsm.Receipt{}, &model.Error{Kind: model.KindUnknownOutcome, Detail: "the leader died"}
 	}
 	out := w.apply(p)
-	if w.made == w.killAt {
+	if w.controllerEntries == w.failAtEntry {
 		w.electLocked()
 		return fsm.Receipt{}, &model.Error{Kind: model.KindUnknownOutcome, Detail: "the leader died"}
 	}
@@ -161,7 +161,7 @@ func (w *world) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error)
 }
 
 func (w *world) apply(p *fsm.Proposal) fsm.Outcome {
-	p.At = w.clock().UnixMilli()
+	p.At = w.leaderTime().UnixMilli()
 	e := fsm.Entry{Index: w.store.State().Index() + 1, Term: w.term, Data: p.Encode()}
 	w.log = append(w.log, e)
 	return w.store.Apply([]fsm.Entry{e})[0]
@@ -177,18 +177,18 @@ func (w *world) failOver() {
 // electLocked is failOver for a caller that holds mu.
 func (w *world) electLocked() {
 	w.term++
-	w.turn()
+	w.startTermClock()
 	w.leadsAt = time.Now().Add(700 * time.Millisecond)
-	w.raise()
+	w.signalChange()
 	time.AfterFunc(700*time.Millisecond, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.raise()
+		w.signalChange()
 	})
 }
 
-// restore simulates restoring a backup: an older state with a new epoch, in the same term.
-func (w *world) restore(backup *fsm.State) {
+// restoreBackup simulates restoring a backup: an older state with a new epoch, in the same term.
+func (w *world) restoreBackup(backup *fsm.State) {
 	var saved bytes.Buffer
 	require.NoError(w.t, backup.WithNewEpoch(fmt.Sprint("e", w.store.State().Index()), backup.ClusterID()).Save(&saved))
 	w.mu.Lock()
@@ -196,7 +196,7 @@ func (w *world) restore(backup *fsm.State) {
 	require.NoError(w.t, w.store.Load(&saved))
 }
 
-func (w *world) system(c fsm.Command) {
+func (w *world) mustApplyAsSystem(c fsm.Command) {
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(w.t, err)
 	w.mu.Lock()
@@ -204,74 +204,74 @@ func (w *world) system(c fsm.Command) {
 	require.NoError(w.t, w.apply(&fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: command}).Err)
 }
 
-func (w *world) try(c fsm.Command) (fsm.Receipt, error) { return w.tryGuarded(c, nil) }
+func (w *world) tryApply(c fsm.Command) (fsm.Receipt, error) { return w.tryApplyGuarded(c, nil) }
 
-// tryGuarded is try with the caller's guard options. With nil, the policy decides.
-func (w *world) tryGuarded(c fsm.Command, guard *model.GuardOptions) (fsm.Receipt, error) {
-	return w.tryAs(defaultActor, c, guard)
+// tryApplyGuarded is try with the caller's guard options. With nil, the policy decides.
+func (w *world) tryApplyGuarded(c fsm.Command, guard *model.GuardOptions) (fsm.Receipt, error) {
+	return w.tryApplyAs(defaultActor, c, guard)
 }
 
 var defaultActor = model.Actor{Kind: "user", ID: "ann"}
 
-func (w *world) tryAs(by model.Actor, c fsm.Command, guard *model.GuardOptions) (fsm.Receipt, error) {
+func (w *world) tryApplyAs(by model.Actor, c fsm.Command, guard *model.GuardOptions) (fsm.Receipt, error) {
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(w.t, err)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.ids++
-	out := w.apply(&fsm.Proposal{RequestID: fmt.Sprintf("r-%d", w.ids), Actor: by, Command: command, Guard: guard})
+	w.requestCount++
+	out := w.apply(&fsm.Proposal{RequestID: fmt.Sprintf("r-%d", w.requestCount), Actor: by, Command: command, Guard: guard})
 	return out.Receipt, out.Err
 }
 
-func (w *world) do(c fsm.Command) fsm.Receipt {
+func (w *world) mustApply(c fsm.Command) fsm.Receipt {
 	w.t.Helper()
-	receipt, err := w.try(c)
+	receipt, err := w.tryApply(c)
 	require.NoError(w.t, err)
 	return receipt
 }
 
-func (w *world) flag(key string) {
+func (w *world) createFlag(key string) {
 	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},
 		{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`, key))
 	require.NoError(w.t, err)
-	w.do(fsm.PutFlag{Scope: dev, Flag: f})
+	w.mustApply(fsm.PutFlag{Scope: dev, Flag: f})
 }
 
-func (w *world) start(yaml string) string {
+func (w *world) startRollout(yaml string) string {
 	w.t.Helper()
 	p, err := rollout.ParsePlan([]byte(yaml))
 	require.NoError(w.t, err)
-	return model.RolloutID(p.Name, w.do(fsm.StartRollout{Scope: dev, Plan: p}).Revision)
+	return model.RolloutID(p.Name, w.mustApply(fsm.StartRollout{Scope: dev, Plan: p}).Revision)
 }
 
-func (w *world) transition(id string, m model.RolloutAction) {
-	w.do(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "told to"})
+func (w *world) transitionRollout(id string, m model.RolloutAction) {
+	w.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: m, Reason: "told to"})
 }
 
-func (w *world) get(id string) *model.Rollout {
+func (w *world) rollout(id string) *model.Rollout {
 	env, _ := w.store.State().Environment(dev.Tenant, dev.Environment)
 	r, ok := env.Rollout(id)
 	require.True(w.t, ok)
 	return r
 }
 
-// after advances virtual time and waits until all goroutines are idle.
-func (w *world) after(d time.Duration) {
+// advanceTime advances virtual time and waits until all goroutines are idle.
+func (w *world) advanceTime(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-func (w *world) provide(f func(q rollout.Query) (rollout.Response, error)) {
+func (w *world) setProvider(f func(q rollout.Query) (rollout.Response, error)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.answer = f
+	w.provider = f
 }
 
-func values(v ...float64) func(rollout.Query) (rollout.Response, error) {
+func constantProvider(v ...float64) func(rollout.Query) (rollout.Response, error) {
 	return func(rollout.Query) (rollout.Response, error) { return rollout.Response{Value: v}, nil }
 }
 
-func events(r *model.Rollout) (out []string) {
+func eventKinds(r *model.Rollout) (out []string) {
 	for _, e := range r.History() {
 		out = append(out, e.Kind)
 	}

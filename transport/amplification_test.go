@@ -21,7 +21,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-func squeezed(t *testing.T, body []byte) string {
+func gzipBytes(t *testing.T, body []byte) string {
 	t.Helper()
 	var out bytes.Buffer
 	z, err := gzip.NewWriterLevel(&out, gzip.DefaultCompression)
@@ -32,26 +32,26 @@ func squeezed(t *testing.T, body []byte) string {
 	return out.String()
 }
 
-func field1(number protowire.Number, body []byte) []byte {
+func protoBytesField(number protowire.Number, body []byte) []byte {
 	return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), body)
 }
 
 // A request of a few kB must be rejected before compression or lists of empty elements expand it to hundreds of MB.
 func TestServer_LimitsMemoryAmplification(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	list := func(element string, n int) []byte { return bytes.Repeat([]byte(element), n) }
 	const diff, put = "/hoist.v1.ManifestService/Diff", "/hoist.v1.SegmentService/Put"
 	for name, c := range map[string]struct {
 		call, kind string
 		body       []byte
 	}{
-		"definitions in protobuf":       {diff, "proto", field1(2, list("\x0a\x02{}", 4<<20))},
+		"definitions in protobuf":       {diff, "proto", protoBytesField(2, list("\x0a\x02{}", 4<<20))},
 		"definitions in JSON":           {diff, "json", fmt.Appendf(nil, `{"manifest":{"flags":[%s""]}}`, list(`"",`, 4<<20))},
-		"rules in protobuf":             {put, "proto", field1(2, list("\x3a\x00", 1<<20))},
+		"rules in protobuf":             {put, "proto", protoBytesField(2, list("\x3a\x00", 1<<20))},
 		"rules in JSON":                 {put, "json", fmt.Appendf(nil, `{"segment":{"rules":[%s{}]}}`, list(`{},`, 1<<20))},
 		"more than the limit of a body": {"/hoist.v1.FlagService/List", "json", fmt.Appendf(nil, `{"query":"%s"}`, list(" ", 24<<20))},
 	} {
-		body := squeezed(t, c.body)
+		body := gzipBytes(t, c.body)
 		c.body = nil
 		var before, after runtime.MemStats
 		runtime.GC()
@@ -63,17 +63,17 @@ func TestServer_LimitsMemoryAmplification(t *testing.T) {
 	}
 }
 
-// repeated returns a comma-separated list of an element, with about size bytes.
-func repeated(element string, size int) string {
+// repeatToSize returns a comma-separated list of an element, with about size bytes.
+func repeatToSize(element string, size int) string {
 	return strings.Repeat(element+",", size/(len(element)+1)) + element
 }
 
 // Each request is within its size limit. The bound is on all allocations, so it also catches quadratic work.
 func TestServer_CountsValuesBeforeDecoding(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
-	web, _ := apitest.Serve(t, apitest.NewestNode(t))
-	objects, numbers := "["+repeated("{}", 1_000_000)+"]", "["+repeated("0", 1_000_000)+"]"
-	longName := fmt.Sprintf(`{"%s":[%s]}`, strings.Repeat("k", 100_000), repeated("0", 60_000))
+	web, _ := apitest.StartServer(t, apitest.NewNodeAtNewestVersion(t))
+	objects, numbers := "["+repeatToSize("{}", 1_000_000)+"]", "["+repeatToSize("0", 1_000_000)+"]"
+	longName := fmt.Sprintf(`{"%s":[%s]}`, strings.Repeat("k", 100_000), repeatToSize("0", 60_000))
 	deepClauses := strings.Repeat(`{"operator":"any","clauses":[`, 4000) + strings.Repeat("]}", 4000)
 	deepNames := strings.Repeat(`{"`+strings.Repeat("k", 200)+`":`, 4000) + "1" + strings.Repeat("}", 4000)
 	template := func(plan string) string { return fmt.Sprintf(`{"key":"a","plan":%q}`, plan) }
@@ -82,7 +82,7 @@ func TestServer_CountsValuesBeforeDecoding(t *testing.T) {
 		{"POST /api/v1/experiments", `{"arms":` + objects + `}`, "200000 values"},
 		{"POST /api/v1/events", `{"exposures":` + objects + `}`, "200000 values"},
 		{"POST /api/v1/config/history/evaluate", `{"at":"1","context":{"a":` + numbers + `}}`, "200000 values"},
-		{"PUT /api/v1/templates/a", `{"plan":{"steps":[` + repeated("0", 300_000) + `]}}`, "50000 values"},
+		{"PUT /api/v1/templates/a", `{"plan":{"steps":[` + repeatToSize("0", 300_000) + `]}}`, "50000 values"},
 		{"PUT /api/v1/templates/a", `{"plan":` + deepNames + `}`, "no such field"},
 		{"POST /hoist.v1.TemplateService/Put", template(`{"steps":` + objects + `}`), "50000 values"},
 		{"POST /hoist.v1.TemplateService/Put", template("steps:\n" + strings.Repeat("- 0\n", 150_000)), "50000 values"},
@@ -90,10 +90,10 @@ func TestServer_CountsValuesBeforeDecoding(t *testing.T) {
 		{"POST /hoist.v1.FlagService/Put", `{"flag":{"key":"a","kind":"config","type":"object","value":` + longName + `}}`, "invalid"},
 		{"POST /hoist.v1.FlagService/Put", `{"flag":{"rules":[{"if":[` + deepClauses + `]}]}}`, "nested deeper"},
 		{"POST /hoist.v1.EvaluationService/Evaluate", `{"key":"a","context":` + longName + `}`, "longer than"},
-		{"POST /hoist.v1.EvaluationService/Evaluate", `{"key":"a","context":{"a":[` + repeated("0", 100_000) + `]}}`, "32768 values"},
-		{"POST /hoist.v1.EvaluationService/Evaluate", `{"key":"a","context":{"a":[` + repeated("{}", 250_000) + `]}}`, "200000 values"},
+		{"POST /hoist.v1.EvaluationService/Evaluate", `{"key":"a","context":{"a":[` + repeatToSize("0", 100_000) + `]}}`, "32768 values"},
+		{"POST /hoist.v1.EvaluationService/Evaluate", `{"key":"a","context":{"a":[` + repeatToSize("{}", 250_000) + `]}}`, "200000 values"},
 		{"POST /hoist.v1.SyncService/ReportUse", `{"downstream":` + objects + `}`, "200000 values"},
-		{"POST /ofrep/v1/evaluate/flags", `{"context":{"a":[` + repeated("{}", 250_000) + `]}}`, "context is longer"},
+		{"POST /ofrep/v1/evaluate/flags", `{"context":{"a":[` + repeatToSize("{}", 250_000) + `]}}`, "context is longer"},
 	} {
 		method, path, _ := strings.Cut(c.route, " ")
 		var before, after runtime.MemStats
@@ -103,16 +103,16 @@ func TestServer_CountsValuesBeforeDecoding(t *testing.T) {
 		require.Contains(t, got.Body, c.want, c.route)
 		require.Less(t, (after.TotalAlloc-before.TotalAlloc)>>20, uint64(48), "%s, %s: MiB", c.route, c.want)
 	}
-	clauses := field1(2, field1(7, bytes.Repeat([]byte("\x0a\x00"), 100_000)))
+	clauses := protoBytesField(2, protoBytesField(7, bytes.Repeat([]byte("\x0a\x00"), 100_000)))
 	require.Contains(t, apitest.Do(t, "POST", web.URL+"/hoist.v1.SegmentService/Put", string(clauses), "Content-Type", "application/proto").Body, "1500000 values")
 }
 
 func TestServer_CountsValuesOfReports(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewestNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNodeAtNewestVersion(t))
 	report := func(body []byte) apitest.Response {
 		return apitest.Do(t, "POST", web.URL+"/hoist.v1.SyncService/ReportUse", string(body), "Content-Type", "application/proto")
 	}
-	require.Contains(t, report(bytes.Repeat(field1(6, nil), 500_000)).Body, "1500000 values")
+	require.Contains(t, report(bytes.Repeat(protoBytesField(6, nil), 500_000)).Body, "1500000 values")
 
 	counts := slices.Repeat([]*hoistv1.VariantCount{{Flag: "a", Variant: "b", Count: 1}}, 100_000)
 	largest, err := proto.Marshal(&hoistv1.ReportUseRequest{Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "edge", Sequence: 1},
@@ -123,19 +123,19 @@ func TestServer_CountsValuesOfReports(t *testing.T) {
 }
 
 func TestServer_ReservesMemoryForManyValues(t *testing.T) {
-	n := apitest.NewestNode(t)
-	n.Put(t, apitest.SimpleFlag("a", "on"))
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("a", "on"))
 	previous := debug.SetMemoryLimit(1 << 20) // the server reads its budget once
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	debug.SetMemoryLimit(previous)
-	flag := `{"key":"b","tags":[],"value":[` + repeated("0", 100_000) + `]}`
+	flag := `{"key":"b","tags":[],"value":[` + repeatToSize("0", 100_000) + `]}`
 	require.Contains(t, apitest.Do(t, "PUT", web.URL+"/api/v1/config/feature-flags/b", flag, "Content-Type", "application/json").Body, "MiB of memory")
 	require.Contains(t, apitest.Post(t, web.URL+"/hoist.v1.FlagService/Put", `{"flag":`+flag+`}`).Body, "MiB of memory")
 	require.Equal(t, http.StatusOK, apitest.Post(t, web.URL+"/hoist.v1.FlagService/Kill", `{"key":"a","reason":"outage"}`).Status)
 }
 
 func TestServer_LimitsPatternsOfNewDefinitionsOnly(t *testing.T) {
-	n := apitest.NewestNode(t)
+	n := apitest.NewNodeAtNewestVersion(t)
 	clause := func(classes int) string {
 		pattern := fmt.Sprintf("%q", "^"+strings.Repeat(`\pL`, classes)+"$")
 		return `{"attribute":"name","operator":"matches","values":[` + pattern + "," + pattern + `]}`
@@ -147,7 +147,7 @@ func TestServer_LimitsPatternsOfNewDefinitionsOnly(t *testing.T) {
 	stored, err := evaluator.DecodeFlag([]byte(flag("stored", "ann", 20)))
 	require.NoError(t, err)
 	n.PutFlag(t, stored)
-	web, _ := apitest.Serve(t, n.Restarted(t))
+	web, _ := apitest.StartServer(t, n.RestartedCopy(t))
 	put := func(definition, options string) apitest.Response {
 		return apitest.Post(t, web.URL+"/hoist.v1.FlagService/Put", `{"flag":`+definition+`,"write":{`+options+`}}`)
 	}

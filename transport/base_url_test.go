@@ -13,7 +13,7 @@ import (
 )
 
 func TestServer_AcceptsBaseURLWithTrailingSlash(t *testing.T) {
-	_, server := apitest.Serve(t, apitest.GoldenNode(t))
+	_, server := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	send := func(method, path, body string) *httptest.ResponseRecorder {
 		r := httptest.NewRequest(method, "http://localhost"+path, strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json")

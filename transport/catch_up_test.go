@@ -35,36 +35,36 @@ func TestServer_HoldsOrRejectsReadsWhileCatchingUp(t *testing.T) {
 	for name, end := range map[string]error{"in time": nil, "too late": errors.New("not yet")} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := &apitest.CatchingUpNode{Node: apitest.GoldenNode(t), Ended: make(chan error)}
+				n := &apitest.CatchingUpNode{Node: apitest.NewGoldenNode(t), Ended: make(chan error)}
 				n.Lagging.Store(true)
 				server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 				require.NoError(t, err)
-				listener := apitest.NewPipes()
+				listener := apitest.NewPipeListener()
 				served := make(chan error, 1)
 				go func() { served <- server.Serve(listener) }()
 				carrier := &http.Transport{DialContext: listener.Dial}
 				web := &http.Client{Transport: carrier}
 
-				var held []<-chan reply
+				var held []<-chan asyncResponse
 				for _, w := range waits {
-					held = append(held, call(web, w.method, w.path, w.body))
+					held = append(held, sendAsync(web, w.method, w.path, w.body))
 				}
 				for _, g := range goesOn {
-					r, ok := pollReply(call(web, g.method, g.path, g.body))
+					r, ok := pollResponse(sendAsync(web, g.method, g.path, g.body))
 					require.True(t, ok, g.name)
 					require.Equal(t, g.status, r.status, "%s: %s", g.name, r.body)
 				}
-				r, _ := pollReply(call(web, http.MethodPost, "/grpc.health.v1.Health/Check", `{}`))
+				r, _ := pollResponse(sendAsync(web, http.MethodPost, "/grpc.health.v1.Health/Check", `{}`))
 				require.Contains(t, r.body, "SERVING_STATUS_NOT_SERVING")
 				for i, w := range waits {
-					_, ok := pollReply(held[i])
+					_, ok := pollResponse(held[i])
 					require.False(t, ok, "%s waits", w.name)
 				}
 				for range waits {
 					n.Ended <- end
 				}
 				for i, w := range waits {
-					r, ok := pollReply(held[i])
+					r, ok := pollResponse(held[i])
 					require.True(t, ok, w.name)
 					if end == nil {
 						require.Equal(t, http.StatusOK, r.status, "%s: %s", w.name, r.body)

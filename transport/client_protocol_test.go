@@ -40,9 +40,9 @@ func TestReplica_FollowsOverHTTP1WithTLS(t *testing.T) {
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := apitest.NewestNode(t)
-			n.Put(t, apitest.SimpleFlag("checkout", "on"))
-			_, server := apitest.Serve(t, n)
+			n := apitest.NewNodeAtNewestVersion(t)
+			n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+			_, server := apitest.StartServer(t, n)
 			var mu sync.Mutex
 			served := map[string]bool{}
 			web := httptest.NewUnstartedServer(http.StripPrefix("/flags", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -17,22 +17,22 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// ignoresUnknown reports whether newer SDKs call the procedure on older servers, so that it must ignore unknown fields.
-func ignoresUnknown(procedure string) bool {
+// ignoresUnknownFields reports whether newer SDKs call the procedure on older servers, so that it must ignore unknown fields.
+func ignoresUnknownFields(procedure string) bool {
 	return strings.HasPrefix(procedure, "/hoist.v1.EvaluationService/") && procedure != hoistv1connect.EvaluationServicePreviewProcedure || strings.HasPrefix(procedure, "/hoist.v1.SyncService/")
 }
 
 func TestCodec_WritesRejectUnknownFields(t *testing.T) {
-	web, server := apitest.Serve(t, apitest.NewNode(t))
+	web, server := apitest.StartServer(t, apitest.NewNode(t))
 	unknown := string(protowire.AppendVarint(protowire.AppendTag(nil, 15000, protowire.VarintType), 1))
 	declared := server.Verbs()
-	for procedure, method := range everyProcedure(server) {
+	for procedure, method := range mountedProcedures(server) {
 		if method.IsStreamingServer() || method.IsStreamingClient() {
 			continue
 		}
 		a := apitest.Do(t, http.MethodPost, web.URL+procedure, `{"nobodyKnowsThis":true}`, "Content-Type", "application/json")
 		b := apitest.Do(t, http.MethodPost, web.URL+procedure, unknown, "Content-Type", "application/proto")
-		if ignoresUnknown(procedure) {
+		if ignoresUnknownFields(procedure) {
 			require.NotContains(t, a.Body, "unknown field", procedure)
 			require.NotContains(t, b.Body, "unknown field", procedure)
 			continue
@@ -50,8 +50,8 @@ func TestCodec_WritesRejectUnknownFields(t *testing.T) {
 
 func TestCodec_ReportsPathOfUnknownField(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, `{"key":"pay","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`)
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, `{"key":"pay","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`)
+	web, _ := apitest.StartServer(t, n)
 	for body, want := range map[string]string{
 		`{"environment":"dev","key":"pay","enable":true}`:         "/enable: unknown field",
 		`{"environment":"dev","key":"pay","write":{"dry_Run":1}}`: "/write/dry_Run: unknown field",
@@ -76,7 +76,7 @@ func TestCodec_ReportsPathOfUnknownField(t *testing.T) {
 }
 
 func TestFollow_IgnoresUnknownJSONFields(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	message := `{"environment":"dev","ofALaterRelease":true}`
 	body := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
 	response, err := http.Post(web.URL+hoistv1connect.SyncServiceFollowProcedure, "application/connect+json", bytes.NewReader(body))

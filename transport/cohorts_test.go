@@ -14,7 +14,7 @@ import (
 // Tenants can use the same environment and flag keys. One tenant's evaluations must not affect another's canary analysis.
 func TestMetrics_SeparateTenants(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	n.Write(t, fsm.CreateTenant{Tenant: "acme"})
 	all := model.All
 	for _, tenant := range []string{"default", "acme"} {

@@ -16,16 +16,16 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// line is a slow reader that returns at most part bytes per read, after a pause.
-type line struct {
+// slowReader is a slow reader that returns at most part bytes per read, after a pause.
+type slowReader struct {
 	io.Reader
-	part  int
-	pause time.Duration
+	chunkSize int
+	pause     time.Duration
 }
 
-func (l line) Read(b []byte) (int, error) {
+func (l slowReader) Read(b []byte) (int, error) {
 	time.Sleep(l.pause)
-	n, err := io.ReadFull(l.Reader, b[:min(len(b), l.part)])
+	n, err := io.ReadFull(l.Reader, b[:min(len(b), l.chunkSize)])
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = io.EOF
 	}
@@ -44,27 +44,27 @@ func TestDeadlines_AllowSlowTransfers(t *testing.T) {
 	const url = "http://node/api/v1/config/segments/staff"
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
-		put := func(l line) (*http.Response, error) {
+		put := func(l slowReader) (*http.Response, error) {
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodPut, url, l)
 			require.NoError(t, err)
 			return web.Do(r)
 		}
 		began := time.Now()
-		got, err := put(line{strings.NewReader(segment(30_000)), 50_000, 20 * time.Second})
+		got, err := put(slowReader{strings.NewReader(segment(30_000)), 50_000, 20 * time.Second})
 		require.NoError(t, err)
 		require.Equal(t, http.StatusCreated, got.StatusCode)
 		require.Greater(t, time.Since(began), 4*time.Minute)
 		var body bytes.Buffer
-		_, err = io.CopyBuffer(struct{ io.Writer }{&body}, line{got.Body, 50_000, 20 * time.Second}, make([]byte, 50_000))
+		_, err = io.CopyBuffer(struct{ io.Writer }{&body}, slowReader{got.Body, 50_000, 20 * time.Second}, make([]byte, 50_000))
 		require.NoError(t, err)
 		require.NoError(t, got.Body.Close())
 		require.Contains(t, body.String(), `"last"`)
 		require.Greater(t, time.Since(began), 8*time.Minute)
 
 		began = time.Now()
-		if got, err = put(line{strings.NewReader(segment(100)), 10, 10 * time.Second}); err == nil {
+		if got, err = put(slowReader{strings.NewReader(segment(100)), 10, 10 * time.Second}); err == nil {
 			require.Equal(t, http.StatusBadRequest, got.StatusCode)
 			require.NoError(t, got.Body.Close())
 		}

@@ -13,9 +13,9 @@ import (
 
 // Checks the decision for a visitor, who can send arbitrary headers.
 func TestDecision_ReturnsVariant(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	proxy := apitest.Bearer(n.Token(t, "proxy", apitest.ServerGrant()))
+	n := apitest.NewGoldenNode(t)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	proxy := apitest.BearerHeader(n.CreateToken(t, "proxy", apitest.ServerGrant()))
 	for _, c := range []struct {
 		name, path             string
 		attributes             string
@@ -48,15 +48,15 @@ func TestDecision_ReturnsVariant(t *testing.T) {
 }
 
 func TestDecision_RejectsMisconfiguredProxy(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	proxy := apitest.Bearer(n.Token(t, "proxy", apitest.ServerGrant()))
+	n := apitest.NewGoldenNode(t)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	proxy := apitest.BearerHeader(n.CreateToken(t, "proxy", apitest.ServerGrant()))
 	for name, c := range map[string]struct {
 		headers []string
 		status  int
 	}{
 		"no token":                {nil, http.StatusUnauthorized},
-		"the token of a person":   {apitest.Bearer(n.Token(t, "ann", model.Grant{Role: model.RoleViewer})), http.StatusForbidden},
+		"the token of a person":   {apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer})), http.StatusForbidden},
 		"attributes from nowhere": {append([]string{"Hoist-Attributes", "targetingKey"}, proxy...), http.StatusBadRequest},
 		"attributes by no name":   {append([]string{"Hoist-Attributes", "=X-User"}, proxy...), http.StatusBadRequest},
 	} {
@@ -66,11 +66,11 @@ func TestDecision_RejectsMisconfiguredProxy(t *testing.T) {
 
 // A user gets the same variant from a proxy as from an SDK.
 func TestDecision_BucketsLikeOFREP(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	for i := range 200 {
 		user := "user-" + strconv.Itoa(i)
 		output := apitest.Do(t, http.MethodGet, web.URL+"/decision/split", "", "Hoist-Attributes", "targetingKey=X-User", "X-User", user).Header.Get("Hoist-Variant")
 		requested := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/split", `{"context":{"targetingKey":"`+user+`"}}`)
-		require.Equal(t, apitest.Field(t, requested.Body, "variant"), output, user)
+		require.Equal(t, apitest.JSONField(t, requested.Body, "variant"), output, user)
 	}
 }

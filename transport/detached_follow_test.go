@@ -26,15 +26,15 @@ type rawResponse struct {
 	err    error
 }
 
-// followRaw sends a Follow request and parses the response strictly, in the background. The channel also reports whether the server asked to
+// openRawFollowStream sends a Follow request and parses the response strictly, in the background. The channel also reports whether the server asked to
 // close the connection.
-func followRaw(t *testing.T, web *http.Client, version, token string, r *hoistv1.FollowRequest) (result chan rawResponse, closes bool) {
+func openRawFollowStream(t *testing.T, web *http.Client, version, token string, r *hoistv1.FollowRequest) (result chan rawResponse, closes bool) {
 	conn, err := web.Transport.(*http.Transport).DialContext(t.Context(), "", "")
 	require.NoError(t, err)
 	message, err := proto.Marshal(r)
 	require.NoError(t, err)
 	_, err = fmt.Fprintf(conn, "POST %s %s\r\nHost: node\r\nAuthorization: Bearer %s\r\nContent-Type: application/connect+proto\r\nContent-Length: %d\r\n\r\n%s",
-		followPath, version, token, len(message)+5, enveloped(string(message)))
+		followPath, version, token, len(message)+5, withEnvelope(string(message)))
 	require.NoError(t, err)
 	reader := bufio.NewReader(conn)
 	response, err := http.ReadResponse(reader, nil)
@@ -73,22 +73,22 @@ func TestFastFollow_MatchesConnectHandler(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := apitest.GoldenNode(t)
-				token := n.Token(t, "srv", apitest.ServerGrant())
-				general, _, stopGeneral := apitest.Bubble(t, n, apitest.WithAuth, func(c *transport.Config) { c.NoFastPath = true })
-				fast, _, stopFast := apitest.Bubble(t, n, apitest.WithAuth)
-				want, _ := followRaw(t, general, c.version, token, c.request)
-				got, closes := followRaw(t, fast, c.version, token, c.request)
+				n := apitest.NewGoldenNode(t)
+				token := n.CreateToken(t, "srv", apitest.ServerGrant())
+				general, _, stopGeneral := apitest.StartInMemoryServer(t, n, apitest.WithAuth, func(c *transport.Config) { c.NoFastPath = true })
+				fast, _, stopFast := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
+				want, _ := openRawFollowStream(t, general, c.version, token, c.request)
+				got, closes := openRawFollowStream(t, fast, c.version, token, c.request)
 				require.Equal(t, c.closes, closes)
 				for _, size := range []int{1, 3800, 3900, 4000, 4100, 60_000} { // around the size of the write buffer
 					for _, key := range []string{"a", "b"} {
-						n.Put(t, `{"key":"`+key+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", size)+`"}],"default":{"variant":"a"}}`)
+						n.PutFlagJSON(t, `{"key":"`+key+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", size)+`"}],"default":{"variant":"a"}}`)
 						synctest.Wait()
 					}
 					time.Sleep(700 * time.Millisecond)
 				}
 				if c.revoke {
-					n.Revoke(t, "srv")
+					n.RevokeToken(t, "srv")
 					time.Sleep(time.Second)
 				}
 				stopGeneral()
@@ -106,14 +106,14 @@ func TestFastFollow_MatchesConnectHandler(t *testing.T) {
 
 func TestFastFollow_IdleSubscribersNeedNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		var results []chan rawResponse
 		for range 200 {
-			result, _ := followRaw(t, web, "HTTP/1.1", "", &hoistv1.FollowRequest{})
+			result, _ := openRawFollowStream(t, web, "HTTP/1.1", "", &hoistv1.FollowRequest{})
 			results = append(results, result)
 		}
-		n.Put(t, apitest.SimpleFlag("the-last-change", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("the-last-change", "on"))
 		synctest.Wait()
 		stacks := make([]byte, 16<<20)
 		require.Less(t, strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "transport.(*fastSubscriber)"), 100)

@@ -22,28 +22,28 @@ func TestAuth_DoesNotRevealOtherEnvironments(t *testing.T) {
 		"variants":[{"key":"a","value":"acme"},{"key":"off","value":""}],"off":"off","default":{"variant":"a"}}`))
 	require.NoError(t, err)
 	n.Write(t, fsm.PutFlag{Scope: model.Scope{Tenant: "default", Environment: "hidden"}, Flag: flag})
-	editor := n.Token(t, "editor", model.Grant{Role: model.RoleEditor, Environments: []string{"dev"}})
-	web, _ := apitest.Serve(t, n, apitest.WithAuth, apitest.WithCalendars)
+	editor := n.CreateToken(t, "editor", model.Grant{Role: model.RoleEditor, Environments: []string{"dev"}})
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth, apitest.WithCalendars)
 	path := web.URL + "/api/v1/config"
 	for _, request := range []func(environment string) apitest.Response{
 		func(e string) apitest.Response {
 			return apitest.Do(t, http.MethodPost, path+"/schedules/one-time", `{"flagId":"merger","environment":"`+e+
-				`","action":"SET_VALUE","targetValue":"other","startTime":"2040-01-01T00:00:00Z"}`, with(editor)...)
+				`","action":"SET_VALUE","targetValue":"other","startTime":"2040-01-01T00:00:00Z"}`, authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
-			return apitest.Do(t, http.MethodPost, path+"/promotions", `{"sourceEnvironment":"dev","targetEnvironment":"`+e+`","promotionType":"FULL"}`, with(editor)...)
+			return apitest.Do(t, http.MethodPost, path+"/promotions", `{"sourceEnvironment":"dev","targetEnvironment":"`+e+`","promotionType":"FULL"}`, authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
-			return apitest.Do(t, http.MethodGet, path+"/promotions/diff?source=dev&target="+e, "", with(editor)...)
+			return apitest.Do(t, http.MethodGet, path+"/promotions/diff?source=dev&target="+e, "", authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
-			return apitest.Do(t, http.MethodGet, path+"/environments/"+e, "", with(editor)...)
+			return apitest.Do(t, http.MethodGet, path+"/environments/"+e, "", authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
-			return apitest.Post(t, web.URL+"/hoist.v1.ChangeService/List", `{"environment":"`+e+`"}`, with(editor)...)
+			return apitest.Post(t, web.URL+"/hoist.v1.ChangeService/List", `{"environment":"`+e+`"}`, authHeaders(editor)...)
 		},
 		func(e string) apitest.Response {
-			return apitest.Post(t, web.URL+"/hoist.v1.PromotionService/Drift", `{"targetEnvironment":"`+e+`"}`, with(editor)...)
+			return apitest.Post(t, web.URL+"/hoist.v1.PromotionService/Drift", `{"targetEnvironment":"`+e+`"}`, authHeaders(editor)...)
 		},
 	} {
 		for _, environment := range []string{"hidden", "nowhere"} {
@@ -54,19 +54,21 @@ func TestAuth_DoesNotRevealOtherEnvironments(t *testing.T) {
 	}
 }
 
-func with(token string) []string { return append(apitest.Bearer(token), "X-Tenant-ID", "default") }
+func authHeaders(token string) []string {
+	return append(apitest.BearerHeader(token), "X-Tenant-ID", "default")
+}
 
 func TestRolloutStart_AuthorizesBeforeParsingPlan(t *testing.T) {
 	n := apitest.NewNode(t)
-	viewer := n.Token(t, "viewer", model.Grant{Role: model.RoleViewer, Environments: []string{"dev"}})
-	web, _ := apitest.Serve(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Plans = apitest.JSONPlans{} })
-	apitest.RequireCode(t, apitest.Post(t, web.URL+"/api/v1/rollouts", "this is no plan", with(viewer)...), http.StatusForbidden, "PERM_DENIED")
-	apitest.RequireCode(t, apitest.Post(t, web.URL+"/hoist.v1.RolloutService/Start", `{"plan":"neither is this"}`, with(viewer)...), http.StatusForbidden, "permission_denied")
+	viewer := n.CreateToken(t, "viewer", model.Grant{Role: model.RoleViewer, Environments: []string{"dev"}})
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.Plans = apitest.JSONPlans{} })
+	apitest.RequireHTTPError(t, apitest.Post(t, web.URL+"/api/v1/rollouts", "this is no plan", authHeaders(viewer)...), http.StatusForbidden, "PERM_DENIED")
+	apitest.RequireHTTPError(t, apitest.Post(t, web.URL+"/hoist.v1.RolloutService/Start", `{"plan":"neither is this"}`, authHeaders(viewer)...), http.StatusForbidden, "permission_denied")
 }
 
 // U+009B starts a terminal escape sequence like ESC [, and request IDs appear in the server's log.
 func TestRequestID_RejectsTerminalControlCharacters(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	for _, id := range []string{`\u009b2J`, `\u202eabc`, `\u001b[2J`} {
 		a := apitest.Post(t, web.URL+"/hoist.v1.FlagService/Kill", `{"key":"a","reason":"b","write":{"requestId":"`+id+`"}}`)
 		require.Contains(t, a.Body, "write.requestId", id)
@@ -77,7 +79,7 @@ func TestRequestID_RejectsTerminalControlCharacters(t *testing.T) {
 
 // Metric series are never removed, so unauthenticated callers must not control their labels.
 func TestMetrics_UnauthenticatedCallersCreateNoSeries(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t), apitest.WithAuth)
+	web, _ := apitest.StartServer(t, apitest.NewNode(t), apitest.WithAuth)
 	a := apitest.Post(t, web.URL+"/hoist.v1.FlagService/Invented", "{}")
 	require.NotContains(t, apitest.Do(t, http.MethodGet, web.URL+"/metrics", "").Body, "Invented")
 	require.Equal(t, http.StatusNotFound, a.Status, a.Body)
@@ -86,7 +88,7 @@ func TestMetrics_UnauthenticatedCallersCreateNoSeries(t *testing.T) {
 // Behind a proxy on the server's machine, every caller appears to be local.
 func TestBootstrap_RejectedCallWritesNothing(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	first := apitest.Post(t, web.URL+"/hoist.v1.TokenService/Bootstrap", "{}")
 	require.Equal(t, http.StatusOK, first.Status, first.Body)
 	before := n.Store.State().Index()

@@ -17,13 +17,13 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// hungUp is the ResponseWriter of a disconnected client. Every write fails.
-type hungUp struct{ *httptest.ResponseRecorder }
+// disconnectedWriter is the ResponseWriter of a disconnected client. Every write fails.
+type disconnectedWriter struct{ *httptest.ResponseRecorder }
 
-func (hungUp) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
+func (disconnectedWriter) Write([]byte) (int, error) { return 0, errors.New("broken pipe") }
 
 func TestFollow_DisconnectedSubscriberDoesNotPanic(t *testing.T) {
-	n := apitest.GoldenNode(t)
+	n := apitest.NewGoldenNode(t)
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 	require.NoError(t, err)
 	defer server.Close() // no listener is being served
@@ -32,15 +32,15 @@ func TestFollow_DisconnectedSubscriberDoesNotPanic(t *testing.T) {
 	body := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
 	r := httptest.NewRequest(http.MethodPost, hoistv1connect.SyncServiceFollowProcedure, bytes.NewReader(body))
 	r.Header.Set("Content-Type", "application/connect+proto")
-	require.NotPanics(t, func() { server.ServeHTTP(hungUp{httptest.NewRecorder()}, r) })
+	require.NotPanics(t, func() { server.ServeHTTP(disconnectedWriter{httptest.NewRecorder()}, r) })
 }
 
 func TestServer_RejectsDisconnectedCallerWithoutPanic(t *testing.T) {
-	n := apitest.GoldenNode(t)
+	n := apitest.NewGoldenNode(t)
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 	require.NoError(t, err)
 	defer server.Close() // no listener is being served
 	r := httptest.NewRequest(http.MethodPost, hoistv1connect.SyncServiceFollowProcedure, http.NoBody)
 	r.Header.Set("Content-Type", "application/connect+proto")
-	require.NotPanics(t, func() { server.ServeHTTP(hungUp{httptest.NewRecorder()}, r) })
+	require.NotPanics(t, func() { server.ServeHTTP(disconnectedWriter{httptest.NewRecorder()}, r) })
 }

@@ -21,89 +21,89 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// stallingLog blocks a replica at its warning about an unreadable flag, which stands in for a change that takes long to compile.
-type stallingLog chan struct{}
+// blockingLogWriter blocks a replica at its warning about an unreadable flag, which stands in for a change that takes long to compile.
+type blockingLogWriter chan struct{}
 
-func (l stallingLog) Write(line []byte) (int, error) {
+func (l blockingLogWriter) Write(line []byte) (int, error) {
 	if strings.Contains(string(line), "require a newer release") {
 		<-l
 	}
 	return len(line), nil
 }
 
-func flagAt(key, body string, revision uint64) *hoistv1.Record {
+func flagRecord(key, body string, revision uint64) *hoistv1.Record {
 	return &hoistv1.Record{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: key, Revision: revision, Body: []byte(body)}
 }
 
-func onAt(key string, revision uint64) *hoistv1.Record {
-	return flagAt(key, apitest.SimpleFlag(key, "on"), revision)
+func flagRecordServingOn(key string, revision uint64) *hoistv1.Record {
+	return flagRecord(key, apitest.BoolFlagServing(key, "on"), revision)
 }
 
-func killedAt(key string, revision uint64) *hoistv1.Record {
-	return flagAt(key, strings.Replace(apitest.SimpleFlag(key, "off"), `"variant":"off"`, `"variant":"off","label":"kill"`, 1), revision)
+func killedFlagRecord(key string, revision uint64) *hoistv1.Record {
+	return flagRecord(key, strings.Replace(apitest.BoolFlagServing(key, "off"), `"variant":"off"`, `"variant":"off","label":"kill"`, 1), revision)
 }
 
-func disabledAt(key string, revision uint64) *hoistv1.Record {
-	return flagAt(key, strings.Replace(apitest.SimpleFlag(key, "on"), `"enabled":true`, `"enabled":false,"off":"off"`, 1), revision)
+func disabledFlagRecord(key string, revision uint64) *hoistv1.Record {
+	return flagRecord(key, strings.Replace(apitest.BoolFlagServing(key, "on"), `"enabled":true`, `"enabled":false,"off":"off"`, 1), revision)
 }
 
-func differenceOf(from, to uint64, records ...*hoistv1.Record) *hoistv1.FollowResponse {
+func differenceFrame(from, to uint64, records ...*hoistv1.Record) *hoistv1.FollowResponse {
 	return &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: &hoistv1.Difference{
 		Epoch: "e", From: from, To: to, Upserts: records}}}
 }
 
-// stalledUpstream serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6 until the log
+// startStallingUpstream serves "checkout" and "dependent" as on. It then sends a change that stalls the subscriber at revision 6 until the log
 // is closed, and the frames. Later streams fail.
-func stalledUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*http.Client, stallingLog) {
+func startStallingUpstream(t *testing.T, frames ...*hoistv1.FollowResponse) (*http.Client, blockingLogWriter) {
 	up, web := startScriptedUpstream(t)
-	dependent := strings.Replace(apitest.SimpleFlag("dependent", "on"), `"default"`,
+	dependent := strings.Replace(apitest.BoolFlagServing("dependent", "on"), `"default"`,
 		`"off":"off","prerequisites":[{"flag":"checkout","variants":["on"]}],"default"`, 1)
-	first := wholeOf("e", "on", 5)
-	first.GetSnapshot().Records = append(first.GetSnapshot().Records, flagAt("dependent", dependent, 5))
-	up.is(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
-		up.is(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error { return errors.New("unavailable") })
-		for _, m := range append([]*hoistv1.FollowResponse{first, markOf("e", 5), differenceOf(5, 6, flagAt("newer", "?", 6))}, frames...) {
+	first := checkoutSnapshotFrame("e", "on", 5)
+	first.GetSnapshot().Records = append(first.GetSnapshot().Records, flagRecord("dependent", dependent, 5))
+	up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+		up.setFollowHandler(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error { return errors.New("unavailable") })
+		for _, m := range append([]*hoistv1.FollowResponse{first, progressFrame("e", 5), differenceFrame(5, 6, flagRecord("newer", "?", 6))}, frames...) {
 			send(m)
 			time.Sleep(time.Millisecond) // the bubble's clock advances once the subscriber is idle or stalled
 		}
 		return nil
 	})
-	return web, make(stallingLog)
+	return web, make(blockingLogWriter)
 }
 
-func TestClient_KillOvertakesAChange(t *testing.T) {
+func TestClient_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 	type frames = []*hoistv1.FollowResponse
 	reset := &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Reset_{Reset_: &hoistv1.Reset{}}}
-	withRemoval := differenceOf(6, 7, disabledAt("checkout", 7))
+	withRemoval := differenceFrame(6, 7, disabledFlagRecord("checkout", 7))
 	withRemoval.GetDifference().Removals = []*hoistv1.Removal{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "other"}}
-	firstPart := differenceOf(6, 7, onAt("other", 7))
+	firstPart := differenceFrame(6, 7, flagRecordServingOn("other", 7))
 	firstPart.GetDifference().More = true
-	largePart := differenceOf(6, 8)
+	largePart := differenceFrame(6, 8)
 	largePart.GetDifference().More = true
 	for i := range 2000 {
-		largePart.GetDifference().Upserts = append(largePart.GetDifference().Upserts, onAt(fmt.Sprint("other-", i), 7))
+		largePart.GetDifference().Upserts = append(largePart.GetDifference().Upserts, flagRecordServingOn(fmt.Sprint("other-", i), 7))
 	}
 	for name, c := range map[string]struct {
 		frames        frames
 		during, after bool // the value of both flags
 	}{
-		"a kill":                            {frames{differenceOf(6, 7, killedAt("checkout", 7))}, false, false},
-		"a kill, then an unkill":            {frames{differenceOf(6, 7, killedAt("checkout", 7)), differenceOf(7, 8, onAt("checkout", 8))}, false, true},
-		"a kill beside a later change":      {frames{differenceOf(6, 8, killedAt("checkout", 7), onAt("other", 8))}, false, false},
-		"a kill beside a large change":      {frames{largePart, differenceOf(6, 8, killedAt("checkout", 8))}, false, false},
-		"a kill within a large change":      {frames{largePart, differenceOf(6, 8, killedAt("checkout", 7))}, true, false},
-		"a disable":                         {frames{differenceOf(6, 7, disabledAt("checkout", 7))}, false, false},
-		"a disable within a change":         {frames{differenceOf(6, 7, disabledAt("checkout", 7), onAt("other", 7))}, true, false},
-		"a disable in a change's last part": {frames{firstPart, differenceOf(6, 7, disabledAt("checkout", 7))}, true, false},
+		"a kill":                            {frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7))}, false, false},
+		"a kill, then an unkill":            {frames{differenceFrame(6, 7, killedFlagRecord("checkout", 7)), differenceFrame(7, 8, flagRecordServingOn("checkout", 8))}, false, true},
+		"a kill beside a later change":      {frames{differenceFrame(6, 8, killedFlagRecord("checkout", 7), flagRecordServingOn("other", 8))}, false, false},
+		"a kill beside a large change":      {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 8))}, false, false},
+		"a kill within a large change":      {frames{largePart, differenceFrame(6, 8, killedFlagRecord("checkout", 7))}, true, false},
+		"a disable":                         {frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, false, false},
+		"a disable within a change":         {frames{differenceFrame(6, 7, disabledFlagRecord("checkout", 7), flagRecordServingOn("other", 7))}, true, false},
+		"a disable in a change's last part": {frames{firstPart, differenceFrame(6, 7, disabledFlagRecord("checkout", 7))}, true, false},
 		"a disable beside a removal":        {frames{withRemoval}, true, false},
-		"a kill that is already included":   {frames{differenceOf(2, 3, killedAt("checkout", 3))}, true, true},
-		"a kill of an unconfirmed history":  {frames{reset, wholeOf("e", "on", 8), differenceOf(8, 9, killedAt("checkout", 9))}, true, true},
+		"a kill that is already included":   {frames{differenceFrame(2, 3, killedFlagRecord("checkout", 3))}, true, true},
+		"a kill of an unconfirmed history":  {frames{reset, checkoutSnapshotFrame("e", "on", 8), differenceFrame(8, 9, killedFlagRecord("checkout", 9))}, true, true},
 		"an earlier change of the flag, then a gap": {
-			frames{differenceOf(6, 7, onAt("checkout", 7)), differenceOf(8, 9, killedAt("checkout", 9))}, false, false},
+			frames{differenceFrame(6, 7, flagRecordServingOn("checkout", 7)), differenceFrame(8, 9, killedFlagRecord("checkout", 9))}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				web, log := stalledUpstream(t, c.frames...)
+				web, log := startStallingUpstream(t, c.frames...)
 				sdk, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil))})
 				require.NoError(t, err)
 				defer sdk.Close()
@@ -124,7 +124,7 @@ func TestClient_KillOvertakesAChange(t *testing.T) {
 
 func TestReplica_CachesAnEarlyKill(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		web, log := stalledUpstream(t, differenceOf(6, 7, killedAt("checkout", 7)))
+		web, log := startStallingUpstream(t, differenceFrame(6, 7, killedFlagRecord("checkout", 7)))
 		cfg := client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, CacheFile: filepath.Join(t.TempDir(), "flags"),
 			Logger: slog.New(slog.NewTextHandler(log, nil))}
 		stalled, err := client.OpenReplica(cfg)
@@ -141,9 +141,9 @@ func TestReplica_CachesAnEarlyKill(t *testing.T) {
 	})
 }
 
-func TestEdge_KillOvertakesAChange(t *testing.T) {
+func TestEdge_AppliesKillBeforeSlowEarlierChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		web, log := stalledUpstream(t, differenceOf(6, 7, killedAt("checkout", 7)))
+		web, log := startStallingUpstream(t, differenceFrame(6, 7, killedFlagRecord("checkout", 7)))
 		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Logger: slog.New(slog.NewTextHandler(log, nil))})
 		require.NoError(t, err)
 		defer replica.Close()

@@ -26,7 +26,7 @@ import (
 )
 
 func TestEdge_RespondsLikeServer(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	edge := apitest.StartEdge(t, web.URL)
 	second := apitest.StartEdge(t, edge)
 	for _, body := range []string{`{"context":{"targetingKey":"user-1","country":"DE"}}`, `{"context":{}}`, `{"context":{"targetingKey":""`} {
@@ -52,7 +52,7 @@ func TestEdge_RespondsLikeServer(t *testing.T) {
 }
 
 func TestEdge_RejectsServerOnlyRequests(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	edge := apitest.StartEdge(t, web.URL)
 	write := apitest.Post(t, edge+"/hoist.v1.FlagService/List", `{}`)
 	require.Equal(t, 501, write.Status)
@@ -75,16 +75,16 @@ func TestEdge_RejectsServerOnlyRequests(t *testing.T) {
 	require.Error(t, err)
 }
 
-// bubbleNetwork connects several named servers inside one synctest bubble.
-type bubbleNetwork struct {
-	mu      sync.Mutex
-	servers map[string]*apitest.Pipes
-	web     *http.Client
+// memoryNetwork connects several named servers inside one synctest bubble.
+type memoryNetwork struct {
+	mu         sync.Mutex
+	servers    map[string]*apitest.PipeListener
+	httpClient *http.Client
 }
 
-func newBubbleNetwork() *bubbleNetwork {
-	s := &bubbleNetwork{servers: map[string]*apitest.Pipes{}}
-	s.web = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+func newMemoryNetwork() *memoryNetwork {
+	s := &memoryNetwork{servers: map[string]*apitest.PipeListener{}}
+	s.httpClient = &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		name, _, _ := strings.Cut(address, ":")
 		s.mu.Lock()
 		p := s.servers[name]
@@ -97,18 +97,18 @@ func newBubbleNetwork() *bubbleNetwork {
 	return s
 }
 
-// cores returns a function that adds a cluster server to the network.
-func (s *bubbleNetwork) cores(t *testing.T, noAuth bool) func(name string, n *apitest.Node) (remove func()) {
+// serverStarter returns a function that adds a cluster server to the network.
+func (s *memoryNetwork) serverStarter(t *testing.T, noAuth bool) func(name string, n *apitest.Node) (remove func()) {
 	return func(name string, n *apitest.Node) func() {
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: noAuth})
 		require.NoError(t, err)
-		return s.add(t, name, server)
+		return s.serveAs(t, name, server)
 	}
 }
 
-// add serves server under name until the returned function is called.
-func (s *bubbleNetwork) add(t *testing.T, name string, server *transport.Server) func() {
-	p := apitest.NewPipes()
+// serveAs serves server under name until the returned function is called.
+func (s *memoryNetwork) serveAs(t *testing.T, name string, server *transport.Server) func() {
+	p := apitest.NewPipeListener()
 	s.mu.Lock()
 	s.servers[name] = p
 	s.mu.Unlock()
@@ -120,13 +120,13 @@ func (s *bubbleNetwork) add(t *testing.T, name string, server *transport.Server)
 	}
 }
 
-// edge starts a named edge for dev.
-func (s *bubbleNetwork) edge(t *testing.T, name, file string, upstreams ...string) (replica *client.Replica, leave func()) {
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.web, Environment: "dev", CacheFile: file, ReportUse: true})
+// startEdgeWithoutAuth starts a named edge for dev.
+func (s *memoryNetwork) startEdgeWithoutAuth(t *testing.T, name, file string, upstreams ...string) (replica *client.Replica, leave func()) {
+	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.httpClient, Environment: "dev", CacheFile: file, ReportUse: true})
 	require.NoError(t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
 	require.NoError(t, err)
-	out := s.add(t, name, server)
+	out := s.serveAs(t, name, server)
 	return replica, func() { out(); require.NoError(t, replica.Close()) }
 }
 
@@ -134,21 +134,21 @@ func TestEdge_StartsWhileUpstreamIsDown(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "dev")
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		receipt := n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		s := newBubbleNetwork()
+		receipt := n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		s := newMemoryNetwork()
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
-		out := s.add(t, "node", server)
-		_, leave := s.edge(t, "edge", file, "http://node")
+		out := s.serveAs(t, "node", server)
+		_, leave := s.startEdgeWithoutAuth(t, "edge", file, "http://node")
 		synctest.Wait()
 		leave()
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 
 		time.Sleep(time.Hour)
-		_, leave = s.edge(t, "edge", file, "http://node")
+		_, leave = s.startEdgeWithoutAuth(t, "edge", file, "http://node")
 		request := func() (*http.Response, error) {
-			return s.web.Post("http://edge/ofrep/v1/evaluate/flags/checkout", "application/json", strings.NewReader(`{}`))
+			return s.httpClient.Post("http://edge/ofrep/v1/evaluate/flags/checkout", "application/json", strings.NewReader(`{}`))
 		}
 		res, err := request()
 		require.NoError(t, err)
@@ -158,22 +158,22 @@ func TestEdge_StartsWhileUpstreamIsDown(t *testing.T) {
 		require.NoError(t, err)
 		require.InDelta(t, time.Hour, age, float64(10*time.Second))
 		require.NoError(t, res.Body.Close())
-		res, err = s.web.Get("http://edge/readyz?verbose&current")
+		res, err = s.httpClient.Get("http://edge/readyz?verbose&current")
 		require.NoError(t, err)
 		require.Equal(t, 503, res.StatusCode)
 		require.NoError(t, res.Body.Close())
 
 		server, err = transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
-		out = s.add(t, "node", server)
+		out = s.serveAs(t, "node", server)
 		time.Sleep(40 * time.Second)
-		res, err = s.web.Get("http://edge/readyz?current")
+		res, err = s.httpClient.Get("http://edge/readyz?current")
 		require.NoError(t, err)
 		require.Equal(t, 200, res.StatusCode, "it found back by itself")
 		require.NoError(t, res.Body.Close())
 		leave()
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 	})
 }
 
@@ -183,22 +183,22 @@ func TestEdge_ChainStaysCurrent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := apitest.NewNode(t)
-				n.Put(t, apitest.SimpleFlag("checkout", "on"))
-				s := newBubbleNetwork()
+				n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+				s := newMemoryNetwork()
 				server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 				require.NoError(t, err)
-				out := s.add(t, "node", server)
-				_, first := s.edge(t, "first", "", "http://node")
+				out := s.serveAs(t, "node", server)
+				_, first := s.startEdgeWithoutAuth(t, "first", "", "http://node")
 				time.Sleep(1300 * time.Millisecond) // offset the heartbeats of the streams
-				_, second := s.edge(t, "second", "", "http://first")
+				_, second := s.startEdgeWithoutAuth(t, "second", "", "http://first")
 				time.Sleep(time.Second)
 				old := ""
 				for i := range 40 {
 					if busy {
-						n.Put(t, apitest.SimpleFlag("checkout", []string{"on", "off"}[i%2]))
+						n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", []string{"on", "off"}[i%2]))
 					}
 					time.Sleep(time.Second)
-					res, err := s.web.Get("http://second/readyz?verbose&current")
+					res, err := s.httpClient.Get("http://second/readyz?verbose&current")
 					require.NoError(t, err)
 					body, err := io.ReadAll(res.Body)
 					require.NoError(t, err)
@@ -210,7 +210,7 @@ func TestEdge_ChainStaysCurrent(t *testing.T) {
 				second()
 				first()
 				out()
-				s.web.CloseIdleConnections()
+				s.httpClient.CloseIdleConnections()
 				require.Empty(t, old)
 			})
 		})
@@ -226,21 +226,21 @@ func TestReplica_HasNoGapsBehindEdges_Long(t *testing.T) {
 		run++
 		synctest.Test(t, func(t *testing.T) {
 			n := apitest.NewNode(t)
-			s := newBubbleNetwork()
+			s := newMemoryNetwork()
 			server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true, StreamAge: 20 * time.Second})
 			require.NoError(t, err)
-			out := s.add(t, "node", server)
+			out := s.serveAs(t, "node", server)
 			file := filepath.Join(dir, fmt.Sprint(run))
-			_, leave := s.edge(t, "edge", file, "http://node")
+			_, leave := s.startEdgeWithoutAuth(t, "edge", file, "http://node")
 			time.Sleep(time.Minute)
-			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node", "http://edge"}, HTTPClient: s.web})
+			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node", "http://edge"}, HTTPClient: s.httpClient})
 			require.NoError(t, err)
 			past := map[uint64][]string{}
 			env := func() *evaluator.Snapshot {
 				live, _ := n.Store.Live("default", "dev")
 				return live.Snapshot()
 			}
-			remember := func() { past[env().Revision()] = content(env()) }
+			remember := func() { past[env().Revision()] = snapshotDefinitions(env()) }
 			remember()
 			last := uint64(0)
 			inspect := func() {
@@ -252,24 +252,24 @@ func TestReplica_HasNoGapsBehindEdges_Long(t *testing.T) {
 					at--
 				}
 				if p.Epoch != "" {
-					require.Equal(t, past[at], content(replica.Live().Snapshot()), "at %d", p.Revision)
+					require.Equal(t, past[at], snapshotDefinitions(replica.Live().Snapshot()), "at %d", p.Revision)
 				}
 			}
 			for range rapid.IntRange(1, 20).Draw(rt, "steps") {
 				key := rapid.SampledFrom([]string{"a", "b"}).Draw(rt, "key")
 				switch rapid.IntRange(0, 4).Draw(rt, "step") {
 				case 0, 1:
-					n.Put(t, apitest.SimpleFlag(key, rapid.SampledFrom([]string{"on", "off"}).Draw(rt, "variant")))
+					n.PutFlagJSON(t, apitest.BoolFlagServing(key, rapid.SampledFrom([]string{"on", "off"}).Draw(rt, "variant")))
 				case 2:
-					if now, _ := n.Store.State().Environment("default", "dev"); has(now, key) {
-						n.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: key})
+					if now, _ := n.Store.State().Environment("default", "dev"); hasFlag(now, key) {
+						n.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: key})
 					}
 				case 3:
 					time.Sleep(time.Duration(rapid.IntRange(1, 30_000).Draw(rt, "ms")) * time.Millisecond)
 				case 4:
 					leave()
-					s.web.CloseIdleConnections()
-					_, leave = s.edge(t, "edge", file, "http://node")
+					s.httpClient.CloseIdleConnections()
+					_, leave = s.startEdgeWithoutAuth(t, "edge", file, "http://node")
 				}
 				remember()
 				if rapid.Bool().Draw(rt, "settle") {
@@ -280,12 +280,12 @@ func TestReplica_HasNoGapsBehindEdges_Long(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			synctest.Wait()
 			inspect()
-			require.Equal(t, content(env()), content(replica.Live().Snapshot()))
+			require.Equal(t, snapshotDefinitions(env()), snapshotDefinitions(replica.Live().Snapshot()))
 			require.Equal(t, env().ScopeRevision(false), replica.Live().Snapshot().ScopeRevision(false))
 			require.NoError(t, replica.Close())
 			leave()
 			out()
-			s.web.CloseIdleConnections()
+			s.httpClient.CloseIdleConnections()
 		})
 	})
 }
@@ -294,43 +294,43 @@ func TestReplica_HasNoGapsBehindEdges_Long(t *testing.T) {
 func TestEdge_ForwardsDeletionsOfUnseenFlags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("first", "on"))
-		web, frozen, stop := freezing(t, n)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("first", "on"))
+		web, frozen, stop := startFreezableServer(t, n)
 		defer stop()
 		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environment: "dev"})
 		require.NoError(t, err)
 		require.NoError(t, replica.Ready(t.Context()))
 		server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
 		require.NoError(t, err)
-		s := newBubbleNetwork()
-		out := s.add(t, "edge", server)
+		s := newMemoryNetwork()
+		out := s.serveAs(t, "edge", server)
 
 		frozen(true)
-		between := n.Put(t, apitest.SimpleFlag("fleeting", "on")) // the subscriber gets this flag from another server
-		n.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "fleeting"})
+		between := n.PutFlagJSON(t, apitest.BoolFlagServing("fleeting", "on")) // the subscriber gets this flag from another server
+		n.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "fleeting"})
 		time.Sleep(20 * time.Second)
 		frozen(false)
 		time.Sleep(time.Minute)
 		require.Equal(t, n.Store.State().Index(), replica.Position().Revision)
 
-		f := follow(t, s.web, "http://edge", &hoistv1.FollowRequest{Environment: "dev", Epoch: apitest.Epoch, Revision: between.Revision})
-		require.Equal(t, "fleeting", f.next().GetDifference().GetRemovals()[0].GetKey())
+		f := openFollowStream(t, s.httpClient, "http://edge", &hoistv1.FollowRequest{Environment: "dev", Epoch: apitest.Epoch, Revision: between.Revision})
+		require.Equal(t, "fleeting", f.nextFrame().GetDifference().GetRemovals()[0].GetKey())
 		f.stop()
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.NoError(t, replica.Close())
 	})
 }
 
 func TestEdge_DoesNotConfirmDeliveryToClients(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{web.URL}, Environment: "dev"})
 	require.NoError(t, err)
 	defer replica.Close()
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true})
 	require.NoError(t, err)
 	defer server.Close()
-	confirmed, why := server.AwaitFlag(t.Context(), apitest.Dev, "checkout", 0)
+	confirmed, why := server.AwaitFlag(t.Context(), apitest.DevScope, "checkout", 0)
 	require.False(t, confirmed)
 	require.Contains(t, why, "an edge does not know the clients")
 }

@@ -26,9 +26,9 @@ func (panickingNode) Propose(context.Context, *fsm.Proposal) (fsm.Receipt, error
 
 func TestServer_RecoversAndLogsPanic(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
 	var log strings.Builder
-	web, _ := apitest.Serve(t, n, func(c *transport.Config) {
+	web, _ := apitest.StartServer(t, n, func(c *transport.Config) {
 		c.Node, c.Logger = panickingNode{n}, slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
 	})
 	for _, call := range [][2]string{{"/api/v1/config/feature-flags/pay/kill", ""}, {"/hoist.v1.FlagService/Kill", `{"key":"pay"}`}} {

@@ -24,8 +24,8 @@ func (s *Server) AuthorizedByApply(pattern string) bool { return s.permissions[p
 // RequiresTenant reports whether a route rejects requests without X-Tenant-ID.
 func (s *Server) RequiresTenant(pattern string) bool { return s.permissions[pattern].Tenant }
 
-// TryRoutes returns the error from mounting a route with the given verb.
-func TryRoutes(store *fsm.Store, n source.Node, pattern, verb string) error {
+// MountRouteForTest returns the error from mounting a route with the given verb.
+func MountRouteForTest(store *fsm.Store, n source.Node, pattern, verb string) error {
 	s, err := newServer(Config{Store: store, Node: n}, source.NewLocal(store, n), auth.StateTokens{Store: store})
 	if err != nil {
 		return err
@@ -35,8 +35,8 @@ func TryRoutes(store *fsm.Store, n source.Node, pattern, verb string) error {
 	})
 }
 
-// TryService returns the error from mounting a service at path.
-func TryService(store *fsm.Store, n source.Node, path string) error {
+// MountServiceForTest returns the error from mounting a service at path.
+func MountServiceForTest(store *fsm.Store, n source.Node, path string) error {
 	s, err := newServer(Config{Store: store, Node: n}, source.NewLocal(store, n), auth.StateTokens{Store: store})
 	if err != nil {
 		return err

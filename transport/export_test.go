@@ -40,16 +40,16 @@ func (s *Server) ServeFastEvaluation(w http.ResponseWriter, r *http.Request) boo
 
 // BeforePositionRead calls happen whenever the server is about to read its position.
 func (s *Server) BeforePositionRead(happen func()) {
-	s.environments.Source = meanwhile{s.source, happen}
+	s.environments.Source = hookedSource{s.source, happen}
 }
 
-type meanwhile struct {
+type hookedSource struct {
 	source.Source
-	happen func()
+	beforeRead func()
 }
 
-func (m meanwhile) At(scope model.Scope) (epoch string, revision uint64) {
-	m.happen()
+func (m hookedSource) At(scope model.Scope) (epoch string, revision uint64) {
+	m.beforeRead()
 	return m.Source.At(scope)
 }
 

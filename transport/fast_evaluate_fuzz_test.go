@@ -22,9 +22,9 @@ import (
 // FuzzFastEvaluation checks that the fast path either responds as a server without it does, or writes nothing and leaves the body intact.
 // headers has one "Name: value" per line. If framed is set, the body gets a valid gRPC prefix, which few mutations would preserve.
 func FuzzFastEvaluation(f *testing.F) {
-	n := apitest.GoldenNode(f)
-	n.Put(f, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
-	token := n.Token(f, "srv", apitest.ServerGrant())
+	n := apitest.NewGoldenNode(f)
+	n.PutFlagJSON(f, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
+	token := n.CreateToken(f, "srv", apitest.ServerGrant())
 	newServer := func(noFastPath bool) *transport.Server {
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoFastPath: noFastPath})
 		require.NoError(f, err)
@@ -43,7 +43,7 @@ func FuzzFastEvaluation(f *testing.F) {
 		return r
 	}
 
-	user := about(f, map[string]any{"targetingKey": "user-1", "country": "FR", "age": 7.5, "org": map[string]any{"tags": []any{true, nil}}})
+	user := newContextStruct(f, map[string]any{"targetingKey": "user-1", "country": "FR", "age": 7.5, "org": map[string]any{"tags": []any{true, nil}}})
 	for _, seed := range []struct{ key, headers string }{
 		{"theme", "Content-Type: application/grpc\nGrpc-Timeout: 1000u\nGrpc-Accept-Encoding: identity, gzip"},
 		{"split", "Content-Type: application/grpc+proto\nGrpc-Timeout: 99999999H\nGrpc-Encoding: identity"},
@@ -53,17 +53,17 @@ func FuzzFastEvaluation(f *testing.F) {
 	} {
 		message, err := proto.MarshalOptions{Deterministic: true}.Marshal(&hoistv1.EvaluateRequest{Environment: "dev", Key: seed.key, Context: user})
 		require.NoError(f, err)
-		served := fast.ServeFastEvaluation(httptest.NewRecorder(), newRequest(seed.headers, []byte(enveloped(string(message)))))
+		served := fast.ServeFastEvaluation(httptest.NewRecorder(), newRequest(seed.headers, []byte(withEnvelope(string(message)))))
 		require.Equal(f, seed.key != "missing", served, "the seed for %s", seed.key)
 		f.Add(seed.headers, message, true)
 	}
-	f.Add("Content-Type: application/grpc", []byte(enveloped("\x12\x06banner")), false)
+	f.Add("Content-Type: application/grpc", []byte(withEnvelope("\x12\x06banner")), false)
 	f.Add("Content-Type: application/proto\nConnect-Timeout-Ms: 10\nConnect-Protocol-Version: 1", []byte("\x12\x04dark"), false)
 	f.Add("Content-Type: application/json\nAccept-Encoding: gzip", []byte(`{"key":"theme","context":{"country":"FR"}}`), false)
 
 	f.Fuzz(func(t *testing.T, headers string, body []byte, framed bool) {
 		if framed {
-			body = []byte(enveloped(string(body)))
+			body = []byte(withEnvelope(string(body)))
 		}
 		r, got, want := newRequest(headers, body), httptest.NewRecorder(), httptest.NewRecorder()
 		if !fast.ServeFastEvaluation(got, r) {
@@ -74,12 +74,12 @@ func FuzzFastEvaluation(f *testing.F) {
 			return
 		}
 		synctest.Test(t, func(*testing.T) { general.ServeHTTP(want, newRequest(headers, body)) }) // a short timeout cannot expire in virtual time
-		require.Equal(t, decodeRecorded(t, want), decodeRecorded(t, got))
+		require.Equal(t, decodeEvaluateResponse(t, want), decodeEvaluateResponse(t, got))
 	})
 }
 
-// decodeRecorded returns the headers, the message in a deterministic encoding, and the trailers of a successful Evaluate response.
-func decodeRecorded(t *testing.T, w *httptest.ResponseRecorder) []any {
+// decodeEvaluateResponse returns the headers, the message in a deterministic encoding, and the trailers of a successful Evaluate response.
+func decodeEvaluateResponse(t *testing.T, w *httptest.ResponseRecorder) []any {
 	t.Helper()
 	response, body := w.Result(), w.Body.Bytes()
 	require.Equal(t, http.StatusOK, response.StatusCode, string(body))
@@ -91,7 +91,7 @@ func decodeRecorded(t *testing.T, w *httptest.ResponseRecorder) []any {
 	case "application/proto":
 	default:
 		require.Greater(t, len(body), 5, "%v %v", response.Header, response.Trailer)
-		require.Equal(t, enveloped(string(body[5:])), string(body))
+		require.Equal(t, withEnvelope(string(body[5:])), string(body))
 		body = body[5:]
 	}
 	for name := range response.Header {

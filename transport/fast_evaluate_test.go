@@ -23,32 +23,32 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// plainCase is an Evaluate call and whether it qualifies for the fast path.
-type plainCase struct {
-	name   string
-	call   *hoistv1.EvaluateRequest
-	header map[string]string // in addition to the token
-	token  string
-	plain  bool
+// evaluateCase is an Evaluate call and whether it qualifies for the fast path.
+type evaluateCase struct {
+	name     string
+	call     *hoistv1.EvaluateRequest
+	header   map[string]string // in addition to the token
+	token    string
+	fastPath bool
 }
 
-func about(t testing.TB, members map[string]any) *structpb.Struct {
+func newContextStruct(t testing.TB, members map[string]any) *structpb.Struct {
 	t.Helper()
 	s, err := structpb.NewStruct(members)
 	require.NoError(t, err)
 	return s
 }
 
-func plainCases(t *testing.T, n *apitest.Node) []plainCase {
-	user := about(t, map[string]any{"targetingKey": "user-1", "country": "FR"})
+func evaluateCases(t *testing.T, n *apitest.Node) []evaluateCase {
+	user := newContextStruct(t, map[string]any{"targetingKey": "user-1", "country": "FR"})
 	request := func(key string) *hoistv1.EvaluateRequest { return &hoistv1.EvaluateRequest{Key: key, Context: user} }
-	srv := n.Token(t, "srv", apitest.ServerGrant())
-	cli := n.Token(t, "cli", apitest.ClientGrant())
-	n.Put(t, strings.Replace(apitest.SimpleFlag("open", "on"), `"key":"open"`, `"key":"open","clientVisible":true,"metadata":{"team":"web","n":1}`, 1))
-	n.Put(t, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
-	ended := n.Token(t, "ended", apitest.ServerGrant())
-	n.Revoke(t, "ended")
-	return []plainCase{
+	srv := n.CreateToken(t, "srv", apitest.ServerGrant())
+	cli := n.CreateToken(t, "cli", apitest.ClientGrant())
+	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("open", "on"), `"key":"open"`, `"key":"open","clientVisible":true,"metadata":{"team":"web","n":1}`, 1))
+	n.PutFlagJSON(t, `{"key":"large","type":"string","enabled":true,"variants":[{"key":"a","value":"`+strings.Repeat("a", 3000)+`"}],"default":{"variant":"a"}}`)
+	ended := n.CreateToken(t, "ended", apitest.ServerGrant())
+	n.RevokeToken(t, "ended")
+	return []evaluateCase{
 		{"a static flag", request("banner"), nil, srv, true},
 		{"a rule", request("theme"), nil, srv, true},
 		{"a split", request("split"), nil, srv, true},
@@ -73,19 +73,19 @@ func plainCases(t *testing.T, n *apitest.Node) []plainCase {
 		{"an archived flag", request("hidden"), nil, srv, false},
 		{"a flag that clients do not see", request("banner"), nil, cli, false},
 		{"a split without a key", &hoistv1.EvaluateRequest{Key: "split"}, nil, srv, false},
-		{"a bad context", &hoistv1.EvaluateRequest{Key: "banner", Context: about(t, map[string]any{"targetingKey": 1})}, nil, srv, false},
+		{"a bad context", &hoistv1.EvaluateRequest{Key: "banner", Context: newContextStruct(t, map[string]any{"targetingKey": 1})}, nil, srv, false},
 		{"another environment", &hoistv1.EvaluateRequest{Environment: "staging", Key: "banner", Context: user}, nil, srv, false},
 		{"no environment of that name", request("banner"), map[string]string{"X-Hoist-Environment": "nowhere"}, srv, false},
 		{"a bad header", request("banner"), map[string]string{"X-User-Id": strings.Repeat("a", 300)}, srv, false},
 		{"no token", request("banner"), nil, "", false},
 		{"a token that ended", request("banner"), nil, ended, false},
-		{"a token that does not evaluate", request("banner"), nil, n.Token(t, "edg", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}}), false},
-		{"an admin's token", request("banner"), nil, n.Token(t, "adm", model.Grant{Kind: model.TokenAdmin, Role: model.RoleViewer}), true},
+		{"a token that does not evaluate", request("banner"), nil, n.CreateToken(t, "edg", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}}), false},
+		{"an admin's token", request("banner"), nil, n.CreateToken(t, "adm", model.Grant{Kind: model.TokenAdmin, Role: model.RoleViewer}), true},
 	}
 }
 
-// request encodes the call as JSON or protobuf.
-func (c *plainCase) request(t testing.TB, url, content string) *http.Request {
+// newRequest encodes the call as JSON or protobuf.
+func (c *evaluateCase) newRequest(t testing.TB, url, content string) *http.Request {
 	t.Helper()
 	body, err := proto.Marshal(c.call)
 	if content == "application/json" {
@@ -107,9 +107,9 @@ func (c *plainCase) request(t testing.TB, url, content string) *http.Request {
 // The fast path must be indistinguishable from the Connect handler. Each request is sent over HTTP/1.1, over HTTP/2, and with an encoding
 // header that forces the Connect handler. Status, headers and message must match.
 func TestFastEvaluation_MatchesConnectHandler(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	cases := plainCases(t, n)
-	web, server := apitest.Serve(t, n, apitest.WithAuth)
+	n := apitest.NewGoldenNode(t)
+	cases := evaluateCases(t, n)
+	web, server := apitest.StartServer(t, n, apitest.WithAuth)
 	one := &http.Client{Transport: &http.Transport{DisableCompression: true}}
 	t.Cleanup(one.CloseIdleConnections)
 	carrier := &http.Transport{Protocols: new(http.Protocols), DisableCompression: true}
@@ -119,15 +119,15 @@ func TestFastEvaluation_MatchesConnectHandler(t *testing.T) {
 	for _, c := range cases {
 		for _, content := range []string{"application/json", "application/proto"} {
 			t.Run(c.name+", "+content, func(t *testing.T) {
-				responded := server.ServeFastEvaluation(httptest.NewRecorder(), c.request(t, "", content))
-				require.Equal(t, c.plain, responded)
-				slow := c.request(t, web.URL, content)
+				responded := server.ServeFastEvaluation(httptest.NewRecorder(), c.newRequest(t, "", content))
+				require.Equal(t, c.fastPath, responded)
+				slow := c.newRequest(t, web.URL, content)
 				if slow.Header.Get("Content-Encoding") == "" {
 					slow.Header.Set("Content-Encoding", "identity")
 				}
-				want := fetch(t, one, slow)
-				require.Equal(t, want, fetch(t, one, c.request(t, web.URL, content)), "HTTP/1.1")
-				require.Equal(t, want, fetch(t, two, c.request(t, web.URL, content)), "HTTP/2")
+				want := sendAndDecode(t, one, slow)
+				require.Equal(t, want, sendAndDecode(t, one, c.newRequest(t, web.URL, content)), "HTTP/1.1")
+				require.Equal(t, want, sendAndDecode(t, two, c.newRequest(t, web.URL, content)), "HTTP/2")
 			})
 		}
 	}
@@ -140,7 +140,7 @@ type decodedResponse struct {
 	message string
 }
 
-func fetch(t *testing.T, by *http.Client, r *http.Request) decodedResponse {
+func sendAndDecode(t *testing.T, by *http.Client, r *http.Request) decodedResponse {
 	t.Helper()
 	a, err := by.Do(r)
 	require.NoError(t, err)
@@ -171,38 +171,38 @@ func fetch(t *testing.T, by *http.Client, r *http.Request) decodedResponse {
 // A fast-path call is counted like any other: by reason and API, by procedure, and against the token's rate limit.
 func TestFastEvaluation_RecordsMetricsAndRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		c := plainCase{call: &hoistv1.EvaluateRequest{Key: "banner"},
-			token: n.Token(t, "slow", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Rate: 2})}
-		web, server, stop := apitest.Bubble(t, n, apitest.WithAuth)
+		n := apitest.NewGoldenNode(t)
+		c := evaluateCase{call: &hoistv1.EvaluateRequest{Key: "banner"},
+			token: n.CreateToken(t, "slow", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Rate: 2})}
+		web, server, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
 		for _, content := range []string{"application/json", "application/proto"} {
-			require.True(t, server.ServeFastEvaluation(httptest.NewRecorder(), c.request(t, "", content)))
+			require.True(t, server.ServeFastEvaluation(httptest.NewRecorder(), c.newRequest(t, "", content)))
 		}
-		limited := fetch(t, web, c.request(t, "http://node", "application/json"))
+		limited := sendAndDecode(t, web, c.newRequest(t, "http://node", "application/json"))
 		require.Equal(t, http.StatusTooManyRequests, limited.status)
 		require.Contains(t, limited.message, "resource_exhausted")
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://node/metrics", nil)
 		require.NoError(t, err)
-		text := fetch(t, web, r).message
+		text := sendAndDecode(t, web, r).message
 		require.Contains(t, text, `hoist_evaluations_total{door="connect",environment="dev",reason="STATIC",tenant="default"} 2`)
 		require.Contains(t, text, `hoist_rpc_requests_total{code="ok",procedure="/hoist.v1.EvaluationService/Evaluate"} 2`)
 		require.Contains(t, text, `hoist_rpc_duration_seconds_count{procedure="/hoist.v1.EvaluationService/Evaluate"} 3`)
 	})
 }
 
-// BenchmarkPlainEvaluate measures the fast-path handler with a token, without net/http.
-func BenchmarkPlainEvaluate(b *testing.B) {
-	n := apitest.GoldenNode(b)
-	token := n.Token(b, "srv", apitest.ServerGrant())
+// BenchmarkFastEvaluation measures the fast-path handler with a token, without net/http.
+func BenchmarkFastEvaluation(b *testing.B) {
+	n := apitest.NewGoldenNode(b)
+	token := n.CreateToken(b, "srv", apitest.ServerGrant())
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 	require.NoError(b, err)
 	defer server.Close()
-	call := plainCase{token: token, call: &hoistv1.EvaluateRequest{Key: "theme",
-		Context: about(b, map[string]any{"targetingKey": "user-1", "country": "FR", "plan": "pro"})}}
+	call := evaluateCase{token: token, call: &hoistv1.EvaluateRequest{Key: "theme",
+		Context: newContextStruct(b, map[string]any{"targetingKey": "user-1", "country": "FR", "plan": "pro"})}}
 	for _, content := range []string{"application/json", "application/proto"} {
 		b.Run(content, func(b *testing.B) {
-			r := call.request(b, "", content)
+			r := call.newRequest(b, "", content)
 			body, err := io.ReadAll(r.Body)
 			require.NoError(b, err)
 			again := bytes.NewReader(body)

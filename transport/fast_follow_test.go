@@ -18,7 +18,7 @@ import (
 
 // For any invalid request, the fast path must respond with a valid Connect stream whose last message has the error.
 func TestFastFollow_RejectsMalformedRequests(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	for name, body := range map[string]string{
 		"nothing": "", "half a head": "\x00\x00", "half a message": "\x00\x00\x00\x00\x09x", "too long": "\x00\xff\xff\xff\xff",
 		"compressed": "\x01\x00\x00\x00\x00", "no message": "\x00\x00\x00\x00\x02\xff\xff", "two": "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00",
@@ -34,7 +34,7 @@ func TestFastFollow_RejectsMalformedRequests(t *testing.T) {
 }
 
 func TestFastFollow_SendsErrorAfterFrames(t *testing.T) {
-	upstream, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	upstream, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{upstream.URL}, Environment: "dev"})
 	require.NoError(t, err)
 	defer replica.Close()
@@ -44,21 +44,21 @@ func TestFastFollow_SendsErrorAfterFrames(t *testing.T) {
 	web := httptest.NewServer(server)
 	defer web.Close()
 	defer server.Close()
-	f := follow(t, web.Client(), web.URL, &hoistv1.FollowRequest{})
+	f := openFollowStream(t, web.Client(), web.URL, &hoistv1.FollowRequest{})
 	defer f.close()
-	require.NotNil(t, f.next().GetSnapshot())
-	require.NotNil(t, f.next().GetProgress())
+	require.NotNil(t, f.nextFrame().GetSnapshot())
+	require.NotNil(t, f.nextFrame().GetProgress())
 	replica.Live().Publish(evaluator.EmptySnapshot("another"))
 	require.False(t, f.stream.Receive())
 	require.Equal(t, connect.CodeAborted, connect.CodeOf(f.stream.Err()))
 	require.Equal(t, string(model.KindRestored), client.Info(f.stream.Err()).GetCode())
 }
 
-func FuzzPlainFollow(f *testing.F) {
+func FuzzFastFollow(f *testing.F) {
 	f.Add("\x00\x00\x00\x00\x00")
 	f.Add("\x00\x00\x00\x00\x05\x0a\x03dev")
 	n := apitest.NewNode(f)
-	web, _ := apitest.Serve(f, n)
+	web, _ := apitest.StartServer(f, n)
 	f.Fuzz(func(t *testing.T, body string) {
 		if strings.HasPrefix(body, "\x00\x00\x00\x00") {
 			t.Skip("may be a request, which would be followed for long")
@@ -70,7 +70,7 @@ func FuzzPlainFollow(f *testing.F) {
 
 // Proxies such as nginx buffer several kilobytes of a response by default. A subscriber would receive nothing and consider the server dead.
 func TestStreams_DisableProxyBuffering(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	for _, procedure := range []string{"SyncService/Follow", "EvaluationService/Watch", "TokenService/Follow", "RolloutService/Watch"} {
 		for _, content := range []string{"application/connect+proto", "application/connect+json"} {
 			a := apitest.Do(t, "POST", web.URL+"/hoist.v1."+procedure, "", "Content-Type", content) // the error is sent in a stream too

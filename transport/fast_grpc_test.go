@@ -42,16 +42,16 @@ func serveTLS(t *testing.T, n *apitest.Node, reloader *certificate.Reloader, noF
 
 // grpcCase is a gRPC request, byte by byte.
 type grpcCase struct {
-	plainCase
+	evaluateCase
 	body string
 }
 
 func grpcCases(t *testing.T, n *apitest.Node) (all []grpcCase) {
-	cases := plainCases(t, n)
-	add := func(c plainCase, edit func(string) string) {
+	cases := evaluateCases(t, n)
+	add := func(c evaluateCase, edit func(string) string) {
 		message, err := proto.Marshal(c.call)
 		require.NoError(t, err)
-		all = append(all, grpcCase{c, edit(enveloped(string(message)))})
+		all = append(all, grpcCase{c, edit(withEnvelope(string(message)))})
 	}
 	unchanged := func(body string) string { return body }
 	for _, c := range cases {
@@ -60,7 +60,7 @@ func grpcCases(t *testing.T, n *apitest.Node) (all []grpcCase) {
 		}
 	}
 	with := func(key string, fast bool, name, value string) {
-		add(plainCase{key + ", " + name + ": " + value, &hoistv1.EvaluateRequest{Key: key}, map[string]string{name: value}, cases[0].token, fast}, unchanged)
+		add(evaluateCase{key + ", " + name + ": " + value, &hoistv1.EvaluateRequest{Key: key}, map[string]string{name: value}, cases[0].token, fast}, unchanged)
 	}
 	for timeout, fast := range map[string]bool{"1H": true, "2M": true, "30S": true, "60000m": true, "99999999u": true, "99999999H": true,
 		"0S": false, "0n": false, "S": false, "5": false, "5s": false, "-1S": false, "+1H": false, "100000000S": false} {
@@ -83,20 +83,20 @@ func grpcCases(t *testing.T, n *apitest.Node) (all []grpcCase) {
 		"two messages": func(b string) string { return b + b }, "the compression flag": func(b string) string { return "\x01" + b[1:] },
 		"a huge length": func(b string) string { return "\x00\xff\xff\xff\xff" + b[5:] },
 	} {
-		add(plainCase{name, cases[0].call, nil, cases[0].token, false}, edit)
+		add(evaluateCase{name, cases[0].call, nil, cases[0].token, false}, edit)
 	}
 	return all
 }
 
-func (c *grpcCase) request(t *testing.T, address string) *http.Request {
-	r := c.plainCase.request(t, "https://"+address, "application/grpc")
+func (c *grpcCase) newRequest(t *testing.T, address string) *http.Request {
+	r := c.evaluateCase.newRequest(t, "https://"+address, "application/grpc")
 	r.Body, r.GetBody, r.ContentLength, r.ProtoMajor = io.NopCloser(strings.NewReader(c.body)), nil, -1, 2
 	return r
 }
 
 // The status, headers, message and trailers of every gRPC response must equal those of a server without the fast path.
 func TestFastEvaluation_MatchesGRPCHandler(t *testing.T) {
-	n := apitest.GoldenNode(t)
+	n := apitest.NewGoldenNode(t)
 	cases := grpcCases(t, n)
 	reloader, trust, _ := makeCertificate(t, "127.0.0.1")
 	fast, server := serveTLS(t, n, reloader, false)
@@ -110,7 +110,7 @@ func TestFastEvaluation_MatchesGRPCHandler(t *testing.T) {
 		body, err := io.ReadAll(response.Body)
 		require.NoError(t, err)
 		if len(body) > 5 && body[0] == 0 && response.Trailer.Get("Grpc-Status") == "0" { // the order of map entries is unspecified
-			require.Equal(t, enveloped(string(body[5:])), string(body))
+			require.Equal(t, withEnvelope(string(body[5:])), string(body))
 			var m hoistv1.EvaluateResponse
 			require.NoError(t, proto.Unmarshal(body[5:], &m))
 			body, err = proto.MarshalOptions{Deterministic: true}.Marshal(&m)
@@ -121,15 +121,15 @@ func TestFastEvaluation_MatchesGRPCHandler(t *testing.T) {
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			require.Equal(t, c.plain, server.ServeFastEvaluation(httptest.NewRecorder(), c.request(t, fast)))
-			require.Equal(t, exchange(t, c.request(t, general)), exchange(t, c.request(t, fast)))
+			require.Equal(t, c.fastPath, server.ServeFastEvaluation(httptest.NewRecorder(), c.newRequest(t, fast)))
+			require.Equal(t, exchange(t, c.newRequest(t, general)), exchange(t, c.newRequest(t, fast)))
 		})
 	}
 }
 
 func TestFastEvaluation_ServesOfficialGRPCClient(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	cases := plainCases(t, n)
+	n := apitest.NewGoldenNode(t)
+	cases := evaluateCases(t, n)
 	reloader, trust, _ := makeCertificate(t, "127.0.0.1")
 	var connections []*grpc.ClientConn
 	for _, noFastPath := range []bool{true, false} {
@@ -151,7 +151,7 @@ func TestFastEvaluation_ServesOfficialGRPCClient(t *testing.T) {
 			}
 			require.True(t, proto.Equal(&responses[0], &responses[1]), c.name)
 			require.Equal(t, status.Convert(errs[0]).String(), status.Convert(errs[1]).String(), c.name)
-			if c.plain {
+			if c.fastPath {
 				require.Equal(t, c.call.GetKey(), responses[1].GetEvaluation().GetKey(), "%s: %v", c.name, errs[1])
 			}
 		}
@@ -159,12 +159,12 @@ func TestFastEvaluation_ServesOfficialGRPCClient(t *testing.T) {
 }
 
 func TestGRPC_RejectsUnknownEncodingWithoutEncodingHeader(t *testing.T) {
-	n := apitest.GoldenNode(t)
+	n := apitest.NewGoldenNode(t)
 	reloader, trust, _ := makeCertificate(t, "127.0.0.1")
 	address, _ := serveTLS(t, n, reloader, false)
 	web := &http.Client{Transport: &http.Transport{TLSClientConfig: trust, ForceAttemptHTTP2: true}}
 	defer web.CloseIdleConnections()
-	r := grpcCases(t, n)[0].request(t, address)
+	r := grpcCases(t, n)[0].newRequest(t, address)
 	r.Header.Set("Grpc-Encoding", "deflate")
 	response, err := web.Do(r)
 	require.NoError(t, err)

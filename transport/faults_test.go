@@ -23,14 +23,14 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// frozen stalls connections without closing them, like a pulled cable, a full queue or a suspended machine.
-type frozen struct {
+// connectionFreezer stalls connections without closing them, like a pulled cable, a full queue or a suspended machine.
+type connectionFreezer struct {
 	mu       sync.Mutex
 	unfreeze chan struct{} // nil: not frozen
 	dials    int
 }
 
-func (f *frozen) freeze() (unfreeze func()) {
+func (f *connectionFreezer) freeze() (unfreeze func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	done := make(chan struct{})
@@ -43,7 +43,7 @@ func (f *frozen) freeze() (unfreeze func()) {
 	}
 }
 
-func (f *frozen) through(web *http.Client) {
+func (f *connectionFreezer) attachTo(web *http.Client) {
 	carrier := web.Transport.(*http.Transport)
 	dial := carrier.DialContext
 	carrier.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -58,16 +58,16 @@ func (f *frozen) through(web *http.Client) {
 // stallingConn is a connection whose reads block while it is frozen.
 type stallingConn struct {
 	net.Conn
-	frozen *frozen
-	gone   chan struct{}
-	once   sync.Once
+	freezer *connectionFreezer
+	gone    chan struct{}
+	once    sync.Once
 }
 
 func (c *stallingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.frozen.mu.Lock()
-	unfreeze := c.frozen.unfreeze
-	c.frozen.mu.Unlock()
+	c.freezer.mu.Lock()
+	unfreeze := c.freezer.unfreeze
+	c.freezer.mu.Unlock()
 	if unfreeze != nil {
 		select {
 		case <-unfreeze:
@@ -83,13 +83,13 @@ func (c *stallingConn) Close() error {
 	return c.Conn.Close()
 }
 
-func (f *frozen) count() int {
+func (f *connectionFreezer) dialCount() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.dials
 }
 
-func ignoreClosed(r *client.Replica) string {
+func replicaCheckoutVariant(r *client.Replica) string {
 	return r.Evaluate("checkout", evaluator.NewContext("u")).Variant
 }
 
@@ -97,37 +97,37 @@ func ignoreClosed(r *client.Replica) string {
 func TestReplica_ReconnectsAfterSilentUpstream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
-		ice := &frozen{}
-		ice.through(web)
+		ice := &connectionFreezer{}
+		ice.attachTo(web)
 		r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web})
 		require.NoError(t, err)
 		defer r.Close()
 		require.NoError(t, r.Ready(t.Context()))
-		require.Equal(t, 1, ice.count())
+		require.Equal(t, 1, ice.dialCount())
 
 		unfreeze := ice.freeze()
-		n.Put(t, apitest.SimpleFlag("checkout", "off"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
 		time.Sleep(9 * time.Second)
-		require.Equal(t, "on", ignoreClosed(r))
+		require.Equal(t, "on", replicaCheckoutVariant(r))
 		require.True(t, r.Status().Connected)
 		unfreeze()
 		synctest.Wait()
-		require.Equal(t, "off", ignoreClosed(r))
-		require.Equal(t, 1, ice.count(), "the connection was not closed")
+		require.Equal(t, "off", replicaCheckoutVariant(r))
+		require.Equal(t, 1, ice.dialCount(), "the connection was not closed")
 
 		unfreeze = ice.freeze()
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		time.Sleep(30 * time.Second)
-		require.Equal(t, "off", ignoreClosed(r), "what was known")
+		require.Equal(t, "off", replicaCheckoutVariant(r), "what was known")
 		require.False(t, r.Status().Connected)
 		require.ErrorContains(t, r.Status().Err, "no data received")
 		require.InDelta(t, 30*time.Second, r.Status().Age(), float64(10*time.Second), "it does not look fresh")
 		unfreeze()
 		time.Sleep(time.Minute)
-		require.Equal(t, "on", ignoreClosed(r))
+		require.Equal(t, "on", replicaCheckoutVariant(r))
 		require.NoError(t, r.Status().Err)
 	})
 }
@@ -135,7 +135,7 @@ func TestReplica_ReconnectsAfterSilentUpstream(t *testing.T) {
 // Applications wait about ten seconds for their flags. One unresponsive address must not consume that time.
 func TestReplica_StartsDespiteHangingAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		web, _, stop := apitest.Bubble(t, apitest.NewNode(t))
+		web, _, stop := apitest.StartInMemoryServer(t, apitest.NewNode(t))
 		defer stop()
 		carrier := web.Transport.(*http.Transport)
 		dial, dials := carrier.DialContext, atomic.Int32{}
@@ -155,13 +155,13 @@ func TestReplica_StartsDespiteHangingAddress(t *testing.T) {
 	})
 }
 
-// script is an upstream whose Follow responses the test controls.
-type script struct {
+// scriptedUpstream is an upstream whose Follow responses the test controls.
+type scriptedUpstream struct {
 	hoistv1connect.UnimplementedSyncServiceHandler
 	follow atomic.Pointer[func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error]
 }
 
-func (s *script) Follow(ctx context.Context, r *hoistv1.FollowRequest, out *connect.ServerStream[hoistv1.FollowResponse]) error {
+func (s *scriptedUpstream) Follow(ctx context.Context, r *hoistv1.FollowRequest, out *connect.ServerStream[hoistv1.FollowResponse]) error {
 	err := (*s.follow.Load())(r, func(m *hoistv1.FollowResponse) {
 		_ = out.Send(m) // a disconnected subscriber sends a new request
 	})
@@ -176,17 +176,17 @@ func (s *script) Follow(ctx context.Context, r *hoistv1.FollowRequest, out *conn
 	return err
 }
 
-func (s *script) is(f func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error) {
+func (s *scriptedUpstream) setFollowHandler(f func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error) {
 	s.follow.Store(&f)
 }
 
 // startScriptedUpstream serves a script as http://node inside a bubble.
-func startScriptedUpstream(t *testing.T) (s *script, web *http.Client) {
+func startScriptedUpstream(t *testing.T) (s *scriptedUpstream, web *http.Client) {
 	t.Helper()
-	s = &script{}
+	s = &scriptedUpstream{}
 	mux := http.NewServeMux()
 	mux.Handle(hoistv1connect.NewSyncServiceHandler(s))
-	p := apitest.NewPipes()
+	p := apitest.NewPipeListener()
 	server := &http.Server{Handler: mux}
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(p) }()
@@ -199,29 +199,29 @@ func startScriptedUpstream(t *testing.T) (s *script, web *http.Client) {
 	return s, &http.Client{Transport: carrier}
 }
 
-func record(variant string, revision uint64) []*hoistv1.Record {
-	return []*hoistv1.Record{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "checkout", Revision: revision, Body: []byte(apitest.SimpleFlag("checkout", variant))}}
+func checkoutRecords(variant string, revision uint64) []*hoistv1.Record {
+	return []*hoistv1.Record{{Kind: hoistv1.RecordKind_RECORD_KIND_FLAG, Key: "checkout", Revision: revision, Body: []byte(apitest.BoolFlagServing("checkout", variant))}}
 }
 
-func wholeOf(epoch, variant string, revision uint64) *hoistv1.FollowResponse {
+func checkoutSnapshotFrame(epoch, variant string, revision uint64) *hoistv1.FollowResponse {
 	return &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Snapshot{Snapshot: &hoistv1.SnapshotPart{
-		Epoch: epoch, Revision: revision, Last: true, Records: record(variant, revision)}}}
+		Epoch: epoch, Revision: revision, Last: true, Records: checkoutRecords(variant, revision)}}}
 }
 
-func changeOf(epoch, variant string, from, to uint64) *hoistv1.FollowResponse {
+func checkoutDifferenceFrame(epoch, variant string, from, to uint64) *hoistv1.FollowResponse {
 	return &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Difference{Difference: &hoistv1.Difference{
-		Epoch: epoch, From: from, To: to, Upserts: record(variant, to)}}}
+		Epoch: epoch, From: from, To: to, Upserts: checkoutRecords(variant, to)}}}
 }
 
-func markOf(epoch string, revision uint64) *hoistv1.FollowResponse {
+func progressFrame(epoch string, revision uint64) *hoistv1.FollowResponse {
 	return &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: &hoistv1.Progress{Epoch: epoch, Revision: revision}}}
 }
 
 // For each upstream fault, the replica reports it, keeps serving its data, and recovers when the upstream does.
 func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
-	cut := changeOf("e", "off", 5, 6)
+	cut := checkoutDifferenceFrame("e", "off", 5, 6)
 	cut.GetDifference().Upserts[0].More = true
-	late := wholeOf("e", "off", 9)
+	late := checkoutSnapshotFrame("e", "off", 9)
 	late.GetSnapshot().Index = 1
 	for name, c := range map[string]struct {
 		frames  []*hoistv1.FollowResponse
@@ -229,9 +229,9 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 		message string
 		fresh   bool // recovery needs a snapshot
 	}{
-		"a frame is missing":           {fresh: true, frames: []*hoistv1.FollowResponse{changeOf("e", "off", 7, 8)}, message: "from revision 7 to 8 does not continue"},
-		"a frame of another epoch":     {fresh: true, frames: []*hoistv1.FollowResponse{changeOf("other", "off", 5, 6)}, message: "does not continue"},
-		"a mark of another epoch":      {fresh: true, frames: []*hoistv1.FollowResponse{markOf("other", 9)}, message: "does not continue"},
+		"a frame is missing":           {fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("e", "off", 7, 8)}, message: "from revision 7 to 8 does not continue"},
+		"a frame of another epoch":     {fresh: true, frames: []*hoistv1.FollowResponse{checkoutDifferenceFrame("other", "off", 5, 6)}, message: "does not continue"},
+		"a mark of another epoch":      {fresh: true, frames: []*hoistv1.FollowResponse{progressFrame("other", 9)}, message: "does not continue"},
 		"a flag is cut off":            {frames: []*hoistv1.FollowResponse{cut}, message: `"checkout" is truncated`},
 		"parts in the wrong order":     {frames: []*hoistv1.FollowResponse{late}, message: "received snapshot part 1, expected part 0"},
 		"the token is not good enough": {err: connect.NewError(connect.CodeUnauthenticated, errors.New("the token is revoked")), message: "the token is revoked"},
@@ -239,9 +239,9 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				up, web := startScriptedUpstream(t)
-				up.is(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
-					send(wholeOf("e", "on", 5))
-					send(markOf("e", 5))
+				up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+					send(checkoutSnapshotFrame("e", "on", 5))
+					send(progressFrame("e", 5))
 					return errors.New("and away")
 				})
 				r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web})
@@ -249,7 +249,7 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 				defer r.Close()
 				require.NoError(t, r.Ready(t.Context()))
 				requested := ""
-				up.is(func(request *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+				up.setFollowHandler(func(request *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
 					requested = request.GetEpoch()
 					for _, m := range c.frames {
 						send(m)
@@ -258,23 +258,23 @@ func TestReplica_SurvivesFaultyUpstream(t *testing.T) {
 				})
 				time.Sleep(time.Minute)
 				synctest.Wait()
-				require.Equal(t, "on", ignoreClosed(r))
+				require.Equal(t, "on", replicaCheckoutVariant(r))
 				require.False(t, r.Status().Connected)
 				require.ErrorContains(t, r.Status().Err, c.message)
 				require.ErrorContains(t, r.Status().Err, "http://node", "and who")
 				require.Equal(t, c.fresh, requested == "", "asked from epoch %q", requested)
-				up.is(func(request *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+				up.setFollowHandler(func(request *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
 					if request.GetEpoch() == "" {
-						send(wholeOf("e", "off", 20))
+						send(checkoutSnapshotFrame("e", "off", 20))
 					} else {
-						send(changeOf("e", "off", request.GetRevision(), 20))
+						send(checkoutDifferenceFrame("e", "off", request.GetRevision(), 20))
 					}
-					send(markOf("e", 20))
+					send(progressFrame("e", 20))
 					return nil
 				})
 				time.Sleep(time.Minute)
 				synctest.Wait()
-				require.Equal(t, "off", ignoreClosed(r))
+				require.Equal(t, "off", replicaCheckoutVariant(r))
 				require.NoError(t, r.Status().Err)
 			})
 		})
@@ -290,22 +290,22 @@ func TestReplica_AcceptsSnapshotOfNewEpoch(t *testing.T) {
 			revision uint64
 			variant  string
 		}{{"before", 500, "on"}, {"after", 7, "off"}} {
-			up.is(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
-				send(wholeOf(epoch.name, epoch.variant, epoch.revision))
-				send(markOf(epoch.name, epoch.revision))
+			up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+				send(checkoutSnapshotFrame(epoch.name, epoch.variant, epoch.revision))
+				send(progressFrame(epoch.name, epoch.revision))
 				return errors.New("and away")
 			})
 			r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web})
 			require.NoError(t, err)
 			require.NoError(t, r.Ready(t.Context()))
-			up.is(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
-				send(wholeOf("after", "off", 7))
-				send(markOf("after", 7))
+			up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+				send(checkoutSnapshotFrame("after", "off", 7))
+				send(progressFrame("after", 7))
 				return nil
 			})
 			time.Sleep(time.Minute)
 			synctest.Wait()
-			require.Equal(t, "off", ignoreClosed(r))
+			require.Equal(t, "off", replicaCheckoutVariant(r))
 			require.Equal(t, "after", r.Position().Epoch)
 			require.NoError(t, r.Close())
 		}
@@ -318,8 +318,8 @@ func TestCacheFile_FutureTimestampCountsAsStale(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // a day later than the next bubble
 		time.Sleep(24 * time.Hour)
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, CacheFile: file})
 		require.NoError(t, err)
@@ -327,7 +327,7 @@ func TestCacheFile_FutureTimestampCountsAsStale(t *testing.T) {
 		require.NoError(t, r.Close())
 	})
 	synctest.Test(t, func(t *testing.T) {
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: refusing{}}, CacheFile: file})
+		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: failingTransport{}}, CacheFile: file})
 		require.NoError(t, err)
 		defer c.Close()
 		d := c.BoolDetails("checkout", false, nil)
@@ -342,27 +342,27 @@ func TestCacheFile_FutureTimestampCountsAsStale(t *testing.T) {
 func TestEdge_ReportsUpstreamFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		up, web := startScriptedUpstream(t)
-		up.is(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
-			send(wholeOf("e", "on", 5))
-			send(markOf("e", 5))
+		up.setFollowHandler(func(_ *hoistv1.FollowRequest, send func(*hoistv1.FollowResponse)) error {
+			send(checkoutSnapshotFrame("e", "on", 5))
+			send(progressFrame("e", 5))
 			return errors.New("and away")
 		})
 		r, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environment: "dev"})
 		require.NoError(t, err)
 		defer r.Close()
 		require.NoError(t, r.Ready(t.Context()))
-		up.is(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error {
+		up.setFollowHandler(func(*hoistv1.FollowRequest, func(*hoistv1.FollowResponse)) error {
 			return connect.NewError(connect.CodeUnauthenticated, errors.New("the token is revoked"))
 		})
 		edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: r}}, NoAuth: true})
 		require.NoError(t, err)
-		s := newBubbleNetwork()
-		leave := s.add(t, "edge", edge)
-		defer s.web.CloseIdleConnections()
+		s := newMemoryNetwork()
+		leave := s.serveAs(t, "edge", edge)
+		defer s.httpClient.CloseIdleConnections()
 		defer leave()
 		time.Sleep(time.Minute)
 		get := func(path string) (int, string) {
-			a, err := s.web.Get("http://edge" + path)
+			a, err := s.httpClient.Get("http://edge" + path)
 			require.NoError(t, err)
 			defer a.Body.Close()
 			text := make([]byte, 4096)

@@ -12,18 +12,18 @@ import (
 
 // After a server restart, a subscriber with a position gets a delta that includes earlier deletions.
 func TestFollow_RestartDoesNotForceSnapshot(t *testing.T) {
-	old := apitest.GoldenNode(t)
+	old := apitest.NewGoldenNode(t)
 	start := old.Store.State().Index()
-	old.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false})
-	old.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "legacy"})
+	old.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false})
+	old.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "legacy"})
 	middle := old.Store.State().Index()
-	n := old.Restarted(t)
-	web, _ := apitest.Serve(t, n)
-	newest := n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "banner", Enabled: false}).Revision
+	n := old.RestartedCopy(t)
+	web, _ := apitest.StartServer(t, n)
+	newest := n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner", Enabled: false}).Revision
 	first := func(revision uint64) *hoistv1.FollowResponse {
-		f := follow(t, web.Client(), web.URL, &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: revision})
+		f := openFollowStream(t, web.Client(), web.URL, &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: revision})
 		defer f.close()
-		return f.next()
+		return f.nextFrame()
 	}
 	d := first(middle).GetDifference()
 	require.Equal(t, middle, d.GetFrom())

@@ -22,28 +22,28 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// frames reads a follow stream one frame at a time.
-type frames struct {
+// followStream reads a follow stream one frame at a time.
+type followStream struct {
 	t      *testing.T
 	stream *connect.ServerStreamForClient[hoistv1.FollowResponse]
 	stop   context.CancelFunc
 }
 
-func follow(t *testing.T, web *http.Client, url string, r *hoistv1.FollowRequest, options ...connect.ClientOption) *frames {
+func openFollowStream(t *testing.T, web *http.Client, url string, r *hoistv1.FollowRequest, options ...connect.ClientOption) *followStream {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	stream, err := hoistv1connect.NewSyncServiceClient(web, url, options...).Follow(ctx, r)
 	require.NoError(t, err)
-	return &frames{t, stream, cancel}
+	return &followStream{t, stream, cancel}
 }
 
-func (f *frames) next() *hoistv1.FollowResponse {
+func (f *followStream) nextFrame() *hoistv1.FollowResponse {
 	f.t.Helper()
 	require.True(f.t, f.stream.Receive(), f.stream.Err())
 	return f.stream.Msg()
 }
 
-func (f *frames) close() {
+func (f *followStream) close() {
 	f.stop()
 	f.stream.Close() // cancelled
 }
@@ -53,98 +53,98 @@ func TestFollow_OverEveryProtocol(t *testing.T) {
 		"connect": nil, "connect json": {connect.WithProtoJSON()}, "grpc": {connect.WithGRPC()}, "grpc-web": {connect.WithGRPCWeb()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := apitest.GoldenNode(t)
-			web, server := apitest.Serve(t, n)
+			n := apitest.NewGoldenNode(t)
+			web, server := apitest.StartServer(t, n)
 			carrier := &http.Transport{Protocols: new(http.Protocols)}
 			carrier.Protocols.SetUnencryptedHTTP2(true)
 			t.Cleanup(carrier.CloseIdleConnections)
-			f := follow(t, &http.Client{Transport: carrier}, web.URL, &hoistv1.FollowRequest{}, options...)
+			f := openFollowStream(t, &http.Client{Transport: carrier}, web.URL, &hoistv1.FollowRequest{}, options...)
 			defer f.close()
-			part := f.next().GetSnapshot()
+			part := f.nextFrame().GetSnapshot()
 			require.True(t, part.GetLast())
 			require.EqualValues(t, 42, part.GetRevision())
 			require.EqualValues(t, 42, part.GetScopeRevision())
 			require.Len(t, part.GetRecords(), 6)
-			mark := f.next().GetProgress()
+			mark := f.nextFrame().GetProgress()
 			require.EqualValues(t, 42, mark.GetRevision())
 
-			receipt := n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false})
-			d := f.next().GetDifference()
+			receipt := n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false})
+			d := f.nextFrame().GetDifference()
 			require.EqualValues(t, 42, d.GetFrom())
 			require.Equal(t, receipt.Revision, d.GetTo())
 			require.Equal(t, "theme", d.GetUpserts()[0].GetKey())
 			require.Equal(t, receipt.Revision, d.GetUpserts()[0].GetRevision())
-			n.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "legacy"})
-			require.Equal(t, "legacy", f.next().GetDifference().GetRemovals()[0].GetKey())
+			n.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "legacy"})
+			require.Equal(t, "legacy", f.nextFrame().GetDifference().GetRemovals()[0].GetKey())
 			require.Equal(t, 1, server.Feeds())
 		})
 	}
 }
 
 func TestFollow_ResumesAtAnyPosition(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	web, _ := apitest.Serve(t, n)
+	n := apitest.NewGoldenNode(t)
+	web, _ := apitest.StartServer(t, n)
 	start := n.Store.State().Index()
-	a := n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false})
-	b := n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "banner", Enabled: false})
-	open := func(r *hoistv1.FollowRequest) *frames {
-		f := follow(t, http.DefaultClient, web.URL, r)
+	a := n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false})
+	b := n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner", Enabled: false})
+	open := func(r *hoistv1.FollowRequest) *followStream {
+		f := openFollowStream(t, http.DefaultClient, web.URL, r)
 		t.Cleanup(f.close)
 		return f
 	}
 	t.Run("a difference from the position", func(t *testing.T) {
-		d := open(&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: a.Revision}).next().GetDifference()
+		d := open(&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: a.Revision}).nextFrame().GetDifference()
 		require.Equal(t, a.Revision, d.GetFrom())
 		require.Equal(t, b.Revision, d.GetTo())
 		require.Len(t, d.GetUpserts(), 1)
-		require.Len(t, open(&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: start}).next().GetDifference().GetUpserts(), 2)
+		require.Len(t, open(&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: start}).nextFrame().GetDifference().GetUpserts(), 2)
 	})
 	t.Run("nothing but a mark when nothing changed", func(t *testing.T) {
-		require.NotNil(t, open(&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: b.Revision}).next().GetProgress())
+		require.NotNil(t, open(&hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: b.Revision}).nextFrame().GetProgress())
 	})
 	t.Run("another epoch gets a snapshot", func(t *testing.T) {
-		require.NotNil(t, open(&hoistv1.FollowRequest{Epoch: "other", Revision: 99999}).next().GetSnapshot())
+		require.NotNil(t, open(&hoistv1.FollowRequest{Epoch: "other", Revision: 99999}).nextFrame().GetSnapshot())
 	})
 	t.Run("an environment that does not exist", func(t *testing.T) {
 		f := open(&hoistv1.FollowRequest{Environment: "nowhere"})
 		require.False(t, f.stream.Receive())
-		apitest.RequireError(t, f.stream.Err(), connect.CodeNotFound, "NOT_FOUND")
+		apitest.RequireConnectError(t, f.stream.Err(), connect.CodeNotFound, "NOT_FOUND")
 	})
 }
 
 func TestFollow_WaitsForLaggingServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
+		n := apitest.NewGoldenNode(t)
 		n.NoLeader = true
-		web, _, stop := apitest.Bubble(t, n)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		began := time.Now()
-		f := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 43})
+		f := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 43})
 		require.False(t, f.stream.Receive())
-		apitest.RequireError(t, f.stream.Err(), connect.CodeUnavailable, "NODE_BEHIND")
+		apitest.RequireConnectError(t, f.stream.Err(), connect.CodeUnavailable, "NODE_BEHIND")
 		require.Equal(t, 2*time.Second, time.Since(began))
 		f.close()
 
-		time.AfterFunc(time.Second, func() { n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false}) })
-		f = follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 43})
+		time.AfterFunc(time.Second, func() { n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false}) })
+		f = openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 43})
 		defer f.close()
-		require.EqualValues(t, 43, f.next().GetProgress().GetRevision())
+		require.EqualValues(t, 43, f.nextFrame().GetProgress().GetRevision())
 	})
 }
 
 func TestFollow_SendsProgressEveryTwoSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
+		n := apitest.NewGoldenNode(t)
 		n.DataAge = 70 * time.Millisecond
-		web, _, stop := apitest.Bubble(t, n)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
-		f := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
+		f := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
 		defer f.close()
-		require.EqualValues(t, 42, f.next().GetProgress().GetRevision())
+		require.EqualValues(t, 42, f.nextFrame().GetProgress().GetRevision())
 		n.Write(t, fsm.PutFlag{Scope: model.Scope{Tenant: "default", Environment: "staging"}, Flag: n.Flag(t, "banner")})
 		began := time.Now()
 		for i := range 3 {
-			mark := f.next().GetProgress()
+			mark := f.nextFrame().GetProgress()
 			require.EqualValues(t, 43, mark.GetRevision(), "a change elsewhere moves the mark")
 			require.EqualValues(t, 70, mark.GetAgeMs())
 			require.Equal(t, time.Duration(i+1)*2*time.Second, time.Since(began))
@@ -155,13 +155,13 @@ func TestFollow_SendsProgressEveryTwoSeconds(t *testing.T) {
 func TestFollow_SendsGoAway(t *testing.T) {
 	t.Run("at shutdown", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			web, server, stop := apitest.Bubble(t, apitest.GoldenNode(t))
-			f := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
-			f.next()
+			web, server, stop := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
+			f := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
+			f.nextFrame()
 			require.Equal(t, 1, server.Feeds())
 			stopped := make(chan struct{})
 			go func() { stop(); close(stopped) }()
-			require.EqualValues(t, 3000, f.next().GetGoAway().GetRetryWithinMs())
+			require.EqualValues(t, 3000, f.nextFrame().GetGoAway().GetRetryWithinMs())
 			require.False(t, f.stream.Receive())
 			require.NoError(t, f.stream.Err())
 			f.close()
@@ -171,12 +171,12 @@ func TestFollow_SendsGoAway(t *testing.T) {
 	})
 	t.Run("at its age, 30 min give or take a fifth", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			web, server, stop := apitest.Bubble(t, apitest.GoldenNode(t))
+			web, server, stop := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
 			defer stop()
 			began := time.Now()
-			f := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
+			f := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
 			defer f.close()
-			for m := f.next(); m.GetGoAway() == nil; m = f.next() {
+			for m := f.nextFrame(); m.GetGoAway() == nil; m = f.nextFrame() {
 			}
 			require.InDelta(t, 30, time.Since(began).Minutes(), 6.1)
 			require.False(t, f.stream.Receive())
@@ -189,21 +189,21 @@ func TestFollow_SendsGoAway(t *testing.T) {
 // A subscriber that does not read is disconnected after 10 s, does not delay others, and can resume at its position.
 func TestFollow_DisconnectsSlowConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
-		slow := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
+		slow := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
 		defer slow.close()
-		slow.next()
-		quick := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
+		slow.nextFrame()
+		quick := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: 42})
 		defer quick.close()
-		quick.next()
+		quick.nextFrame()
 		// Write enough to fill the buffers between the two ends of the pipe.
 		for i := range 40 {
 			flag := n.Flag(t, "theme")
 			flag.Metadata = map[string]evaluator.Value{"x": evaluator.String(strings.Repeat("x", 1000+i))}
-			receipt := n.Write(t, fsm.PutFlag{Scope: apitest.Dev, Flag: flag})
-			require.Equal(t, receipt.Revision, quick.next().GetDifference().GetTo(), "others are not delayed")
+			receipt := n.Write(t, fsm.PutFlag{Scope: apitest.DevScope, Flag: flag})
+			require.Equal(t, receipt.Revision, quick.nextFrame().GetDifference().GetTo(), "others are not delayed")
 		}
 		time.Sleep(11 * time.Second)
 		synctest.Wait()
@@ -216,9 +216,9 @@ func TestFollow_DisconnectsSlowConsumer(t *testing.T) {
 		}
 		require.Error(t, slow.stream.Err())
 		require.Less(t, own, n.Store.State().Index())
-		again := follow(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: own})
+		again := openFollowStream(t, web, "http://node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: own})
 		defer again.close()
-		d := again.next().GetDifference()
+		d := again.nextFrame().GetDifference()
 		require.Equal(t, own, d.GetFrom())
 		require.Equal(t, n.Store.State().Index(), d.GetTo())
 		require.Len(t, d.GetUpserts(), 1, "one coalesced difference")
@@ -231,17 +231,17 @@ func TestFollow_SendsLargeSegmentsInParts(t *testing.T) {
 	for i := range members {
 		members[i] = fmt.Sprintf("user-%012d", i)
 	}
-	parts, err := fsm.Split(fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "many", Include: members}}, "big")
+	parts, err := fsm.Split(fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "many", Include: members}}, "big")
 	require.NoError(t, err)
 	for _, p := range parts {
 		n.Write(t, p)
 	}
-	web, _ := apitest.Serve(t, n)
-	f := follow(t, http.DefaultClient, web.URL, &hoistv1.FollowRequest{})
+	web, _ := apitest.StartServer(t, n)
+	f := openFollowStream(t, http.DefaultClient, web.URL, &hoistv1.FollowRequest{})
 	defer f.close()
 	var bodies, pieces int
 	for {
-		m := f.next().GetSnapshot()
+		m := f.nextFrame().GetSnapshot()
 		for _, r := range m.GetRecords() {
 			require.Equal(t, "many", r.GetKey())
 			require.LessOrEqual(t, len(r.GetBody()), 1<<20)
@@ -259,14 +259,14 @@ func TestFollow_SendsLargeSegmentsInParts(t *testing.T) {
 }
 
 func TestFollow_RejectsStreamsOverLimit(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t), func(cfg *transport.Config) { cfg.MaxStreams = 1 })
-	f := follow(t, http.DefaultClient, web.URL, &hoistv1.FollowRequest{})
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t), func(cfg *transport.Config) { cfg.MaxStreams = 1 })
+	f := openFollowStream(t, http.DefaultClient, web.URL, &hoistv1.FollowRequest{})
 	defer f.close()
-	f.next()
-	second := follow(t, http.DefaultClient, web.URL, &hoistv1.FollowRequest{})
+	f.nextFrame()
+	second := openFollowStream(t, http.DefaultClient, web.URL, &hoistv1.FollowRequest{})
 	defer second.close()
 	require.False(t, second.stream.Receive())
 	var rejected *connect.Error
 	require.True(t, errors.As(second.stream.Err(), &rejected))
-	apitest.RequireError(t, rejected, connect.CodeResourceExhausted, "OVERLOADED")
+	apitest.RequireConnectError(t, rejected, connect.CodeResourceExhausted, "OVERLOADED")
 }

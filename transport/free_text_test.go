@@ -20,7 +20,7 @@ var pastedText = "5xx above 5 %\r\n\tservice: \x1b[31mcheckout\u202e " + strings
 
 const pastedTextStored = "5xx above 5 % service: ?[31mcheckout? éé"
 
-func requireServesOff(t *testing.T, url string) {
+func requireCheckoutServesOff(t *testing.T, url string) {
 	t.Helper()
 	a := apitest.Post(t, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"ann"}}`)
 	require.Regexp(t, `"reason":"DISABLED"|"value":false.*"hoist.label":"kill"`, a.Body)
@@ -32,7 +32,7 @@ func TestFreeText_NeverFailsAKill(t *testing.T) {
 	damaged := strings.Replace(string(quoted), `\u001b`, `\ud83d`, 1) // half of an emoji
 	protobuf := func(r *hoistv1.KillRequest) func(*testing.T, string) string {
 		return func(t *testing.T, url string) string {
-			done, err := apitest.ConnectTo(t, url).Flags.Kill(t.Context(), r)
+			done, err := apitest.NewConnectClient(t, url).Flags.Kill(t.Context(), r)
 			require.NoError(t, err)
 			return fmt.Sprint(done.GetReceipt().GetWarnings())
 		}
@@ -44,7 +44,7 @@ func TestFreeText_NeverFailsAKill(t *testing.T) {
 			if strings.HasPrefix(path, "/api/") {
 				return fmt.Sprint(a.Header["Hoist-Warning"])
 			}
-			return fmt.Sprint(apitest.Field(t, a.Body, "receipt", "warnings"))
+			return fmt.Sprint(apitest.JSONField(t, a.Body, "receipt", "warnings"))
 		}
 	}
 	for name, kill := range map[string]func(*testing.T, string) string{
@@ -59,11 +59,11 @@ func TestFreeText_NeverFailsAKill(t *testing.T) {
 	} {
 		for _, noFastPath := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/", noFastPath), func(t *testing.T) {
-				n := apitest.NewestNode(t)
-				n.Put(t, apitest.SimpleFlag("checkout", "on"))
-				web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.NoFastPath = noFastPath })
+				n := apitest.NewNodeAtNewestVersion(t)
+				n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+				web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.NoFastPath = noFastPath })
 				require.Contains(t, kill(t, web.URL), "text changed: ")
-				requireServesOff(t, web.URL)
+				requireCheckoutServesOff(t, web.URL)
 				require.Contains(t, fmt.Sprint(n.Store.State().Audit(0, 100)), pastedTextStored)
 			})
 		}
@@ -71,10 +71,10 @@ func TestFreeText_NeverFailsAKill(t *testing.T) {
 }
 
 func TestFreeText_IsNormalizedInOtherWrites(t *testing.T) {
-	n := apitest.NewestNode(t)
-	n.Put(t, apitest.SimpleFlag("checkout", "on"))
-	n.Token(t, "old", apitest.ServerGrant())
-	web, _ := apitest.Serve(t, n)
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	n.CreateToken(t, "old", apitest.ServerGrant())
+	web, _ := apitest.StartServer(t, n)
 	text, err := json.Marshal(pastedText)
 	require.NoError(t, err)
 	call := func(procedure, body, warning string) string {
@@ -85,11 +85,11 @@ func TestFreeText_IsNormalizedInOtherWrites(t *testing.T) {
 		return a.Body
 	}
 	opened := call("FlagService/SetEnabled", `{"environment":"dev","key":"checkout","write":{"changeTitle":TEXT}}`, "title was truncated to 256 bytes")
-	id := apitest.Field(t, opened, "receipt", "changeId")
+	id := apitest.JSONField(t, opened, "receipt", "changeId")
 	canceled := call("ChangeService/Move", fmt.Sprintf(`{"id":%q,"move":"cancel","comment":TEXT}`, id), "review comment was truncated to 4096 bytes")
 	require.Contains(t, canceled, `5 %\n\tservice`, "a review comment keeps its lines")
 	n.Write(t, fsm.CreateEnvironment{Tenant: "default", Environment: "staging"})
-	promotion := apitest.Post(t, web.URL+"/api/v1/config/promotions", apitest.PromotionOf("dev", "staging", "FULL", `,"notes":`+string(text)),
+	promotion := apitest.Post(t, web.URL+"/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", `,"notes":`+string(text)),
 		"X-User-ID", "ann", "X-Tenant-ID", "default")
 	require.Equal(t, http.StatusCreated, promotion.Status, promotion.Body)
 	require.Contains(t, fmt.Sprint(promotion.Header["Hoist-Warning"]), "text changed: the notes")
@@ -101,15 +101,15 @@ func TestFreeText_IsNormalizedInOtherWrites(t *testing.T) {
 }
 
 func TestFreeText_BulkKillShortensItsReason(t *testing.T) {
-	n := apitest.NewestNode(t)
-	flags := []json.RawMessage{json.RawMessage(apitest.SimpleFlag("checkout", "on"))}
+	n := apitest.NewNodeAtNewestVersion(t)
+	flags := []json.RawMessage{json.RawMessage(apitest.BoolFlagServing("checkout", "on"))}
 	for i := range 2047 {
-		flags = append(flags, json.RawMessage(apitest.SimpleFlag(fmt.Sprint("flag-", i), "on")))
+		flags = append(flags, json.RawMessage(apitest.BoolFlagServing(fmt.Sprint("flag-", i), "on")))
 	}
-	n.Load(t, flags, nil)
-	web, _ := apitest.Serve(t, n)
-	done, err := apitest.ConnectTo(t, web.URL).Flags.Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", All: true, Reason: pastedText})
+	n.WriteDefinitions(t, flags, nil)
+	web, _ := apitest.StartServer(t, n)
+	done, err := apitest.NewConnectClient(t, web.URL).Flags.Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", All: true, Reason: pastedText})
 	require.NoError(t, err)
 	require.Contains(t, done.GetReceipt().GetWarnings(), "text changed: the reason was truncated to 512 bytes")
-	requireServesOff(t, web.URL)
+	requireCheckoutServesOff(t, web.URL)
 }

@@ -138,7 +138,7 @@ func startRejectingServers(t *testing.T, n *apitest.Node) map[string]string {
 	addresses := map[string]string{
 		"server":      core(transport.Config{Store: n.Store, Node: n}),
 		"open server": core(transport.Config{Store: n.Store, Node: n, NoAuth: true}),
-		"catching up": core(transport.Config{Store: n.Store, Node: neverCaughtUp{lagging}, NoAuth: true}),
+		"catching up": core(transport.Config{Store: n.Store, Node: neverCaughtUpNode{lagging}, NoAuth: true}),
 	}
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -157,15 +157,15 @@ func startRejectingServers(t *testing.T, n *apitest.Node) map[string]string {
 	return addresses
 }
 
-// neverCaughtUp is a node whose catch-up times out immediately.
-type neverCaughtUp struct{ *apitest.CatchingUpNode }
+// neverCaughtUpNode is a node whose catch-up times out immediately.
+type neverCaughtUpNode struct{ *apitest.CatchingUpNode }
 
-func (neverCaughtUp) CaughtUp(context.Context) error { return errors.New("not yet") }
+func (neverCaughtUpNode) CaughtUp(context.Context) error { return errors.New("not yet") }
 
 func TestGRPCErrors_KeepTheirStatusBehindProxies(t *testing.T) {
 	t.Parallel()
-	n := apitest.GoldenNode(t)
-	token := n.Token(t, "backend", apitest.ServerGrant())
+	n := apitest.NewGoldenNode(t)
+	token := n.CreateToken(t, "backend", apitest.ServerGrant())
 	upstreams := startRejectingServers(t, n)
 	const evaluate, kill = hoistv1connect.EvaluationServiceEvaluateProcedure, hoistv1connect.FlagServiceKillProcedure
 	evaluation, killRequest := &hoistv1.EvaluateRequest{Key: "none"}, &hoistv1.KillRequest{Key: "banner"}
@@ -220,7 +220,7 @@ func TestGRPCErrors_KeepTheirStatusBehindProxies(t *testing.T) {
 // HAProxy resets the stream of a client whose request the server did not read, and the client then loses the status.
 func TestReject_ReadsGRPCRequestBeforeResponding(t *testing.T) {
 	t.Parallel()
-	n := apitest.GoldenNode(t)
+	n := apitest.NewGoldenNode(t)
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, server.Close()) })
@@ -245,8 +245,8 @@ func TestReject_ReadsGRPCRequestBeforeResponding(t *testing.T) {
 
 func TestReject_SendsProblemsToRESTCallers(t *testing.T) {
 	t.Parallel()
-	upstreams := startRejectingServers(t, apitest.GoldenNode(t))
+	upstreams := startRejectingServers(t, apitest.NewGoldenNode(t))
 	const flags = "/api/v1/config/feature-flags"
-	apitest.RequireCode(t, apitest.Post(t, "http://"+upstreams["starting"]+flags, apitest.FlagBody), http.StatusServiceUnavailable, "NOT_READY")
-	apitest.RequireCode(t, apitest.Do(t, http.MethodGet, "http://"+upstreams["catching up"]+flags, ""), http.StatusServiceUnavailable, "NOT_READY")
+	apitest.RequireHTTPError(t, apitest.Post(t, "http://"+upstreams["starting"]+flags, apitest.CheckoutFlagJSON), http.StatusServiceUnavailable, "NOT_READY")
+	apitest.RequireHTTPError(t, apitest.Do(t, http.MethodGet, "http://"+upstreams["catching up"]+flags, ""), http.StatusServiceUnavailable, "NOT_READY")
 }

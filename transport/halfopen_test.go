@@ -26,10 +26,10 @@ func TestReplica_DoesNotReuseHalfOpenHTTP2Connection(t *testing.T) {
 	pattern.Close()
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
-		listener := apitest.NewPipes()
+		listener := apitest.NewPipeListener()
 		web := &http.Server{Handler: server, TLSConfig: &tls.Config{Certificates: []tls.Certificate{certificate}}}
 		done := make(chan error, 1)
 		go func() { done <- web.ServeTLS(listener, "", "") }()
@@ -44,12 +44,12 @@ func TestReplica_DoesNotReuseHalfOpenHTTP2Connection(t *testing.T) {
 			if err != nil || dials.Add(1) > 1 {
 				return conn, err
 			}
-			return &freezable{Conn: conn, ice: ice.Load, closed: make(chan struct{})}, nil
+			return &freezableConn{Conn: conn, isFrozen: ice.Load, closed: make(chan struct{})}, nil
 		}
 		c, err := client.Open(t.Context(), client.Config{Addr: "https://node", HTTPClient: own, NoUseReport: true})
 		require.NoError(t, err)
 		ice.Store(true)
-		n.Put(t, apitest.SimpleFlag("checkout", "off"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
 		time.Sleep(time.Minute)
 		d := c.BoolDetails("checkout", false, nil)
 		require.NoError(t, c.Close())

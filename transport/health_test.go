@@ -15,7 +15,7 @@ import (
 )
 
 func TestServer_ReflectionAndHealth(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	carrier := &http.Transport{Protocols: new(http.Protocols)}
 	carrier.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(carrier.CloseIdleConnections)
@@ -32,29 +32,29 @@ func TestServer_ReflectionAndHealth(t *testing.T) {
 	require.Equal(t, 200, apitest.Do(t, "GET", web.URL+"/readyz", "").Status)
 	verbose := apitest.Do(t, "GET", web.URL+"/readyz?current&verbose", "")
 	require.Equal(t, 200, verbose.Status)
-	require.Equal(t, true, apitest.Field(t, verbose.Body, "ready"))
+	require.Equal(t, true, apitest.JSONField(t, verbose.Body, "ready"))
 	apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/banner", `{}`)
 	metrics := apitest.Do(t, "GET", web.URL+"/metrics", "")
 	require.Contains(t, metrics.Body, `hoist_evaluations_total{door="ofrep",environment="dev",reason="STATIC",tenant="default"} 1`)
 	lost := apitest.Do(t, "GET", web.URL+"/nowhere", "")
 	require.Equal(t, 404, lost.Status)
 	require.Equal(t, "application/problem+json", lost.Header.Get("Content-Type"))
-	require.Equal(t, "NOT_FOUND", apitest.Field(t, lost.Body, "code"))
+	require.Equal(t, "NOT_FOUND", apitest.JSONField(t, lost.Body, "code"))
 	wrong := apitest.Do(t, "PUT", web.URL+"/api/v1/config/promotions", "")
 	require.Equal(t, 405, wrong.Status, wrong.Body)
 	require.Equal(t, "GET, POST", wrong.Header.Get("Allow"))
-	require.Equal(t, "METHOD_NOT_ALLOWED", apitest.Field(t, wrong.Body, "code"))
+	require.Equal(t, "METHOD_NOT_ALLOWED", apitest.JSONField(t, wrong.Body, "code"))
 }
 
 func TestHealth_ServerWithoutStateIsLiveButNotReady(t *testing.T) {
-	web, _ := apitest.Serve(t, &apitest.Node{Store: fsm.NewStore()})
+	web, _ := apitest.StartServer(t, &apitest.Node{Store: fsm.NewStore()})
 	require.Equal(t, 200, apitest.Do(t, "GET", web.URL+"/healthz", "").Status)
 	require.Equal(t, 503, apitest.Do(t, "GET", web.URL+"/readyz", "").Status)
 	a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/banner", `{}`)
 	require.Equal(t, 503, a.Status)
-	require.Equal(t, "GENERAL", apitest.Field(t, a.Body, "errorCode"))
+	require.Equal(t, "GENERAL", apitest.JSONField(t, a.Body, "errorCode"))
 	require.Equal(t, "1", a.Header.Get("Retry-After"))
-	c := apitest.ConnectTo(t, web.URL)
+	c := apitest.NewConnectClient(t, web.URL)
 	_, err := c.Evaluation.Evaluate(t.Context(), &hoistv1.EvaluateRequest{Key: "x"})
 	require.Equal(t, connect.CodeUnavailable, connect.CodeOf(err))
 }

@@ -23,35 +23,35 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// twins are two nodes that share one log. While held, a proposal commits only when a second one is waiting, so two concurrent calls have
+// nodePair are two nodes that share one log. While held, a proposal commits only when a second one is waiting, so two concurrent calls have
 // both been validated before either is applied.
-type twins struct {
+type nodePair struct {
 	t    *testing.T
 	urls [2]string
 
-	mu     sync.Mutex
-	met    *sync.Cond
-	held   bool
-	inside int // proposals that are waiting for a partner
-	pairs  int // pairs of proposals that have met
-	stores [2]*fsm.Store
-	index  uint64
-	keys   int // counter for the idempotency keys of setup requests
-	left   int // proposals that commit before the leader is lost; 0: all
+	mu                      sync.Mutex
+	partnerArrived          *sync.Cond
+	held                    bool
+	waitingProposals        int // proposals that are waiting for a partner
+	pairedProposals         int // pairs of proposals that have met
+	stores                  [2]*fsm.Store
+	index                   uint64
+	keyCounter              int // counter for the idempotency keys of setup requests
+	commitsBeforeLeaderLoss int // proposals that commit before the leader is lost; 0: all
 }
 
-// half is one of the two nodes.
-type half struct {
-	*twins
+// pairedNode is one of the two nodes.
+type pairedNode struct {
+	*nodePair
 	store *fsm.Store
 }
 
-func newTwins(t *testing.T) *twins {
-	w := &twins{t: t, stores: [2]*fsm.Store{fsm.NewStore(), fsm.NewStore()}}
-	w.met = sync.NewCond(&w.mu)
+func newNodePair(t *testing.T) *nodePair {
+	w := &nodePair{t: t, stores: [2]*fsm.Store{fsm.NewStore(), fsm.NewStore()}}
+	w.partnerArrived = sync.NewCond(&w.mu)
 	for i, store := range w.stores {
-		server, err := transport.NewCore(transport.Config{Store: store, Node: half{w, store}, NoAuth: true, Calendars: apitest.MidnightCalendar{}, Plans: apitest.JSONPlans{},
-			Notifications: newAnyTarget(t)})
+		server, err := transport.NewCore(transport.Config{Store: store, Node: pairedNode{w, store}, NoAuth: true, Calendars: apitest.MidnightCalendar{}, Plans: apitest.JSONPlans{},
+			Notifications: newPermissiveTargetConfig(t)})
 		require.NoError(t, err)
 		web := httptest.NewServer(server)
 		w.urls[i] = web.URL
@@ -60,29 +60,29 @@ func newTwins(t *testing.T) *twins {
 	for _, c := range fsm.BootstrapCommands("s1", apitest.ClusterID, apitest.Epoch) {
 		command, err := fsm.EncodeCommand(c)
 		require.NoError(t, err)
-		_, err = half{w, w.stores[0]}.Propose(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: command})
+		_, err = pairedNode{w, w.stores[0]}.Propose(t.Context(), &fsm.Proposal{Actor: model.Actor{Kind: model.ActorSystem}, Command: command})
 		require.NoError(t, err)
 	}
 	return w
 }
 
 // Propose applies the entry on both nodes and returns the result of this one.
-func (h half) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+func (h pairedNode) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.held {
-		if h.inside++; h.inside == 2 {
-			h.inside = 0
-			h.pairs++
-			h.met.Broadcast()
+		if h.waitingProposals++; h.waitingProposals == 2 {
+			h.waitingProposals = 0
+			h.pairedProposals++
+			h.partnerArrived.Broadcast()
 		} else {
-			for pairs := h.pairs; h.pairs == pairs && h.held; {
-				h.met.Wait()
+			for pairs := h.pairedProposals; h.pairedProposals == pairs && h.held; {
+				h.partnerArrived.Wait()
 			}
 		}
 	}
-	if h.left > 0 {
-		if h.left--; h.left == 0 {
+	if h.commitsBeforeLeaderLoss > 0 {
+		if h.commitsBeforeLeaderLoss--; h.commitsBeforeLeaderLoss == 0 {
 			return fsm.Receipt{}, &model.Error{Kind: model.KindUnknownOutcome, Op: "propose", Detail: "the leader is gone"}
 		}
 	}
@@ -99,26 +99,26 @@ func (h half) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	return out.Receipt, out.Err
 }
 
-func (h half) ReadIndex(context.Context) (uint64, error) { return h.store.State().Index(), nil }
+func (h pairedNode) ReadIndex(context.Context) (uint64, error) { return h.store.State().Index(), nil }
 
-func (h half) Age() time.Duration { return 0 }
+func (h pairedNode) Age() time.Duration { return 0 }
 
-func (w *twins) hold(held bool) {
+func (w *nodePair) holdProposals(held bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.held, w.inside = held, 0
-	w.met.Broadcast()
+	w.held, w.waitingProposals = held, 0
+	w.partnerArrived.Broadcast()
 }
 
 // send calls one node, as the operator ann unless the headers specify another.
-func (w *twins) send(node int, method, path, body string, headers ...string) apitest.Response {
+func (w *nodePair) send(node int, method, path, body string, headers ...string) apitest.Response {
 	return apitest.Do(w.t, method, w.urls[node]+"/api/v1"+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", "ann"}, headers...)...)
 }
 
-// atOnce makes two concurrent calls to the given nodes.
-func (w *twins) atOnce(nodes [2]int, call func(node, which int)) {
-	w.hold(true)
-	defer w.hold(false)
+// callConcurrently makes two concurrent calls to the given nodes.
+func (w *nodePair) callConcurrently(nodes [2]int, call func(node, which int)) {
+	w.holdProposals(true)
+	defer w.holdProposals(false)
 	var both sync.WaitGroup
 	for which, node := range nodes {
 		both.Go(func() { call(node, which) })
@@ -126,18 +126,18 @@ func (w *twins) atOnce(nodes [2]int, call func(node, which int)) {
 	both.Wait()
 }
 
-func (w *twins) seed() {
-	for _, f := range []string{apitest.FlagBody, strings.ReplaceAll(apitest.FlagBody, "checkout", "spare")} {
+func (w *nodePair) createFlagsAndSegment() {
+	for _, f := range []string{apitest.CheckoutFlagJSON, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")} {
 		require.Equal(w.t, 201, w.send(0, "POST", "/config/feature-flags?environment=dev", f).Status)
 	}
 	require.Equal(w.t, 201, w.send(0, "POST", "/config/segments?environment=dev", `{"key":"staff","include":["u1"]}`).Status)
 }
 
-// promotion creates a promotion, performs the given actions on it and returns its path.
-func (w *twins) promotion(actions ...string) string {
-	made := w.send(0, "POST", "/config/promotions", apitest.PromotionOf("dev", "staging", "FULL", ""))
+// createPromotion creates a promotion, performs the given actions on it and returns its path.
+func (w *nodePair) createPromotion(actions ...string) string {
+	made := w.send(0, "POST", "/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""))
 	require.Equal(w.t, 201, made.Status, made.Body)
-	at := "/config/promotions/" + apitest.Field(w.t, made.Body, "promotionId").(string)
+	at := "/config/promotions/" + apitest.JSONField(w.t, made.Body, "promotionId").(string)
 	for _, action := range actions {
 		user := "ann"
 		if action == "approve" {
@@ -149,7 +149,7 @@ func (w *twins) promotion(actions ...string) string {
 	return at
 }
 
-const laterBody = `{"scheduledAt":"2190-12-24T18:00:00Z"}`
+const futureScheduleBody = `{"scheduledAt":"2190-12-24T18:00:00Z"}`
 
 // Two concurrent calls with the same Idempotency-Key and body, on one node or two, execute once and get the same response. So does a third
 // call after later writes.
@@ -158,29 +158,29 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 	for i := range 40 {
 		big = append(big, fmt.Sprintf(`{"key":"c%d","kind":"config","type":"string","value":%q}`, i, strings.Repeat("v", 8<<10)))
 	}
-	action := func(name, user, body string, before ...string) func(w *twins) (string, string, string, string) {
-		return func(w *twins) (string, string, string, string) {
-			return "POST", w.promotion(before...) + "/" + name, body, user
+	action := func(name, user, body string, before ...string) func(w *nodePair) (string, string, string, string) {
+		return func(w *nodePair) (string, string, string, string) {
+			return "POST", w.createPromotion(before...) + "/" + name, body, user
 		}
 	}
-	plain := func(method, path, body string) func(*twins) (string, string, string, string) {
-		return func(*twins) (string, string, string, string) { return method, path, body, "ann" }
+	plain := func(method, path, body string) func(*nodePair) (string, string, string, string) {
+		return func(*nodePair) (string, string, string, string) { return method, path, body, "ann" }
 	}
-	undo := func(w *twins, path string) {
+	undo := func(w *nodePair, path string) {
 		w.send(0, "POST", path[:strings.LastIndex(path, "/")]+"/rollback", `{}`, "X-User-ID", "cid")
 	}
-	touch := func(w *twins, _ string) {
-		w.send(0, "PUT", "/config/feature-flags/checkout?environment=dev", strings.Replace(apitest.FlagBody, `"enabled":true`, `"enabled":false,"name":"other"`, 1))
+	touch := func(w *nodePair, _ string) {
+		w.send(0, "PUT", "/config/feature-flags/checkout?environment=dev", strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":false,"name":"other"`, 1))
 		w.send(0, "PUT", "/config/segments/staff?environment=dev", `{"key":"staff","include":["u2"]}`)
 	}
 	for name, c := range map[string]struct {
-		call   func(w *twins) (method, path, body, user string)
-		later  func(w *twins, path string) // changes the object before the third call; may be nil
+		call   func(w *nodePair) (method, path, body, user string)
+		later  func(w *nodePair, path string) // changes the object before the third call; may be nil
 		status int
 	}{
-		"create":         {plain("POST", "/config/feature-flags?environment=dev", strings.ReplaceAll(apitest.FlagBody, "checkout", "fresh")), touch, 201},
-		"put a new one":  {plain("PUT", "/config/feature-flags/fresh?environment=dev", strings.ReplaceAll(apitest.FlagBody, "checkout", "fresh")), touch, 201},
-		"put":            {plain("PUT", "/config/feature-flags/checkout?environment=dev", strings.Replace(apitest.FlagBody, `"enabled":true`, `"enabled":true,"name":"n"`, 1)), touch, 200},
+		"create":         {plain("POST", "/config/feature-flags?environment=dev", strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "fresh")), touch, 201},
+		"put a new one":  {plain("PUT", "/config/feature-flags/fresh?environment=dev", strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "fresh")), touch, 201},
+		"put":            {plain("PUT", "/config/feature-flags/checkout?environment=dev", strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true`, `"enabled":true,"name":"n"`, 1)), touch, 200},
 		"put a segment":  {plain("PUT", "/config/segments/staff?environment=dev", `{"key":"staff","include":["u1","u3"]}`), touch, 200},
 		"toggle":         {plain("POST", "/config/feature-flags/checkout/toggle?environment=dev", ""), touch, 200},
 		"kill":           {plain("POST", "/config/feature-flags/checkout/kill?environment=dev", `{"reason":"r"}`), nil, 200},
@@ -190,23 +190,23 @@ func TestIdempotency_ConcurrentDuplicatesExecuteOnce(t *testing.T) {
 		"ask for toggle": {plain("POST", "/config/approvals/flags/checkout/toggle?environment=dev", `{"justification":"j"}`), touch, 201},
 		"schedule": {plain("POST", "/config/schedules/one-time", `{"flagId":"checkout","environment":"dev","name":"x","action":"DISABLE",
 			"startTime":"2190-12-24T18:00","timezone":"Europe/Berlin"}`), nil, 201},
-		"promotion":          {plain("POST", "/config/promotions", apitest.PromotionOf("dev", "staging", "FULL", "")), nil, 201},
+		"promotion":          {plain("POST", "/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", "")), nil, 201},
 		"validate":           {action("validate", "ann", ""), nil, 200},
 		"approve":            {action("approve", "bob", `{"comment":"good"}`, "validate"), nil, 200},
 		"reject":             {action("reject", "bob", `{"comment":"bad"}`, "validate"), nil, 200},
 		"execute":            {action("execute", "ann", "", "validate", "approve"), undo, 200},
-		"schedule promotion": {action("schedule", "ann", laterBody, "validate", "approve"), nil, 200},
+		"schedule promotion": {action("schedule", "ann", futureScheduleBody, "validate", "approve"), nil, 200},
 		"rollback":           {action("rollback", "ann", "", "validate", "approve", "execute"), nil, 200},
 	} {
 		for topology, nodes := range map[string][2]int{"one node": {0, 0}, "two nodes": {0, 1}} {
 			t.Run(name+" at "+topology, func(t *testing.T) {
-				w := newTwins(t)
-				w.seed()
+				w := newNodePair(t)
+				w.createFlagsAndSegment()
 				method, path, body, user := c.call(w)
 				before, _ := w.stores[0].State().AuditHead()
 				headers := []string{"Idempotency-Key", "k", "X-User-ID", user}
 				var got [2]apitest.Response
-				w.atOnce(nodes, func(node, which int) { got[which] = w.send(node, method, path, body, headers...) })
+				w.callConcurrently(nodes, func(node, which int) { got[which] = w.send(node, method, path, body, headers...) })
 				requireSameResponse(t, c.status, got[0], got[1])
 				require.NotEqual(t, got[0].Header.Get("Idempotent-Replay"), got[1].Header.Get("Idempotent-Replay"), "one of them happened")
 				rows := w.stores[0].State().Audit(before, 1000)
@@ -244,19 +244,19 @@ func requireSameResponse(t *testing.T, status int, a, b apitest.Response) {
 func TestIdempotency_RejectsDifferentBodyForKeyInFlight(t *testing.T) {
 	for topology, nodes := range map[string][2]int{"one node": {0, 0}, "two nodes": {0, 1}} {
 		t.Run(topology, func(t *testing.T) {
-			w := newTwins(t)
-			w.seed()
-			at := w.promotion("validate", "approve")
+			w := newNodePair(t)
+			w.createFlagsAndSegment()
+			at := w.createPromotion("validate", "approve")
 			for _, c := range []struct {
 				path   string
 				bodies [2]string
 			}{
 				{"/config/feature-flags/checkout/kill?environment=dev", [2]string{`{"reason":"one"}`, `{"reason":"other"}`}},
-				{at + "/schedule", [2]string{laterBody, `{"scheduledAt":"2190-12-25T18:00:00Z"}`}},
+				{at + "/schedule", [2]string{futureScheduleBody, `{"scheduledAt":"2190-12-25T18:00:00Z"}`}},
 			} {
 				before, _ := w.stores[0].State().AuditHead()
 				var got [2]apitest.Response
-				w.atOnce(nodes, func(node, which int) {
+				w.callConcurrently(nodes, func(node, which int) {
 					got[which] = w.send(node, "POST", c.path, c.bodies[which], "Idempotency-Key", "k")
 				})
 				if got[0].Status != http.StatusOK {
@@ -264,7 +264,7 @@ func TestIdempotency_RejectsDifferentBodyForKeyInFlight(t *testing.T) {
 				}
 				require.Equal(t, http.StatusOK, got[0].Status, got[0].Body)
 				require.Equal(t, http.StatusUnprocessableEntity, got[1].Status, got[1].Body)
-				require.Equal(t, "VAL_REQUEST_REUSED", apitest.Field(t, got[1].Body, "code"))
+				require.Equal(t, "VAL_REQUEST_REUSED", apitest.JSONField(t, got[1].Body, "code"))
 				require.Len(t, w.stores[0].State().Audit(before, 10), 1)
 			}
 		})
@@ -275,9 +275,9 @@ func TestIdempotency_RejectsDifferentBodyForKeyInFlight(t *testing.T) {
 func TestIdempotency_ConcurrentDuplicatesOverConnect(t *testing.T) {
 	for topology, nodes := range map[string][2]int{"one node": {0, 0}, "two nodes": {0, 1}} {
 		t.Run(topology, func(t *testing.T) {
-			w := newTwins(t)
-			w.seed()
-			id := strings.TrimPrefix(w.promotion("validate"), "/config/promotions/")
+			w := newNodePair(t)
+			w.createFlagsAndSegment()
+			id := strings.TrimPrefix(w.createPromotion("validate"), "/config/promotions/")
 			before, _ := w.stores[0].State().AuditHead()
 			write := &hoistv1.WriteOptions{RequestId: fsm.NewRequestID(time.Now().UnixMilli(), [16]byte{1})}
 			var got [2]*hoistv1.MovePromotionResponse
@@ -288,7 +288,7 @@ func TestIdempotency_ConcurrentDuplicatesOverConnect(t *testing.T) {
 					&hoistv1.MovePromotionRequest{Id: id, Move: "approve", Comment: comment, Write: write})
 			}
 			errs := [2]error{}
-			w.atOnce(nodes, func(node, which int) { got[which], errs[which] = approve(node, "good") })
+			w.callConcurrently(nodes, func(node, which int) { got[which], errs[which] = approve(node, "good") })
 			require.NoError(t, errs[0])
 			require.NoError(t, errs[1])
 			require.NotEqual(t, got[0].GetReceipt().GetReplayed(), got[1].GetReceipt().GetReplayed())
@@ -316,23 +316,23 @@ func TestIdempotency_ConcurrentDuplicatesOverConnect(t *testing.T) {
 
 // The response to a retry does not reflect later actions on the change request.
 func TestIdempotency_RetryReturnsChangeAsOfAction(t *testing.T) {
-	w := newTwins(t)
-	w.seed()
-	at := w.promotion()
+	w := newNodePair(t)
+	w.createFlagsAndSegment()
+	at := w.createPromotion()
 	responses := map[string]apitest.Response{}
 	steps := []struct{ action, user, body, status string }{
-		{"validate", "ann", "", "VALIDATED"}, {"approve", "bob", "", "APPROVED"}, {"schedule", "ann", laterBody, "SCHEDULED"},
+		{"validate", "ann", "", "VALIDATED"}, {"approve", "bob", "", "APPROVED"}, {"schedule", "ann", futureScheduleBody, "SCHEDULED"},
 		{"approve", "cid", "", "SCHEDULED"},
 	}
 	for _, s := range steps {
 		got := w.send(0, "POST", at+"/"+s.action, s.body, "X-User-ID", s.user, "Idempotency-Key", s.user)
-		require.Equal(t, s.status, apitest.Field(t, got.Body, "status"), got.Body)
+		require.Equal(t, s.status, apitest.JSONField(t, got.Body, "status"), got.Body)
 		responses[s.action+s.user] = got
 	}
 	require.Equal(t, 200, w.send(0, "DELETE", at, "").Status)
 	for _, s := range steps {
 		again := w.send(1, "POST", at+"/"+s.action, s.body, "X-User-ID", s.user, "Idempotency-Key", s.user)
-		require.Equal(t, s.status, apitest.Field(t, again.Body, "status"))
+		require.Equal(t, s.status, apitest.JSONField(t, again.Body, "status"))
 		for _, name := range []string{"approvals", "requiredApprovals", "revision", "executedAt", "reason", "scheduledAt", "validation"} {
 			var was, is map[string]any
 			require.NoError(t, json.Unmarshal([]byte(responses[s.action+s.user].Body), &was))

@@ -22,12 +22,12 @@ import (
 func (f *fleet) diffImpact(server string, r *hoistv1.DiffRequest) *hoistv1.PreviewResponse {
 	f.t.Helper()
 	r.Impact = true
-	got, err := hoistv1connect.NewManifestServiceClient(f.net.web, "http://"+server).Diff(f.t.Context(), r)
+	got, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://"+server).Diff(f.t.Context(), r)
 	require.NoError(f.t, err)
 	return got.GetImpact()
 }
 
-func applicationsOf(p *hoistv1.PreviewResponse) map[string]uint32 {
+func usersByApplication(p *hoistv1.PreviewResponse) map[string]uint32 {
 	users := map[string]uint32{}
 	for _, a := range p.GetApplications() {
 		users[a.GetName()] = a.GetPeople()
@@ -36,29 +36,29 @@ func applicationsOf(p *hoistv1.PreviewResponse) map[string]uint32 {
 }
 
 func TestImpact_FollowsDependenciesOnEveryServer(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
-		f.startServer("b", nil)
-		f.node.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "beta"}})
-		flags := []string{offFlag("search", onWhen(`{"operator":"segment","values":["beta"]}`)),
-			offFlag("ranking", onWhen(`{"attribute":"search","operator":"prerequisite","values":["on"]}`))}
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		f.startServerWithConfig("b", nil)
+		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "beta"}})
+		flags := []string{flagServingOff("search", ruleServingOnIf(`{"operator":"segment","values":["beta"]}`)),
+			flagServingOff("ranking", ruleServingOnIf(`{"attribute":"search","operator":"prerequisite","values":["on"]}`))}
 		request := &hoistv1.DiffRequest{Prune: true, Manifest: &hoistv1.Manifest{
 			Segments: [][]byte{[]byte(`{"key":"beta","rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`)}}}
 		for _, flag := range flags {
-			f.node.Put(t, flag)
+			f.node.PutFlagJSON(t, flag)
 			request.Manifest.Flags = append(request.Manifest.Flags, []byte(flag))
 		}
 		require.Zero(t, f.diffImpact("a", request).GetPeople())
 
-		f.evaluateAs("shop", "a", "search", `{"targetingKey":"ann","plan":"free"}`)
-		f.evaluateAs("shop", "a", "search", `{"targetingKey":"bob","plan":"free"}`)
+		f.evaluateAsApplication("shop", "a", "search", `{"targetingKey":"ann","plan":"free"}`)
+		f.evaluateAsApplication("shop", "a", "search", `{"targetingKey":"bob","plan":"free"}`)
 		time.Sleep(time.Second)
-		f.evaluateAs("billing", "b", "search", `{"targetingKey":"ann","plan":"pro"}`) // ann upgraded
-		f.evaluateAs("billing", "b", "search", `{"targetingKey":"cid"}`)
+		f.evaluateAsApplication("billing", "b", "search", `{"targetingKey":"ann","plan":"pro"}`) // ann upgraded
+		f.evaluateAsApplication("billing", "b", "search", `{"targetingKey":"cid"}`)
 
 		got := f.diffImpact("a", request)
 		require.True(t, proto.Equal(got, f.diffImpact("b", request)))
-		require.Equal(t, map[string]uint32{"shop": 1, "billing": 2}, applicationsOf(got))
+		require.Equal(t, map[string]uint32{"shop": 1, "billing": 2}, usersByApplication(got))
 		var rows []string
 		for i, g := range got.GetGroups() {
 			rows = append(rows, fmt.Sprintln(g.GetFlag(), got.GetFlags()[i].GetChange(), g.GetRuleId()+g.GetReason(), g.GetBefore()+">"+g.GetAfter(), g.GetPeople()))
@@ -78,23 +78,23 @@ func TestImpact_FollowsDependenciesOnEveryServer(t *testing.T) {
 
 func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 	for _, noPreview := range []bool{false, true} {
-		inFleet(t, func(t *testing.T, f *fleet) {
-			f.startServer("a", func(c *transport.Config) { c.NoPreview = noPreview })
-			f.edge("private", "a", f.link())
-			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://private"}, HTTPClient: f.net.web, Environment: "dev", ReportUse: true, Edge: true})
+		withFleet(t, func(t *testing.T, f *fleet) {
+			f.startServerWithConfig("a", func(c *transport.Config) { c.NoPreview = noPreview })
+			f.startEdge("private", "a", f.newLink())
+			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://private"}, HTTPClient: f.network.httpClient, Environment: "dev", ReportUse: true, Edge: true})
 			require.NoError(t, err)
 			edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, SampleContexts: true})
 			require.NoError(t, err)
-			stop := f.net.add(t, "sampling", edge)
-			f.cleanup(func() { stop(); require.NoError(t, replica.Close()) })
+			stop := f.network.serveAs(t, "sampling", edge)
+			f.stopAtCleanup(func() { stop(); require.NoError(t, replica.Close()) })
 			require.NoError(t, replica.Ready(t.Context()))
 
-			f.evaluateAs("at-private-edge", "private", "checkout", `{"targetingKey":"ann"}`)
-			f.evaluateAs("at-sampling-edge", "sampling", "checkout", `{"targetingKey":"bob"}`)
+			f.evaluateAsApplication("at-private-edge", "private", "checkout", `{"targetingKey":"ann"}`)
+			f.evaluateAsApplication("at-sampling-edge", "sampling", "checkout", `{"targetingKey":"bob"}`)
 			for name, sample := range map[string]bool{"sdk": true, "private-sdk": false} {
-				c, err := client.Open(t.Context(), client.Config{Addr: "http://private", HTTPClient: f.net.web, Application: name, SampleContexts: sample})
+				c, err := client.Open(t.Context(), client.Config{Addr: "http://private", HTTPClient: f.network.httpClient, Application: name, SampleContexts: sample})
 				require.NoError(t, err)
-				f.cleanup(func() { require.NoError(t, c.Close()) })
+				f.stopAtCleanup(func() { require.NoError(t, c.Close()) })
 				require.True(t, c.Bool("checkout", false, evaluator.NewContext(name)))
 			}
 			time.Sleep(time.Minute)
@@ -103,7 +103,7 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 			if noPreview {
 				clear(want)
 			}
-			require.Equal(t, want, applicationsOf(got))
+			require.Equal(t, want, usersByApplication(got))
 			require.Equal(t, noPreview, got.GetOff())
 			require.NotEmpty(t, got.GetEffect().GetSummary(), "the effect needs no contexts")
 		})
@@ -112,11 +112,11 @@ func TestImpact_IncludesOnlyContextsThatOptedIn(t *testing.T) {
 
 func TestImpact_FollowsPreviewPermissions(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, offFlag("checkout", ""))
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	require.Equal(t, 200, apitest.OFREPFlag(t, web.URL, "checkout", n.Token(t, "backend", apitest.ServerGrant())).Status)
+	n.PutFlagJSON(t, flagServingOff("checkout", ""))
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	require.Equal(t, 200, apitest.EvaluateOverOFREP(t, web.URL, "checkout", n.CreateToken(t, "backend", apitest.ServerGrant())).Status)
 	for role, examples := range map[model.Role]int{model.RoleViewer: -1, model.RoleEditor: 0, model.RoleAdmin: 1} {
-		api, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: n.Token(t, string(role), model.Grant{Role: role})})
+		api, err := client.OpenServices(client.ServicesConfig{Address: web.URL, Token: n.CreateToken(t, string(role), model.Grant{Role: role})})
 		require.NoError(t, err)
 		got, err := api.Manifests.Diff(t.Context(), &hoistv1.DiffRequest{Prune: true, Impact: true})
 		if examples < 0 {
@@ -124,7 +124,7 @@ func TestImpact_FollowsPreviewPermissions(t *testing.T) {
 			continue
 		}
 		require.NoError(t, err)
-		require.Equal(t, map[string]uint32{apitest.TokenID("backend"): 1}, applicationsOf(got.GetImpact()))
+		require.Equal(t, map[string]uint32{apitest.TokenID("backend"): 1}, usersByApplication(got.GetImpact()))
 		require.Len(t, got.GetImpact().GetExamples(), examples, role)
 	}
 }

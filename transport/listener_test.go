@@ -23,84 +23,84 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// reply is the response or the error of an asynchronous request.
-type reply struct {
+// asyncResponse is the response or the error of an asynchronous request.
+type asyncResponse struct {
 	status int
 	body   string
 	err    error
 }
 
-// call sends a request in the background and returns a channel for its reply.
-func call(web *http.Client, method, path, body string) <-chan reply {
-	out := make(chan reply, 1)
+// sendAsync sends a request in the background and returns a channel for its reply.
+func sendAsync(web *http.Client, method, path, body string) <-chan asyncResponse {
+	out := make(chan asyncResponse, 1)
 	go func() {
 		r, err := http.NewRequest(method, "http://node"+path, strings.NewReader(body))
 		if err != nil {
-			out <- reply{err: err}
+			out <- asyncResponse{err: err}
 			return
 		}
 		r.Header.Set("Content-Type", "application/json")
 		res, err := web.Do(r)
 		if err != nil {
-			out <- reply{err: err}
+			out <- asyncResponse{err: err}
 			return
 		}
 		text, err := io.ReadAll(res.Body)
-		out <- reply{res.StatusCode, string(text), errors.Join(err, res.Body.Close())}
+		out <- asyncResponse{res.StatusCode, string(text), errors.Join(err, res.Body.Close())}
 	}()
 	return out
 }
 
-// pollReply returns the reply if it has arrived.
-func pollReply(c <-chan reply) (reply, bool) {
+// pollResponse returns the reply if it has arrived.
+func pollResponse(c <-chan asyncResponse) (asyncResponse, bool) {
 	synctest.Wait()
 	select {
 	case r := <-c:
 		return r, true
 	default:
-		return reply{}, false
+		return asyncResponse{}, false
 	}
 }
 
 func TestListener_HoldsReadsAndRejectsWritesBeforeOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		listener := apitest.NewPipes()
+		listener := apitest.NewPipeListener()
 		port := transport.Listen(listener, transport.ListenerConfig{})
 		carrier := &http.Transport{DialContext: listener.Dial}
 		web := &http.Client{Transport: carrier}
 
-		held := map[string]<-chan reply{
-			"an evaluation on the fast path": call(web, http.MethodPost, "/ofrep/v1/evaluate/flags/ready", `{"context":{"targetingKey":"u"}}`),
-			"all flags":                      call(web, http.MethodPost, "/ofrep/v1/evaluate/flags", `{"context":{"targetingKey":"u"}}`),
-			"an evaluation by Connect":       call(web, http.MethodPost, hoistv1connect.EvaluationServiceEvaluateProcedure, `{"environment":"dev","key":"ready"}`),
-			"a read":                         call(web, http.MethodPost, hoistv1connect.FlagServiceListProcedure, `{"environment":"dev"}`),
-			"a read by REST":                 call(web, http.MethodGet, "/api/v1/config/feature-flags?environment=dev", ""),
+		held := map[string]<-chan asyncResponse{
+			"an evaluation on the fast path": sendAsync(web, http.MethodPost, "/ofrep/v1/evaluate/flags/ready", `{"context":{"targetingKey":"u"}}`),
+			"all flags":                      sendAsync(web, http.MethodPost, "/ofrep/v1/evaluate/flags", `{"context":{"targetingKey":"u"}}`),
+			"an evaluation by Connect":       sendAsync(web, http.MethodPost, hoistv1connect.EvaluationServiceEvaluateProcedure, `{"environment":"dev","key":"ready"}`),
+			"a read":                         sendAsync(web, http.MethodPost, hoistv1connect.FlagServiceListProcedure, `{"environment":"dev"}`),
+			"a read by REST":                 sendAsync(web, http.MethodGet, "/api/v1/config/feature-flags?environment=dev", ""),
 		}
 		flags := hoistv1connect.NewFlagServiceClient(web, "http://node")
 		_, err := flags.Kill(t.Context(), &hoistv1.KillRequest{Environment: "dev", Key: "ready"})
 		require.Equal(t, connect.CodeUnavailable, connect.CodeOf(err))
 		require.ErrorContains(t, err, "nothing was written")
-		r, ok := pollReply(call(web, http.MethodDelete, "/api/v1/config/feature-flags/ready?environment=dev", ""))
+		r, ok := pollResponse(sendAsync(web, http.MethodDelete, "/api/v1/config/feature-flags/ready?environment=dev", ""))
 		require.True(t, ok)
 		require.Equal(t, http.StatusServiceUnavailable, r.status)
-		require.Equal(t, string(apierror.KindNotReady), apitest.Field(t, r.body, "code"))
+		require.Equal(t, string(apierror.KindNotReady), apitest.JSONField(t, r.body, "code"))
 		for probe, want := range map[string]int{"/healthz": 200, "/readyz": 503} {
-			r, ok := pollReply(call(web, http.MethodGet, probe, ""))
+			r, ok := pollResponse(sendAsync(web, http.MethodGet, probe, ""))
 			require.True(t, ok, probe)
 			require.Equal(t, want, r.status, probe)
 		}
 		for name, c := range held {
-			_, ok := pollReply(c)
+			_, ok := pollResponse(c)
 			require.False(t, ok, "%s waits", name)
 		}
 
 		n := apitest.NewNode(t)
-		n.Put(t, `{"key":"ready","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+		n.PutFlagJSON(t, `{"key":"ready","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
 		served := port.Open(server)
 		for name, c := range held {
-			r, ok := pollReply(c)
+			r, ok := pollResponse(c)
 			require.True(t, ok, name)
 			require.NoError(t, r.err, name)
 			require.Equal(t, http.StatusOK, r.status, "%s: %s", name, r.body)
@@ -115,11 +115,11 @@ func TestListener_HoldsReadsAndRejectsWritesBeforeOpen(t *testing.T) {
 
 func TestListener_CloseAbortsWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		listener := apitest.NewPipes()
+		listener := apitest.NewPipeListener()
 		port := transport.Listen(listener, transport.ListenerConfig{})
 		web := &http.Client{Transport: &http.Transport{DialContext: listener.Dial, DisableKeepAlives: true}}
-		plain := call(web, http.MethodPost, "/ofrep/v1/evaluate/flags/f", `{}`)
-		other := call(web, http.MethodGet, "/api/v1/config/feature-flags", "")
+		plain := sendAsync(web, http.MethodPost, "/ofrep/v1/evaluate/flags/f", `{}`)
+		other := sendAsync(web, http.MethodGet, "/api/v1/config/feature-flags", "")
 		synctest.Wait()
 		require.NoError(t, port.Close())
 		require.Error(t, (<-plain).err, "nothing is better than an empty answer")
@@ -139,10 +139,10 @@ func TestServer_CloseFinishesInFlightRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := apitest.GoldenNode(t)
+				n := apitest.NewGoldenNode(t)
 				server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true, NoFastPath: c.off})
 				require.NoError(t, err)
-				listener := apitest.NewPipes()
+				listener := apitest.NewPipeListener()
 				served := make(chan error, 2)
 				go func() { served <- server.Serve(listener) }()
 				conn, err := listener.Dial(t.Context(), "", "")
@@ -174,7 +174,7 @@ func TestServer_CloseFinishesInFlightRequests(t *testing.T) {
 // The listener classifies procedures by their verbs. This test cross-checks that against the procedure names.
 func TestListener_ClassifiesEveryProcedure(t *testing.T) {
 	n := apitest.NewNode(t)
-	_, server := apitest.Serve(t, n)
+	_, server := apitest.StartServer(t, n)
 	names := []string{"List", "ListMetrics", "ListMetricSources", "Get", "GetBudget", "History", "Stale", "Diff", "Export", "Status", "Members", "Compare", "Drift", "Verify",
 		"Evaluate", "EvaluateAll", "Explain", "Preview", "Watch", "Follow", "Self", "Record", "ListClients", "Wait",
 		"EvaluateAt", "Changes", "DiffRevert", "Health", "Plan"}

@@ -11,26 +11,26 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// memberRows returns the replay cases of offboarding.
-func memberRows() []replayCase {
-	bob := func(w *twins) string {
+// memberReplayCases returns the replay cases of offboarding.
+func memberReplayCases() []replayCase {
+	bob := func(w *nodePair) string {
 		w.mustSend(connectCall("TokenService/Create", `{"kind":"brk","owner":"bob"}`))
 		return `{"user":"bob"}`
 	}
 	return []replayCase{
-		{pattern: "POST /api/v1/members/offboard", other: `{"user":"cy"}`, write: func(w *twins) operation { return ann("POST", "/members/offboard", bob(w)) }},
-		{pattern: "/hoist.v1.MemberService/Offboard", other: `{"user":"cy"}`, write: func(w *twins) operation { return connectCall("MemberService/Offboard", bob(w)) }},
+		{pattern: "POST /api/v1/members/offboard", otherBody: `{"user":"cy"}`, write: func(w *nodePair) writeRequest { return restCall("POST", "/members/offboard", bob(w)) }},
+		{pattern: "/hoist.v1.MemberService/Offboard", otherBody: `{"user":"cy"}`, write: func(w *nodePair) writeRequest { return connectCall("MemberService/Offboard", bob(w)) }},
 	}
 }
 
 func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	n.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
 	n.Write(t, fsm.CreateTenant{Tenant: "shop"})
 	grant := func(name string, g model.Grant) []string {
 		g.Kind = model.TokenAdmin
-		return apitest.Bearer(n.Token(t, name, g))
+		return apitest.BearerHeader(n.CreateToken(t, name, g))
 	}
 	root, admin := grant("root", model.Grant{Tenant: "default", Role: model.RoleAdmin, Everywhere: true}), grant("admin", model.Grant{Tenant: "default", Role: model.RoleAdmin})
 	bob := grant("bob", model.Grant{Tenant: "default", Role: model.RoleOperator, Email: "bob@example.com"})
@@ -40,9 +40,9 @@ func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
 	preview := func(user string, caller []string) apitest.Response {
 		return apitest.Post(t, web.URL+"/api/v1/members/offboard?dryRun=true", `{"user":"`+user+`"}`, caller...)
 	}
-	require.Equal(t, []any{"shop"}, apitest.Field(t, preview("bob", root).Body, "report", "otherTenants"))
-	require.Empty(t, apitest.Field(t, preview("bob", admin).Body, "report", "otherTenants"))
-	require.Equal(t, []any{"robert"}, apitest.Field(t, preview("bob", admin).Body, "report", "relatedUsers"))
+	require.Equal(t, []any{"shop"}, apitest.JSONField(t, preview("bob", root).Body, "report", "otherTenants"))
+	require.Empty(t, apitest.JSONField(t, preview("bob", admin).Body, "report", "otherTenants"))
+	require.Equal(t, []any{"robert"}, apitest.JSONField(t, preview("bob", admin).Body, "report", "relatedUsers"))
 	require.Equal(t, http.StatusNotFound, preview("carl", admin).Status)
 	require.NotContains(t, preview("carl", admin).Body, "carol")
 	require.Contains(t, preview("robret", admin).Body, "robert", "a mistyped name gets a suggestion")
@@ -52,29 +52,29 @@ func TestOffboard_RevealsOtherTenantsOnlyToClusterAdmins(t *testing.T) {
 
 func TestFlagManifestRoute_ChecksTheEnvironmentInThePath(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	viewer := n.Token(t, "viewer", model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Environments: []string{"staging"}})
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	viewer := n.CreateToken(t, "viewer", model.Grant{Tenant: "default", Kind: model.TokenAdmin, Role: model.RoleViewer, Environments: []string{"staging"}})
 	get := func(environment, token string) apitest.Response {
-		return apitest.Do(t, "GET", web.URL+"/api/v1/config/environments/"+environment+"/openfeature.json", "", apitest.Bearer(token)...)
+		return apitest.Do(t, "GET", web.URL+"/api/v1/config/environments/"+environment+"/openfeature.json", "", apitest.BearerHeader(token)...)
 	}
 	require.JSONEq(t, `{"flags":{}}`, get("staging", viewer).Body)
 	require.Equal(t, http.StatusForbidden, get("dev", viewer).Status)
-	require.Equal(t, http.StatusForbidden, get("dev", n.Token(t, "client", apitest.ClientGrant())).Status)
+	require.Equal(t, http.StatusForbidden, get("dev", n.CreateToken(t, "client", apitest.ClientGrant())).Status)
 }
 
 func TestOffboard_NamesKindOfPendingWork(t *testing.T) {
-	n := apitest.NewestNode(t)
-	n.Put(t, apitest.FlagBody)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	grant := func(name string) []string {
-		return apitest.Bearer(n.Token(t, name, model.Grant{Kind: model.TokenAdmin, Tenant: "default", Role: model.RoleAdmin}))
+		return apitest.BearerHeader(n.CreateToken(t, name, model.Grant{Kind: model.TokenAdmin, Tenant: "default", Role: model.RoleAdmin}))
 	}
 	admin, bob := grant("admin"), grant("bob")
-	opened := apitest.Post(t, web.URL+"/api/v1/config/promotions", apitest.PromotionOf("dev", "staging", "FULL", ""),
+	opened := apitest.Post(t, web.URL+"/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""),
 		append(bob, "X-Tenant-ID", "default")...)
 	require.Equal(t, http.StatusCreated, opened.Status, opened.Body)
 	report := apitest.Post(t, web.URL+"/api/v1/members/offboard?dryRun=true", `{"user":"bob"}`, admin...)
-	pending := apitest.Field(t, report.Body, "report", "pending")
+	pending := apitest.JSONField(t, report.Body, "report", "pending")
 	require.Len(t, pending, 1, report.Body)
 	require.Equal(t, "promotion", pending.([]any)[0].(map[string]any)["kind"])
 }

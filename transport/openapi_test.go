@@ -9,9 +9,9 @@ import (
 
 // Every route has an operation in the document, and every operation has a route.
 func TestOpenAPI_DescribesEveryRoute(t *testing.T) {
-	_, server := apitest.Serve(t, apitest.NewNode(t))
+	_, server := apitest.StartServer(t, apitest.NewNode(t))
 	responded := map[string]bool{}
-	for _, name := range apitest.Operations(t) { // the document is not served if an operation has no route
+	for _, name := range apitest.OpenAPIOperations(t) { // the document is not served if an operation has no route
 		method, path, _ := strings.Cut(name, " ")
 		responded[server.PatternOf(method, path)] = true
 	}

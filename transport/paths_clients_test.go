@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-// evaluated is the part of an evaluation result that every protocol carries.
-type evaluated struct {
+// evaluationResult is the part of an evaluation result that every protocol carries.
+type evaluationResult struct {
 	Value           any
 	Variant, Reason string
 	Failed          bool
@@ -23,8 +23,8 @@ type evaluated struct {
 
 // evaluationClient evaluates flags for a context over one protocol.
 type evaluationClient interface {
-	evaluate(t *testing.T, flag string, context map[string]any) evaluated
-	evaluateAll(t *testing.T, context map[string]any) map[string]evaluated
+	evaluate(t *testing.T, flag string, context map[string]any) evaluationResult
+	evaluateAll(t *testing.T, context map[string]any) map[string]evaluationResult
 }
 
 type evaluationProtocol struct {
@@ -50,11 +50,11 @@ type ofrepResult struct {
 	Value                           any
 }
 
-func (r ofrepResult) evaluated() evaluated {
+func (r ofrepResult) toEvaluationResult() evaluationResult {
 	if r.ErrorCode != "" {
-		return evaluated{Failed: true}
+		return evaluationResult{Failed: true}
 	}
-	return evaluated{Value: r.Value, Variant: r.Variant, Reason: r.Reason}
+	return evaluationResult{Value: r.Value, Variant: r.Variant, Reason: r.Reason}
 }
 
 func (c ofrepClient) post(t *testing.T, path string, context map[string]any, into any) {
@@ -67,18 +67,18 @@ func (c ofrepClient) post(t *testing.T, path string, context map[string]any, int
 	require.NoError(t, json.NewDecoder(response.Body).Decode(into))
 }
 
-func (c ofrepClient) evaluate(t *testing.T, flag string, context map[string]any) evaluated {
+func (c ofrepClient) evaluate(t *testing.T, flag string, context map[string]any) evaluationResult {
 	var result ofrepResult
 	c.post(t, "/"+flag, context, &result)
-	return result.evaluated()
+	return result.toEvaluationResult()
 }
 
-func (c ofrepClient) evaluateAll(t *testing.T, context map[string]any) map[string]evaluated {
+func (c ofrepClient) evaluateAll(t *testing.T, context map[string]any) map[string]evaluationResult {
 	var bulk struct{ Flags []ofrepResult }
 	c.post(t, "", context, &bulk)
-	all := map[string]evaluated{}
+	all := map[string]evaluationResult{}
 	for _, result := range bulk.Flags {
-		all[result.Key] = result.evaluated()
+		all[result.Key] = result.toEvaluationResult()
 	}
 	return all
 }
@@ -93,32 +93,32 @@ func dialConnect(options ...connect.ClientOption) func(*http.Client, string) eva
 	}
 }
 
-func evaluatedFromMessage(m *hoistv1.Evaluation) evaluated {
+func evaluationResultFromMessage(m *hoistv1.Evaluation) evaluationResult {
 	if m.GetErrorCode() != "" {
-		return evaluated{Failed: true}
+		return evaluationResult{Failed: true}
 	}
-	return evaluated{Value: m.GetValue().AsInterface(), Variant: m.GetVariant(), Reason: m.GetReason()}
+	return evaluationResult{Value: m.GetValue().AsInterface(), Variant: m.GetVariant(), Reason: m.GetReason()}
 }
 
-func (c connectClient) evaluate(t *testing.T, flag string, context map[string]any) evaluated {
+func (c connectClient) evaluate(t *testing.T, flag string, context map[string]any) evaluationResult {
 	attributes, err := structpb.NewStruct(context)
 	require.NoError(t, err)
 	response, err := c.service.Evaluate(t.Context(), &hoistv1.EvaluateRequest{Environment: "dev", Key: flag, Context: attributes})
 	if connect.CodeOf(err) == connect.CodeInvalidArgument {
-		return evaluated{Failed: true}
+		return evaluationResult{Failed: true}
 	}
 	require.NoError(t, err)
-	return evaluatedFromMessage(response.GetEvaluation())
+	return evaluationResultFromMessage(response.GetEvaluation())
 }
 
-func (c connectClient) evaluateAll(t *testing.T, context map[string]any) map[string]evaluated {
+func (c connectClient) evaluateAll(t *testing.T, context map[string]any) map[string]evaluationResult {
 	attributes, err := structpb.NewStruct(context)
 	require.NoError(t, err)
 	response, err := c.service.EvaluateAll(t.Context(), &hoistv1.EvaluateAllRequest{Environment: "dev", Context: attributes})
 	require.NoError(t, err)
-	all := map[string]evaluated{}
+	all := map[string]evaluationResult{}
 	for _, m := range response.GetEvaluations() {
-		all[m.GetKey()] = evaluatedFromMessage(m)
+		all[m.GetKey()] = evaluationResultFromMessage(m)
 	}
 	return all
 }

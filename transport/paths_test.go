@@ -34,8 +34,8 @@ import (
 // evaluator alone, on contexts that no server has parsed.
 
 const (
-	pathUsers = 200 // the maximum that a preview lists
-	bulkUsers = 40  // the last of them request all flags at once
+	pathUserCount = 200 // the maximum that a preview lists
+	bulkUserCount = 40  // the last of them request all flags at once
 )
 
 // pathFlags are the flags that users request by name, each with the attribute that its experiment splits by, if it has one.
@@ -43,7 +43,7 @@ var pathFlags = map[string]string{"by-user": "targetingKey", "by-account": "acco
 
 const planRule = `"rules":[{"id":"pro","if":[{"attribute":"/billing/plan","operator":"in","values":["pro"]}],"then":{"variant":"blue"}}],`
 
-func colourFlag(key, rules, fallback string) string {
+func colourFlagJSON(key, rules, fallback string) string {
 	return `{"key":"` + key + `","type":"string","enabled":true,"variants":[{"key":"red","value":"#f00"},{"key":"blue","value":"#00f"},
 		{"key":"green","value":"#0f0"}],` + rules + `"default":{"variant":"` + fallback + `"}}`
 }
@@ -51,24 +51,24 @@ func colourFlag(key, rules, fallback string) string {
 // newPathNode returns a node with pathFlags and one flag that is never requested by name.
 func newPathNode(t *testing.T) *apitest.Node {
 	n := apitest.NewNode(t)
-	n.Put(t, colourFlag("unused", "", "red"))
-	n.Write(t, fsm.PutMetric{Scope: apitest.Dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
+	n.PutFlagJSON(t, colourFlagJSON("unused", "", "red"))
+	n.Write(t, fsm.PutMetric{Scope: apitest.DevScope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
 	for _, flag := range slices.Sorted(maps.Keys(pathFlags)) {
 		if pathFlags[flag] == "" {
-			n.Put(t, colourFlag(flag, planRule, "red"))
+			n.PutFlagJSON(t, colourFlagJSON(flag, planRule, "red"))
 			continue
 		}
-		n.Put(t, colourFlag(flag, "", "red"))
-		n.Write(t, fsm.PutExperiment{Scope: apitest.Dev, Plan: &model.ExperimentPlan{Key: flag, Flag: flag, Metric: "sales", SplitBy: pathFlags[flag],
+		n.PutFlagJSON(t, colourFlagJSON(flag, "", "red"))
+		n.Write(t, fsm.PutExperiment{Scope: apitest.DevScope, Plan: &model.ExperimentPlan{Key: flag, Flag: flag, Metric: "sales", SplitBy: pathFlags[flag],
 			Arms: []model.ExperimentArm{{Variant: "red", Weight: 50_000}, {Variant: "blue", Weight: 50_000}}}})
-		n.Write(t, fsm.TransitionExperiment{Scope: apitest.Dev, Key: flag, Move: model.ExperimentStart})
+		n.Write(t, fsm.TransitionExperiment{Scope: apitest.DevScope, Key: flag, Move: model.ExperimentStart})
 	}
 	return n
 }
 
-// pathUser returns a distinct context for each i. Keys differ in length and in the escapes they need; an account is a string, a number or
+// pathUserContext returns a distinct context for each i. Keys differ in length and in the escapes they need; an account is a string, a number or
 // missing.
-func pathUser(i int) map[string]any {
+func pathUserContext(i int) map[string]any {
 	keys := []string{"user-%05d", "%d", "größe-%d-😀", `"quoted"\<%d>`, "%d-" + strings.Repeat("long", 100)}
 	user := map[string]any{"targetingKey": fmt.Sprintf(keys[i%len(keys)], i), "billing": map[string]any{"plan": []string{"pro", "free", "team"}[i%3]}}
 	switch {
@@ -82,7 +82,7 @@ func pathUser(i int) map[string]any {
 }
 
 // expectedResult evaluates a flag directly on the node's state.
-func expectedResult(t *testing.T, n *apitest.Node, flag string, user map[string]any) evaluated {
+func expectedResult(t *testing.T, n *apitest.Node, flag string, user map[string]any) evaluationResult {
 	var attributes []evaluator.Attribute
 	for name, value := range user {
 		text, err := json.Marshal(value)
@@ -91,12 +91,12 @@ func expectedResult(t *testing.T, n *apitest.Node, flag string, user map[string]
 		require.NoError(t, json.Unmarshal(text, &attribute.Value))
 		attributes = append(attributes, attribute)
 	}
-	live, _ := n.Store.Live(apitest.Dev.Tenant, apitest.Dev.Environment)
+	live, _ := n.Store.Live(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 	result := live.Snapshot().Evaluate(flag, evaluator.NewContext(user["targetingKey"].(string), attributes...))
 	if result.ErrorCode != "" {
-		return evaluated{Failed: true}
+		return evaluationResult{Failed: true}
 	}
-	return evaluated{Value: result.Value.AsString(), Variant: result.Variant, Reason: string(result.Reason)}
+	return evaluationResult{Value: result.Value.AsString(), Variant: result.Variant, Reason: string(result.Reason)}
 }
 
 // exposureLog records the exposures that reach a server, from its own evaluations and in batches alike.
@@ -146,11 +146,11 @@ func evaluateByName(t *testing.T, n *apitest.Node, c evaluationClient, user map[
 	return exposures
 }
 
-// requireUsage waits, in virtual time, until usage has passed every edge and reached the log.
-func requireUsage(t *testing.T, n *apitest.Node, bulk bool) {
+// requireUsageInLog waits, in virtual time, until usage has passed every edge and reached the log.
+func requireUsageInLog(t *testing.T, n *apitest.Node, bulk bool) {
 	time.Sleep(11 * time.Minute)
 	synctest.Wait()
-	env, _ := n.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+	env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 	for flag := range pathFlags {
 		_, used := env.Used(flag)
 		require.True(t, used, "usage of %s", flag)
@@ -161,8 +161,8 @@ func requireUsage(t *testing.T, n *apitest.Node, bulk bool) {
 	require.Equal(t, bulk, whole, "usage of the whole environment")
 }
 
-// requireCounts checks that the server has counted every request of checkPath once.
-func requireCounts(t *testing.T, n *apitest.Node, web *http.Client) {
+// requireEvaluationCounts checks that the server has counted every request of checkEvaluationPath once.
+func requireEvaluationCounts(t *testing.T, n *apitest.Node, web *http.Client) {
 	got, err := hoistv1connect.NewUsageServiceClient(web, "http://node").List(t.Context(), &hoistv1.ListUsageRequest{})
 	require.NoError(t, err)
 	require.Len(t, got.GetFlags(), len(pathFlags)+1)
@@ -170,14 +170,14 @@ func requireCounts(t *testing.T, n *apitest.Node, web *http.Client) {
 		var want map[string]uint64
 		if _, named := pathFlags[flag.GetKey()]; named {
 			want = map[string]uint64{}
-			for i := range pathUsers - bulkUsers {
-				want[expectedResult(t, n, flag.GetKey(), pathUser(i)).Variant]++
+			for i := range pathUserCount - bulkUserCount {
+				want[expectedResult(t, n, flag.GetKey(), pathUserContext(i)).Variant]++
 			}
 		}
 		require.Equal(t, want, flag.GetVariants(), flag.GetKey())
 	}
 	require.Len(t, got.GetBulkReaders(), 1)
-	require.EqualValues(t, bulkUsers, got.GetBulkReaders()[0].GetRequests())
+	require.EqualValues(t, bulkUserCount, got.GetBulkReaders()[0].GetRequests())
 	var attributes []string
 	for _, attribute := range got.GetAttributes() {
 		attributes = append(attributes, fmt.Sprint(attribute.GetName(), attribute.GetTypes()))
@@ -187,9 +187,9 @@ func requireCounts(t *testing.T, n *apitest.Node, web *http.Client) {
 	require.False(t, got.GetCoverage().GetPartial())
 }
 
-// previewAt previews a draft that changes every user's variant, depending on the user's plan.
-func previewAt(t *testing.T, web *http.Client, url string) (status int, preview apitest.PreviewResponse) {
-	draft := colourFlag("unused", planRule, "green")
+// previewDraft previews a draft that changes every user's variant, depending on the user's plan.
+func previewDraft(t *testing.T, web *http.Client, url string) (status int, preview apitest.PreviewResponse) {
+	draft := colourFlagJSON("unused", planRule, "green")
 	response, err := web.Post(url+hoistv1connect.EvaluationServicePreviewProcedure, "application/json", strings.NewReader(`{"environment":"dev","flag":`+draft+`}`))
 	require.NoError(t, err)
 	defer response.Body.Close()
@@ -199,8 +199,8 @@ func previewAt(t *testing.T, web *http.Client, url string) (status int, preview 
 
 func requirePreviewOfAllUsers(t *testing.T, preview apitest.PreviewResponse) {
 	want, got := map[string]string{}, map[string]string{}
-	for i := range pathUsers {
-		user, variant := pathUser(i), "green"
+	for i := range pathUserCount {
+		user, variant := pathUserContext(i), "green"
 		if user["billing"].(map[string]any)["plan"] == "pro" {
 			variant = "blue"
 		}
@@ -209,22 +209,22 @@ func requirePreviewOfAllUsers(t *testing.T, preview apitest.PreviewResponse) {
 	for _, example := range preview.Examples {
 		got[example.Key] = example.After.Variant
 	}
-	require.Equal(t, pathUsers, preview.People, "each user is in the preview once")
+	require.Equal(t, pathUserCount, preview.People, "each user is in the preview once")
 	require.Equal(t, want, got)
 }
 
 // startEdgeChain starts edges that follow each other, the first of them http://node. It returns them with the URL of the last server.
-func startEdgeChain(t *testing.T, network *bubbleNetwork, length int, fastPath bool) (edges []*transport.Server, url string) {
+func startEdgeChain(t *testing.T, network *memoryNetwork, length int, fastPath bool) (edges []*transport.Server, url string) {
 	url = "http://node"
 	for i := range length {
-		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{url}, HTTPClient: network.web, Environment: "dev", ReportUse: true})
+		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{url}, HTTPClient: network.httpClient, Environment: "dev", ReportUse: true})
 		require.NoError(t, err)
 		t.Cleanup(func() { require.NoError(t, replica.Close()) })
 		require.NoError(t, replica.Ready(t.Context()))
 		edge, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, NoAuth: true, NoFastPath: !fastPath})
 		require.NoError(t, err)
 		name := fmt.Sprint("edge-", i)
-		t.Cleanup(network.add(t, name, edge))
+		t.Cleanup(network.serveAs(t, name, edge))
 		edges, url = append(edges, edge), "http://"+name
 	}
 	return edges, url
@@ -235,23 +235,23 @@ func TestPaths_GiveTheSameResults(t *testing.T) {
 		for _, protocol := range evaluationProtocols {
 			for speed, fastPath := range map[string]bool{"fast": true, "plain": false} {
 				t.Run(topology+"/"+protocol.name+"/"+speed, func(t *testing.T) {
-					synctest.Test(t, func(t *testing.T) { checkPath(t, edges, protocol, fastPath) })
+					synctest.Test(t, func(t *testing.T) { checkEvaluationPath(t, edges, protocol, fastPath) })
 				})
 			}
 		}
 	}
 }
 
-func checkPath(t *testing.T, chainLength int, protocol evaluationProtocol, fastPath bool) {
-	n, exposures, network := newPathNode(t), &exposureLog{}, newBubbleNetwork()
+func checkEvaluationPath(t *testing.T, chainLength int, protocol evaluationProtocol, fastPath bool) {
+	n, exposures, network := newPathNode(t), &exposureLog{}, newMemoryNetwork()
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true, Events: exposures, NoFastPath: !fastPath})
 	require.NoError(t, err)
-	t.Cleanup(network.web.CloseIdleConnections)
-	t.Cleanup(network.add(t, "node", server))
+	t.Cleanup(network.httpClient.CloseIdleConnections)
+	t.Cleanup(network.serveAs(t, "node", server))
 	edges, url := startEdgeChain(t, network, chainLength, fastPath)
 
 	// Use a new connection, because one that has carried a stream or a report has left the fast path permanently.
-	carrier := &http.Transport{DialContext: network.web.Transport.(*http.Transport).DialContext, Protocols: new(http.Protocols)}
+	carrier := &http.Transport{DialContext: network.httpClient.Transport.(*http.Transport).DialContext, Protocols: new(http.Protocols)}
 	carrier.Protocols.SetHTTP1(!protocol.http2)
 	carrier.Protocols.SetUnencryptedHTTP2(protocol.http2)
 	t.Cleanup(carrier.CloseIdleConnections)
@@ -259,37 +259,37 @@ func checkPath(t *testing.T, chainLength int, protocol evaluationProtocol, fastP
 	const pause = 101 * time.Millisecond // after which the preview, which samples under load, takes contexts again
 
 	var want []string
-	for i := range pathUsers - bulkUsers {
-		want = append(want, evaluateByName(t, n, c, pathUser(i))...)
+	for i := range pathUserCount - bulkUserCount {
+		want = append(want, evaluateByName(t, n, c, pathUserContext(i))...)
 		time.Sleep(pause)
 	}
 	slices.Sort(want)
-	requireUsage(t, n, false)
+	requireUsageInLog(t, n, false)
 	require.Equal(t, want, exposures.sorted())
 
-	for i := pathUsers - bulkUsers; i < pathUsers; i++ {
-		all := map[string]evaluated{"unused": expectedResult(t, n, "unused", pathUser(i))}
+	for i := pathUserCount - bulkUserCount; i < pathUserCount; i++ {
+		all := map[string]evaluationResult{"unused": expectedResult(t, n, "unused", pathUserContext(i))}
 		for flag := range pathFlags {
-			all[flag] = expectedResult(t, n, flag, pathUser(i))
+			all[flag] = expectedResult(t, n, flag, pathUserContext(i))
 		}
-		require.Equal(t, all, c.evaluateAll(t, pathUser(i)))
+		require.Equal(t, all, c.evaluateAll(t, pathUserContext(i)))
 		time.Sleep(pause)
 	}
-	requireUsage(t, n, true)
-	requireCounts(t, n, network.web)
+	requireUsageInLog(t, n, true)
+	requireEvaluationCounts(t, n, network.httpClient)
 	require.Equal(t, want, exposures.sorted(), "a request for all flags is not an exposure")
 
-	status, preview := previewAt(t, network.web, "http://node")
+	status, preview := previewDraft(t, network.httpClient, "http://node")
 	require.Equal(t, http.StatusOK, status)
 	if chainLength == 0 {
 		requirePreviewOfAllUsers(t, preview)
 		return
 	}
 	require.Zero(t, preview.People, "contexts do not leave an edge")
-	status, _ = previewAt(t, network.web, url)
+	status, _ = previewDraft(t, network.httpClient, url)
 	require.Equal(t, http.StatusNotImplemented, status)
 	for _, edge := range edges {
-		require.Zero(t, len(edge.RecentContexts(apitest.Dev)), "an edge has no preview, so it keeps no contexts")
+		require.Zero(t, len(edge.RecentContexts(apitest.DevScope)), "an edge has no preview, so it keeps no contexts")
 	}
 }
 
@@ -299,14 +299,14 @@ func TestPaths_FederatedSourceGetsTheExposures(t *testing.T) {
 		for _, protocol := range evaluationProtocols[:2] {
 			t.Run(kind+"/"+protocol.name, func(t *testing.T) {
 				n, exposures := newPathNode(t), &exposureLog{}
-				other, _ := apitest.Serve(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
+				other, _ := apitest.StartServer(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
 				upstream := apitest.NewNode(t)
-				application := upstream.Token(t, "app", apitest.ServerGrant())
+				application := upstream.CreateToken(t, "app", apitest.ServerGrant())
 				url, _ := startFederatedEdge(t, upstream, fmt.Sprintf(`other: {keys: ["*"], `+config+`}`, other.URL))
-				c := protocol.dial(webWithToken(application), url)
+				c := protocol.dial(httpClientWithToken(application), url)
 				var want []string
-				for i := range pathUsers {
-					want = append(want, evaluateByName(t, n, c, pathUser(i))...)
+				for i := range pathUserCount {
+					want = append(want, evaluateByName(t, n, c, pathUserContext(i))...)
 				}
 				slices.Sort(want)
 				require.Eventually(t, func() bool { return len(exposures.sorted()) >= len(want) }, time.Minute, 10*time.Millisecond)
@@ -319,15 +319,15 @@ func TestPaths_FederatedSourceGetsTheExposures(t *testing.T) {
 // Evaluations with an operator's token count neither as usage nor as exposures, whichever cluster has the flag.
 func TestPaths_OperatorEvaluationsAreNotReportedToAFederatedCluster(t *testing.T) {
 	n, exposures, upstream := newPathNode(t), &exposureLog{}, apitest.NewNode(t)
-	other, _ := apitest.Serve(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
-	operator, application := upstream.Token(t, "ann", model.Grant{Role: model.RoleViewer}), upstream.Token(t, "app", apitest.ServerGrant())
+	other, _ := apitest.StartServer(t, n, func(cfg *transport.Config) { cfg.Events = exposures })
+	operator, application := upstream.CreateToken(t, "ann", model.Grant{Role: model.RoleViewer}), upstream.CreateToken(t, "app", apitest.ServerGrant())
 	url, others := startFederatedEdge(t, upstream, fmt.Sprintf(`other: {keys: ["*"], hoist: {urls: [%q]}}`, other.URL))
-	trial := dialConnect()(webWithToken(operator), url)
-	evaluateByName(t, n, trial, pathUser(1))
-	require.Contains(t, trial.evaluateAll(t, pathUser(1)), "unused")
+	trial := dialConnect()(httpClientWithToken(operator), url)
+	evaluateByName(t, n, trial, pathUserContext(1))
+	require.Contains(t, trial.evaluateAll(t, pathUserContext(1)), "unused")
 
 	// Exposures are sent in order, so any of the operator's would arrive no later than this one.
-	result := dialConnect()(webWithToken(application), url).evaluate(t, "by-user", map[string]any{"targetingKey": "bob"})
+	result := dialConnect()(httpClientWithToken(application), url).evaluate(t, "by-user", map[string]any{"targetingKey": "bob"})
 	require.Eventually(t, func() bool { return len(exposures.sorted()) > 0 }, time.Minute, 10*time.Millisecond)
 	require.Equal(t, []string{exposureLine("by-user", "experiment/by-user", result.Variant, "bob")}, exposures.sorted())
 	flags, whole := others.Of("by-user").Provider.(interface{ Use() *client.Use }).Use().Take()
@@ -335,7 +335,7 @@ func TestPaths_OperatorEvaluationsAreNotReportedToAFederatedCluster(t *testing.T
 	require.False(t, whole)
 }
 
-func webWithToken(token string) *http.Client {
+func httpClientWithToken(token string) *http.Client {
 	return &http.Client{Transport: roundTripFunc(func(r *http.Request) (*http.Response, error) {
 		r = r.Clone(r.Context())
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -346,8 +346,8 @@ func webWithToken(token string) *http.Client {
 // startFederatedEdge starts a server for n and an edge of it with a sources file. It returns the edge's URL and sources once all of
 // them are ready.
 func startFederatedEdge(t *testing.T, n *apitest.Node, sourcesFile string) (string, *source.FederatedSources) {
-	token := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-	upstream, _ := apitest.Serve(t, n, apitest.WithAuth)
+	token := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+	upstream, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: []string{upstream.URL}, Environments: []string{"dev"}, Token: token})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, keyring.Close()) })

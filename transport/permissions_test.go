@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// everyProcedure returns the descriptors of all procedures of the mounted services.
-func everyProcedure(server *transport.Server) map[string]protoreflect.MethodDescriptor {
+// mountedProcedures returns the descriptors of all procedures of the mounted services.
+func mountedProcedures(server *transport.Server) map[string]protoreflect.MethodDescriptor {
 	served := map[string]bool{}
 	for pattern := range server.Verbs() {
 		if service, _, ok := strings.Cut(strings.TrimPrefix(pattern, "/"), "/"); ok {
@@ -42,9 +42,9 @@ func everyProcedure(server *transport.Server) map[string]protoreflect.MethodDesc
 }
 
 func TestPermissions_DeclaredForEveryProcedureAndRoute(t *testing.T) {
-	_, server := apitest.Serve(t, apitest.NewNode(t), apitest.WithAuth)
+	_, server := apitest.StartServer(t, apitest.NewNode(t), apitest.WithAuth)
 	declared := server.Verbs()
-	procedures := everyProcedure(server)
+	procedures := mountedProcedures(server)
 	require.Greater(t, len(procedures), 60)
 	for procedure := range procedures {
 		require.Contains(t, declared, procedure)
@@ -66,29 +66,29 @@ func TestPermissions_DeclaredForEveryProcedureAndRoute(t *testing.T) {
 
 func TestPermissions_RouteWithoutPermissionFailsToMount(t *testing.T) {
 	n := apitest.NewNode(t)
-	err := transport.TryRoutes(n.Store, n, "GET /api/v1/secret", "flag.eat")
+	err := transport.MountRouteForTest(n.Store, n, "GET /api/v1/secret", "flag.eat")
 	require.ErrorContains(t, err, "GET /api/v1/secret declares no permission")
-	require.ErrorContains(t, transport.TryService(n.Store, n, "/hoist.v1.NoService/"), "not found in the schema")
+	require.ErrorContains(t, transport.MountServiceForTest(n.Store, n, "/hoist.v1.NoService/"), "not found in the schema")
 }
 
-// everyToken creates one token per role and kind, in the default tenant and in another tenant.
-func everyToken(t *testing.T, n *apitest.Node) map[string]string {
+// createTokensOfEveryKind creates one token per role and kind, in the default tenant and in another tenant.
+func createTokensOfEveryKind(t *testing.T, n *apitest.Node) map[string]string {
 	t.Helper()
 	n.Write(t, fsm.CreateTenant{Tenant: "acme"})
 	all := map[string]string{}
 	for _, tenant := range []string{"default", "acme"} {
 		for _, role := range model.Roles() {
-			all[tenant+" "+string(role)] = n.Token(t, tenant[:1]+string(role), model.Grant{Tenant: tenant, Role: role})
+			all[tenant+" "+string(role)] = n.CreateToken(t, tenant[:1]+string(role), model.Grant{Tenant: tenant, Role: role})
 		}
 		for _, kind := range model.TokenKinds()[1:] {
 			if kind == model.TokenTrigger {
 				continue // see TestTrigger_PermitsNothingElse
 			}
-			all[tenant+" "+string(kind)] = n.Token(t, tenant[:1]+"x"+string(kind), model.Grant{Tenant: tenant, Kind: kind, Environments: []string{"dev"}})
+			all[tenant+" "+string(kind)] = n.CreateToken(t, tenant[:1]+"x"+string(kind), model.Grant{Tenant: tenant, Kind: kind, Environments: []string{"dev"}})
 		}
 	}
-	all["scoped admin"] = n.Token(t, "scoped", model.Grant{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}})
-	all["root"] = n.Token(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
+	all["scoped admin"] = n.CreateToken(t, "scoped", model.Grant{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}})
+	all["root"] = n.CreateToken(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true})
 	return all
 }
 
@@ -96,15 +96,15 @@ func everyToken(t *testing.T, n *apitest.Node) map[string]string {
 // usually gets a validation error.
 func TestPermissions_ProcedureMatrix(t *testing.T) {
 	n := apitest.NewNode(t)
-	tokens := everyToken(t, n)
-	web, server := apitest.Serve(t, n, apitest.WithAuth)
+	tokens := createTokensOfEveryKind(t, n)
+	web, server := apitest.StartServer(t, n, apitest.WithAuth)
 	declared := server.Verbs()
-	for procedure, method := range everyProcedure(server) {
+	for procedure, method := range mountedProcedures(server) {
 		verb := declared[procedure]
 		for name, token := range tokens {
 			held, _ := n.Store.State().Token(strings.Split(token, "_")[2])
 			for _, tenant := range []string{"default", "acme"} {
-				if streams(method) || verb == (fsm.BootstrapToken{}).Verb() || server.AuthorizedByApply(procedure) {
+				if isStreaming(method) || verb == (fsm.BootstrapToken{}).Verb() || server.AuthorizedByApply(procedure) {
 					continue // tested separately
 				}
 				if len(held.Scope) > 0 && verb == (fsm.Unfreeze{}).Verb() {
@@ -115,30 +115,30 @@ func TestPermissions_ProcedureMatrix(t *testing.T) {
 				denied := a.Status == http.StatusForbidden && strings.Contains(a.Body, "PERM_DENIED")
 				hidden := a.Status == http.StatusNotFound && strings.Contains(a.Body, "for this token")
 				require.NotEqual(t, http.StatusUnauthorized, a.Status, "%s by %s", procedure, name)
-				require.Equal(t, kind(allowed) == model.KindDenied, denied, "%s by %s in %s: %s", procedure, name, tenant, a.Body)
-				require.Equal(t, kind(allowed) == model.KindNotFound, hidden, "%s by %s in %s: %s", procedure, name, tenant, a.Body)
+				require.Equal(t, errorKind(allowed) == model.KindDenied, denied, "%s by %s in %s: %s", procedure, name, tenant, a.Body)
+				require.Equal(t, errorKind(allowed) == model.KindNotFound, hidden, "%s by %s in %s: %s", procedure, name, tenant, a.Body)
 			}
 		}
 		a := apitest.Do(t, http.MethodPost, web.URL+procedure, "{}", "Content-Type", "application/json")
-		if !streams(method) && verb != (fsm.BootstrapToken{}).Verb() {
+		if !isStreaming(method) && verb != (fsm.BootstrapToken{}).Verb() {
 			require.Equal(t, http.StatusUnauthorized, a.Status, procedure)
 			require.Equal(t, "Bearer", a.Header.Get("WWW-Authenticate"), procedure)
 		}
 	}
 }
 
-func streams(m protoreflect.MethodDescriptor) bool {
+func isStreaming(m protoreflect.MethodDescriptor) bool {
 	return m.IsStreamingServer() || m.IsStreamingClient()
 }
 
 // An unauthorized stream has status 200 and ends with the error before its first message.
 func TestPermissions_StreamsRejectUnauthorizedCallers(t *testing.T) {
 	n := apitest.NewNode(t)
-	tokens := everyToken(t, n)
-	web, server := apitest.Serve(t, n, apitest.WithAuth)
+	tokens := createTokensOfEveryKind(t, n)
+	web, server := apitest.StartServer(t, n, apitest.WithAuth)
 	rejected := 0
-	for procedure, method := range everyProcedure(server) {
-		if !streams(method) {
+	for procedure, method := range mountedProcedures(server) {
+		if !isStreaming(method) {
 			continue
 		}
 		open := func(headers ...string) apitest.Response {
@@ -149,10 +149,10 @@ func TestPermissions_StreamsRejectUnauthorizedCallers(t *testing.T) {
 			held, _ := n.Store.State().Token(strings.Split(token, "_")[2])
 			for _, tenant := range []string{"default", "acme"} {
 				err := held.Allows(server.Verbs()[procedure], model.Target{Tenant: tenant, Environment: "dev"})
-				if err == nil || server.AuthorizedByApply(procedure) && kind(err) == model.KindDenied {
+				if err == nil || server.AuthorizedByApply(procedure) && errorKind(err) == model.KindDenied {
 					continue
 				}
-				code := map[model.Kind]string{model.KindDenied: `"permission_denied"`, model.KindNotFound: `"not_found"`}[kind(err)]
+				code := map[model.Kind]string{model.KindDenied: `"permission_denied"`, model.KindNotFound: `"not_found"`}[errorKind(err)]
 				require.Contains(t, open("Authorization", "Bearer "+token, "X-Tenant-ID", tenant).Body, code, "%s by %s in %s", procedure, name, tenant)
 				rejected++
 			}
@@ -161,7 +161,7 @@ func TestPermissions_StreamsRejectUnauthorizedCallers(t *testing.T) {
 	require.Greater(t, rejected, 30)
 }
 
-func kind(err error) model.Kind {
+func errorKind(err error) model.Kind {
 	if err == nil {
 		return ""
 	}
@@ -171,8 +171,8 @@ func kind(err error) model.Kind {
 // Calls every REST route with every token and compares the result with the declared permission.
 func TestPermissions_RESTRouteMatrix(t *testing.T) {
 	n := apitest.NewNode(t)
-	tokens := everyToken(t, n)
-	web, server := apitest.Serve(t, n, apitest.WithAuth)
+	tokens := createTokensOfEveryKind(t, n)
+	web, server := apitest.StartServer(t, n, apitest.WithAuth)
 	for pattern, verb := range server.Verbs() {
 		method, path, plain := strings.Cut(pattern, " ")
 		if !plain || verb == "public" || server.AuthorizedByApply(pattern) {
@@ -186,11 +186,11 @@ func TestPermissions_RESTRouteMatrix(t *testing.T) {
 				a := apitest.Do(t, method, web.URL+path+"?environment=dev", "{}", "Authorization", "Bearer "+token, "X-Tenant-ID", tenant)
 				allowed := held.Allows(verb, model.Target{Tenant: tenant, Environment: "dev"})
 				require.NotEqual(t, http.StatusUnauthorized, a.Status, "%s by %s", pattern, name)
-				switch kind(allowed) {
+				switch errorKind(allowed) {
 				case model.KindDenied:
-					apitest.RequireCode(t, a, http.StatusForbidden, "PERM_DENIED")
+					apitest.RequireHTTPError(t, a, http.StatusForbidden, "PERM_DENIED")
 				case model.KindNotFound:
-					apitest.RequireCode(t, a, http.StatusNotFound, "NOT_FOUND")
+					apitest.RequireHTTPError(t, a, http.StatusNotFound, "NOT_FOUND")
 					require.Contains(t, a.Body, "for this token", "%s by %s in %s", pattern, name, tenant)
 				default:
 					require.NotContains(t, a.Body, "for this token", "%s by %s in %s", pattern, name, tenant)
@@ -198,7 +198,7 @@ func TestPermissions_RESTRouteMatrix(t *testing.T) {
 			}
 		}
 		a := apitest.Do(t, method, web.URL+path, "{}")
-		apitest.RequireCode(t, a, http.StatusUnauthorized, "AUTH_REQUIRED")
+		apitest.RequireHTTPError(t, a, http.StatusUnauthorized, "AUTH_REQUIRED")
 		require.Equal(t, "Bearer", a.Header.Get("WWW-Authenticate"), pattern)
 	}
 }

@@ -16,54 +16,54 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// counter is a constantly changing flag whose value at every revision is known.
-type counter struct {
-	n      *apitest.Node
-	mu     sync.Mutex // a stream can still read after its client has disconnected
-	values map[uint64]float64
-	newest uint64
+// counterFlag is a constantly changing flag whose value at every revision is known.
+type counterFlag struct {
+	node           *apitest.Node
+	mu             sync.Mutex // a stream can still read after its client has disconnected
+	values         map[uint64]float64
+	newestRevision uint64
 }
 
-func (c *counter) change(t *testing.T) {
+func (c *counterFlag) increment(t *testing.T) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	value := float64(len(c.values))
-	c.newest = c.n.Put(t, fmt.Sprintf(`{"key":"counter","type":"number","enabled":true,"variants":[{"key":"now","value":%v}],"default":{"variant":"now"}}`, value)).Revision
-	c.values[c.newest] = value
+	c.newestRevision = c.node.PutFlagJSON(t, fmt.Sprintf(`{"key":"counter","type":"number","enabled":true,"variants":[{"key":"now","value":%v}],"default":{"variant":"now"}}`, value)).Revision
+	c.values[c.newestRevision] = value
 }
 
 // A client that waits for a write's revision and then reads the old value would consider the write lost.
 func TestEvaluation_ResultIsAtLeastAsNewAsReportedRevision(t *testing.T) {
 	n := apitest.NewNode(t)
-	c := &counter{n: n, values: map[uint64]float64{}}
-	c.change(t)
-	web, server := apitest.Serve(t, n)
-	server.BeforePositionRead(func() { c.change(t) })
+	c := &counterFlag{node: n, values: map[uint64]float64{}}
+	c.increment(t)
+	web, server := apitest.StartServer(t, n)
+	server.BeforePositionRead(func() { c.increment(t) })
 	evaluation := "/hoist.v1.EvaluationService/"
 	for name, request := range map[string]func() (revision, value any){
 		"one flag over OFREP": func() (any, any) {
 			a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/counter", `{}`)
-			return a.Header.Get("Hoist-Revision"), apitest.Field(t, a.Body, "value")
+			return a.Header.Get("Hoist-Revision"), apitest.JSONField(t, a.Body, "value")
 		},
 		"all flags over OFREP": func() (any, any) {
 			a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{}`)
-			return a.Header.Get("Hoist-Revision"), apitest.Field(t, a.Body, "flags").([]any)[0].(map[string]any)["value"]
+			return a.Header.Get("Hoist-Revision"), apitest.JSONField(t, a.Body, "flags").([]any)[0].(map[string]any)["value"]
 		},
 		"a plain call": func() (any, any) {
 			a := apitest.Post(t, web.URL+evaluation+"Evaluate", `{"key":"counter"}`)
-			return apitest.Field(t, a.Body, "position", "revision"), apitest.Field(t, a.Body, "evaluation", "value")
+			return apitest.JSONField(t, a.Body, "position", "revision"), apitest.JSONField(t, a.Body, "evaluation", "value")
 		},
 		"a call through Connect": func() (any, any) {
 			a := apitest.Post(t, web.URL+evaluation+"Evaluate", `{"key":"counter","read":{}}`)
-			return apitest.Field(t, a.Body, "position", "revision"), apitest.Field(t, a.Body, "evaluation", "value")
+			return apitest.JSONField(t, a.Body, "position", "revision"), apitest.JSONField(t, a.Body, "evaluation", "value")
 		},
 		"all flags over Connect": func() (any, any) {
 			a := apitest.Post(t, web.URL+evaluation+"EvaluateAll", `{}`)
-			return apitest.Field(t, a.Body, "position", "revision"), apitest.Field(t, a.Body, "evaluations").([]any)[0].(map[string]any)["value"]
+			return apitest.JSONField(t, a.Body, "position", "revision"), apitest.JSONField(t, a.Body, "evaluations").([]any)[0].(map[string]any)["value"]
 		},
 		"an explanation": func() (any, any) {
 			a := apitest.Post(t, web.URL+evaluation+"Explain", `{"key":"counter"}`)
-			return apitest.Field(t, a.Body, "position", "revision"), apitest.Field(t, a.Body, "evaluation", "value")
+			return apitest.JSONField(t, a.Body, "position", "revision"), apitest.JSONField(t, a.Body, "evaluation", "value")
 		},
 		"a watch": func() (any, any) {
 			stream, err := hoistv1connect.NewEvaluationServiceClient(web.Client(), web.URL).Watch(t.Context(), &hoistv1.WatchRequest{})
@@ -85,29 +85,29 @@ func TestEvaluation_ResultIsAtLeastAsNewAsReportedRevision(t *testing.T) {
 	}
 }
 
-// slowHeader is a ResponseWriter that runs a hook whenever its header is accessed.
-type slowHeader struct {
+// headerHookWriter is a ResponseWriter that runs a hook whenever its header is accessed.
+type headerHookWriter struct {
 	*httptest.ResponseRecorder
-	happen func()
+	onHeader func()
 }
 
-func (s slowHeader) Header() http.Header { s.happen(); return s.ResponseRecorder.Header() }
+func (s headerHookWriter) Header() http.Header { s.onHeader(); return s.ResponseRecorder.Header() }
 
 func TestOFREP_HeaderAndBodyHaveSameRevision(t *testing.T) {
 	n := apitest.NewNode(t)
-	c := &counter{n: n, values: map[uint64]float64{}}
-	c.change(t)
-	_, server := apitest.Serve(t, n)
+	c := &counterFlag{node: n, values: map[uint64]float64{}}
+	c.increment(t)
+	_, server := apitest.StartServer(t, n)
 	w := httptest.NewRecorder()
-	server.ServeHTTP(slowHeader{w, func() { c.change(t) }}, httptest.NewRequest(http.MethodGet, "http://localhost/api/v1/config/feature-flags", http.NoBody))
+	server.ServeHTTP(headerHookWriter{w, func() { c.increment(t) }}, httptest.NewRequest(http.MethodGet, "http://localhost/api/v1/config/feature-flags", http.NoBody))
 	require.Equal(t, http.StatusOK, w.Code, w.Body)
-	require.Equal(t, fmt.Sprint(apitest.Field(t, w.Body.String(), "revision")), strings.TrimSpace(w.Header().Get("Hoist-Revision")))
+	require.Equal(t, fmt.Sprint(apitest.JSONField(t, w.Body.String(), "revision")), strings.TrimSpace(w.Header().Get("Hoist-Revision")))
 }
 
 // Clients send Hoist-Epoch and Hoist-Revision back in one header, which every API must interpret identically.
 func TestMinRevision_BehavesAlikeInEveryAPI(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	web, _ := apitest.Serve(t, n)
+	n := apitest.NewGoldenNode(t)
+	web, _ := apitest.StartServer(t, n)
 	flag := web.URL + "/api/v1/config/feature-flags/banner"
 	first := apitest.Do(t, "GET", flag, "")
 	demand := first.Header.Get("Hoist-Epoch") + "." + first.Header.Get("Hoist-Revision")
@@ -115,6 +115,6 @@ func TestMinRevision_BehavesAlikeInEveryAPI(t *testing.T) {
 	again := apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", demand)
 	require.Equal(t, http.StatusOK, again.Status, again.Body)
 	require.Equal(t, http.StatusOK, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", first.Header.Get("Hoist-Revision")).Status)
-	apitest.RequireCode(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", "elsewhere.1"), http.StatusServiceUnavailable, "RESTORED")
-	apitest.RequireCode(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", demand+"000"), http.StatusServiceUnavailable, "BEHIND")
+	apitest.RequireHTTPError(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", "elsewhere.1"), http.StatusServiceUnavailable, "RESTORED")
+	apitest.RequireHTTPError(t, apitest.Do(t, "GET", flag, "", "Hoist-Min-Revision", demand+"000"), http.StatusServiceUnavailable, "BEHIND")
 }

@@ -35,7 +35,7 @@ var parityGrants = map[string]model.Grant{
 	"emergency": {Kind: model.TokenBreakGlass},
 }
 
-// paritySetups are the writes that a parityVariant can add to parityObjects.
+// paritySetups are the writes that a parityVariant can add to paritySetupSteps.
 var paritySetups = map[string][]setupStep{
 	"protected": {{request: `PUT /config/environments/dev/policy {"protected":true,"requiredApprovals":1,"rollouts":"approval"}`}},
 	"frozen":    {{request: `RolloutService/Freeze {"reason":"incident","of":"tenant"}`}},
@@ -55,48 +55,50 @@ const (
 	errState    = string(model.KindState)
 )
 
-// forFlag returns a JSON document about the flag "checkout" for another flag.
-func forFlag(document, key string) string { return strings.ReplaceAll(document, "checkout", key) }
+// replaceFlagKey returns a JSON document about the flag "checkout" for another flag.
+func replaceFlagKey(document, key string) string {
+	return strings.ReplaceAll(document, "checkout", key)
+}
 
 // withFields adds fields to a JSON object.
 func withFields(object, fields string) string { return "{" + fields + "," + object[1:] }
 
-// parityObjects returns the writes that create the objects that the cases refer to.
-func parityObjects() []setupStep {
+// paritySetupSteps returns the writes that create the objects that the cases refer to.
+func paritySetupSteps() []setupStep {
 	var steps []setupStep
 	add := func(variable, request string) { steps = append(steps, setupStep{request: request, variable: variable}) }
 	addAs := func(token, request string) { steps = append(steps, setupStep{request: request, token: token}) }
 	addPromotion := func(variable, target string, actions ...string) {
 		add("", `POST /config/environments {"key":"`+target+`"}`)
 		add("", `PUT /config/environments/`+target+`/policy {"allowFrom":["source"]}`)
-		add(variable, "POST /config/promotions "+apitest.PromotionOf("source", target, "FULL", ""))
+		add(variable, "POST /config/promotions "+apitest.PromotionBody("source", target, "FULL", ""))
 		for _, action := range actions {
 			addAs(map[string]string{"approve": "reviewer"}[action], "POST /config/promotions/$"+variable+"/"+action)
 		}
 	}
 	for _, key := range []string{"spare", "killed", "rolling", "halted", "timed", "tested", "routed", "reviewed"} {
-		add("", "POST "+devFlags+" "+forFlag(apitest.FlagBody, key))
+		add("", "POST "+flagsPath+" "+replaceFlagKey(apitest.CheckoutFlagJSON, key))
 	}
-	add("", "POST "+devFlags+" "+strings.Replace(forFlag(apitest.FlagBody, "disabled"), `"enabled":true`, `"enabled":false`, 1))
-	add("flag", "POST "+devFlags+" "+apitest.FlagBody)
-	add("", "PUT "+devFlags+"/checkout "+withFields(apitest.FlagBody, `"name":"second"`))
-	add("config", "POST "+devConfigs+" "+config("limit", "one"))
-	add("", "PUT "+devConfigs+"/limit "+config("limit", "two"))
-	add("segment", "POST "+devSegments+" "+segment("staff", "u1"))
-	add("", "PUT "+devSegments+`/staff {"owner":"payments","rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`)
-	add("", "POST "+devFlags+`/killed/kill {"reason":"incident"}`)
-	add("rollout", "POST /rollouts "+forFlag(ladder, "rolling"))
-	add("pausedRollout", "POST /rollouts "+strings.Replace(forFlag(ladder, "halted"), `"r"`, `"h"`, 1))
+	add("", "POST "+flagsPath+" "+strings.Replace(replaceFlagKey(apitest.CheckoutFlagJSON, "disabled"), `"enabled":true`, `"enabled":false`, 1))
+	add("flag", "POST "+flagsPath+" "+apitest.CheckoutFlagJSON)
+	add("", "PUT "+flagsPath+"/checkout "+withFields(apitest.CheckoutFlagJSON, `"name":"second"`))
+	add("config", "POST "+configsPath+" "+configJSON("limit", "one"))
+	add("", "PUT "+configsPath+"/limit "+configJSON("limit", "two"))
+	add("segment", "POST "+segmentsPath+" "+segmentJSON("staff", "u1"))
+	add("", "PUT "+segmentsPath+`/staff {"owner":"payments","rules":[{"if":[{"attribute":"plan","operator":"in","values":["pro"]}]}]}`)
+	add("", "POST "+flagsPath+`/killed/kill {"reason":"incident"}`)
+	add("rollout", "POST /rollouts "+replaceFlagKey(rolloutPlanJSON, "rolling"))
+	add("pausedRollout", "POST /rollouts "+strings.Replace(replaceFlagKey(rolloutPlanJSON, "halted"), `"r"`, `"h"`, 1))
 	add("", "POST /rollouts/$pausedRollout/pause")
-	add("schedule", "POST /config/schedules/one-time "+forFlag(onceBody("DISABLE"), "timed"))
-	add("pausedSchedule", "POST /config/schedules/one-time "+forFlag(onceBody("DISABLE"), "routed"))
+	add("schedule", "POST /config/schedules/one-time "+replaceFlagKey(oneTimeScheduleBody("DISABLE"), "timed"))
+	add("pausedSchedule", "POST /config/schedules/one-time "+replaceFlagKey(oneTimeScheduleBody("DISABLE"), "routed"))
 	add("", "POST /config/schedules/$pausedSchedule/pause")
-	add("", "PUT /metrics/sales "+salesMetric)
-	add("", "PUT /metrics/unused "+salesMetric)
-	add("", "POST /experiments "+ordersPlan)
-	add("", "POST /experiments "+strings.Replace(forFlag(ordersPlan, "tested"), "orders", "live", 1))
+	add("", "PUT /metrics/sales "+salesMetricJSON)
+	add("", "PUT /metrics/unused "+salesMetricJSON)
+	add("", "POST /experiments "+ordersExperimentPlan)
+	add("", "POST /experiments "+strings.Replace(replaceFlagKey(ordersExperimentPlan, "tested"), "orders", "live", 1))
 	add("", "POST /experiments/live/start")
-	add("", "POST /routes "+forFlag(shopRoute, "routed"))
+	add("", "POST /routes "+replaceFlagKey(shopRoute, "routed"))
 	addAs("edge", `RouteService/Report {"reports":[{"route":"shop","output":{"name":"web-1","kind":"haproxy"}}]}`)
 	add("", `PUT /templates/standard {"default":true,"plan":`+guardTemplatePlan+`}`)
 	add("", `PUT /templates/unused {"plan":`+templatePlan+`}`)
@@ -105,7 +107,7 @@ func parityObjects() []setupStep {
 	add("trigger", `TokenService/Create {"kind":"trg","name":"alerts","environments":["dev"],"action":"kill","flags":["checkout"]}`)
 	add("", `POST /config/environments {"key":"source"}`) // an edit in dev would make promotions from there stale
 	add("", `PUT /config/environments/source/policy {"requiredApprovals":0}`)
-	add("", `FlagService/Put {"environment":"source","flag":`+apitest.FlagBody+`}`)
+	add("", `FlagService/Put {"environment":"source","flag":`+apitest.CheckoutFlagJSON+`}`)
 	addPromotion("newPromotion", "qa1")
 	addPromotion("validPromotion", "qa2", "validate")
 	addPromotion("approvedPromotion", "qa3", "validate", "approve")
@@ -116,10 +118,10 @@ func parityObjects() []setupStep {
 	add("approvedChange", `POST /config/approvals/flags/routed/toggle {}`)
 	addAs("reviewer", "POST /config/approvals/$approvedChange/approve")
 	add("", `PUT /config/environments/dev/policy {"guard":"1h"}`)
-	add("guard", "POST "+devConfigs+" "+config("guarded", "one"))
+	add("guard", "POST "+configsPath+" "+configJSON("guarded", "one"))
 	add("", `PUT /config/environments/dev/policy {"guard":"0s"}`)
-	add("last", "POST "+devSegments+" "+segment("crew", "u1"))
-	add("", "PUT "+devSegments+"/crew "+segment("crew", "u2"))
+	add("last", "POST "+segmentsPath+" "+segmentJSON("crew", "u1"))
+	add("", "PUT "+segmentsPath+"/crew "+segmentJSON("crew", "u2"))
 	return steps
 }
 
@@ -172,9 +174,9 @@ func itemParityCases() (cases []parityCase) {
 		name, service, field, path, key string
 		definition                      func(key string) string
 	}{
-		{"flag", "FlagService", "flag", devFlags, "checkout", func(key string) string { return forFlag(otherFlag, key) }},
-		{"config", "FlagService", "flag", devConfigs, "limit", func(key string) string { return config(key, "new") }},
-		{"segment", "SegmentService", "segment", devSegments, "staff", func(key string) string { return segment(key, "new") }},
+		{"flag", "FlagService", "flag", flagsPath, "checkout", func(key string) string { return replaceFlagKey(editedCheckoutFlagJSON, key) }},
+		{"config", "FlagService", "flag", configsPath, "limit", func(key string) string { return configJSON(key, "new") }},
+		{"segment", "SegmentService", "segment", segmentsPath, "staff", func(key string) string { return segmentJSON(key, "new") }},
 	} {
 		put := func(definition string) string { return kind.service + `/Put {"` + kind.field + `":` + definition + `}` }
 		create := func(definition string) string { return strings.Replace(put(definition), "{", "{"+mustNotExist+",", 1) }
@@ -209,30 +211,30 @@ func itemParityCases() (cases []parityCase) {
 }
 
 func flagParityCases() []parityCase {
-	unreachableRule := withFields(otherFlag, `"rules":[{"id":"a","then":{"variant":"on"}},{"id":"b","then":{"variant":"off"}}]`)
-	paddedKey, ownerless := segment("crew", " u1"), segment("staff", "u1")
+	unreachableRule := withFields(editedCheckoutFlagJSON, `"rules":[{"id":"a","then":{"variant":"on"}},{"id":"b","then":{"variant":"off"}}]`)
+	paddedKey, ownerless := segmentJSON("crew", " u1"), segmentJSON("staff", "u1")
 	return []parityCase{
-		acceptedCase("flag replace with lint finding", `FlagService/Put {"flag":`+unreachableRule+`}`, "PUT "+devFlags+"/checkout "+unreachableRule).
+		acceptedCase("flag replace with lint finding", `FlagService/Put {"flag":`+unreachableRule+`}`, "PUT "+flagsPath+"/checkout "+unreachableRule).
 			withWarning("/rules/"),
-		acceptedCase("segment replace with lint finding", `SegmentService/Put {"segment":`+paddedKey+`}`, "PUT "+devSegments+"/crew "+paddedKey).
+		acceptedCase("segment replace with lint finding", `SegmentService/Put {"segment":`+paddedKey+`}`, "PUT "+segmentsPath+"/crew "+paddedKey).
 			withWarning("/include/0"),
-		acceptedCase("segment replace without its rules", `SegmentService/Put {"segment":`+ownerless+`}`, "PUT "+devSegments+"/staff "+ownerless).
+		acceptedCase("segment replace without its rules", `SegmentService/Put {"segment":`+ownerless+`}`, "PUT "+segmentsPath+"/staff "+ownerless).
 			withWarning("1 of its 1 rule"),
-		typicalCase("flag disable", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+devFlags+`/checkout/toggle {"enabled":false}`),
-		acceptedCase("flag toggle", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+devFlags+`/checkout/toggle`),
-		acceptedCase("flag enable enabled", `FlagService/SetEnabled {"key":"checkout","enabled":true}`, "POST "+devFlags+`/checkout/toggle {"enabled":true}`),
-		rejectedCase("flag disable missing", errNotFound, `FlagService/SetEnabled {"key":"none"}`, "POST "+devFlags+`/none/toggle {"enabled":false}`),
-		typicalCase("flag kill", `FlagService/Kill {"key":"checkout","reason":"$text"}`, "POST "+devFlags+"/checkout/kill "+textAsReason),
-		acceptedCase("flag kill without body", `FlagService/Kill {"key":"checkout"}`, "POST "+devFlags+"/checkout/kill"),
-		acceptedCase("flag kill killed", `FlagService/Kill {"key":"killed"}`, "POST "+devFlags+"/killed/kill"),
-		acceptedCase("flag kill during rollout", `FlagService/Kill {"key":"rolling"}`, "POST "+devFlags+"/rolling/kill"),
-		acceptedCase("flag kill in emergency", `FlagService/Kill {"key":"checkout","reason":"$text"}`, "POST "+devFlags+"/checkout/kill "+textAsReason).
+		typicalCase("flag disable", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+flagsPath+`/checkout/toggle {"enabled":false}`),
+		acceptedCase("flag toggle", `FlagService/SetEnabled {"key":"checkout"}`, "POST "+flagsPath+`/checkout/toggle`),
+		acceptedCase("flag enable enabled", `FlagService/SetEnabled {"key":"checkout","enabled":true}`, "POST "+flagsPath+`/checkout/toggle {"enabled":true}`),
+		rejectedCase("flag disable missing", errNotFound, `FlagService/SetEnabled {"key":"none"}`, "POST "+flagsPath+`/none/toggle {"enabled":false}`),
+		typicalCase("flag kill", `FlagService/Kill {"key":"checkout","reason":"$text"}`, "POST "+flagsPath+"/checkout/kill "+textAsReason),
+		acceptedCase("flag kill without body", `FlagService/Kill {"key":"checkout"}`, "POST "+flagsPath+"/checkout/kill"),
+		acceptedCase("flag kill killed", `FlagService/Kill {"key":"killed"}`, "POST "+flagsPath+"/killed/kill"),
+		acceptedCase("flag kill during rollout", `FlagService/Kill {"key":"rolling"}`, "POST "+flagsPath+"/rolling/kill"),
+		acceptedCase("flag kill in emergency", `FlagService/Kill {"key":"checkout","reason":"$text"}`, "POST "+flagsPath+"/checkout/kill "+textAsReason).
 			withToken("emergency"),
-		rejectedCase("flag kill missing", errNotFound, `FlagService/Kill {"key":"none"}`, "POST "+devFlags+"/none/kill"),
-		typicalCase("flag unkill", `FlagService/Unkill {"key":"killed",`+textAsComment+`}`, "POST "+devFlags+"/killed/unkill "+textAsReason),
-		acceptedCase("flag unkill live", `FlagService/Unkill {"key":"checkout"}`, "POST "+devFlags+"/checkout/unkill"),
-		rejectedCase("flag unkill missing", errNotFound, `FlagService/Unkill {"key":"none"}`, "POST "+devFlags+"/none/unkill"),
-		typicalCase("config import", "", "POST "+devConfigs+`/import {"items":[`+config("limit", "new")+`,`+config("fresh", "new")+`]}`),
+		rejectedCase("flag kill missing", errNotFound, `FlagService/Kill {"key":"none"}`, "POST "+flagsPath+"/none/kill"),
+		typicalCase("flag unkill", `FlagService/Unkill {"key":"killed",`+textAsComment+`}`, "POST "+flagsPath+"/killed/unkill "+textAsReason),
+		acceptedCase("flag unkill live", `FlagService/Unkill {"key":"checkout"}`, "POST "+flagsPath+"/checkout/unkill"),
+		rejectedCase("flag unkill missing", errNotFound, `FlagService/Unkill {"key":"none"}`, "POST "+flagsPath+"/none/unkill"),
+		typicalCase("config import", "", "POST "+configsPath+`/import {"items":[`+configJSON("limit", "new")+`,`+configJSON("fresh", "new")+`]}`),
 		typicalCase("split set", "", `PUT /splits/checkout {"weights":{"on":40,"off":60}}`),
 		typicalCase("history revert", `HistoryService/Revert {"at":"$lastRevision"}`, `POST /config/history/revert {"at":"$lastRevision"}`),
 		rejectedCase("history revert without point", errInvalid, `HistoryService/Revert {}`, `POST /config/history/revert {}`),
@@ -334,15 +336,15 @@ func promotionParityCases() []parityCase {
 	action := func(name, code, id, action, body string) parityCase {
 		return actionCase("promotion "+name, code, "PromotionService/Move", promotions, id, action, body)
 	}
-	full := apitest.PromotionOf("$env", "staging", "FULL", `,"notes":"$text"`)
+	full := apitest.PromotionBody("$env", "staging", "FULL", `,"notes":"$text"`)
 	return []parityCase{
 		create("", "", full).asTypical(),
-		sameBodyCase("promotion create with trailing slash", "", "PromotionService/Create", "POST "+promotions+"/", apitest.PromotionOf("dev", "staging", "FULL", "")),
-		create(" with lower-case type", "", apitest.PromotionOf("dev", "staging", "full", "")),
-		create(" with unused field", "", apitest.PromotionOf("dev", "staging", "FULL", `,"flagIds":["spare"]`)).withWarning("flagIds"),
-		create(" without type", errInvalid, apitest.PromotionOf("dev", "staging", "", "")),
-		create(" without target", errInvalid, apitest.PromotionOf("dev", "", "FULL", "")),
-		create(" against the pipeline", string(model.KindPipeline), apitest.PromotionOf("staging", "dev", "FULL", "")),
+		sameBodyCase("promotion create with trailing slash", "", "PromotionService/Create", "POST "+promotions+"/", apitest.PromotionBody("dev", "staging", "FULL", "")),
+		create(" with lower-case type", "", apitest.PromotionBody("dev", "staging", "full", "")),
+		create(" with unused field", "", apitest.PromotionBody("dev", "staging", "FULL", `,"flagIds":["spare"]`)).withWarning("flagIds"),
+		create(" without type", errInvalid, apitest.PromotionBody("dev", "staging", "", "")),
+		create(" without target", errInvalid, apitest.PromotionBody("dev", "", "FULL", "")),
+		create(" against the pipeline", string(model.KindPipeline), apitest.PromotionBody("staging", "dev", "FULL", "")),
 		action("validate", "", "$newPromotion", "validate", `{}`).asTypical(),
 		action("validate missing", errNotFound, "none", "validate", `{}`),
 		action("approve", "", "$validPromotion", "approve", `{"comment":"$text"}`).asTypical(),
@@ -382,7 +384,7 @@ func scheduleParityCases() []parityCase {
 		create("without action", errInvalid, "one-time", once),
 		create("without time", errInvalid, "one-time", `"flag":"checkout","action":"DISABLE"`),
 		create("with invalid cron", errInvalid, "recurring", `"flag":"checkout","cron":"daily","action":"DISABLE"`),
-		create("for missing flag", errNotFound, "one-time", forFlag(once, "none")+`,"action":"DISABLE"`),
+		create("for missing flag", errNotFound, "one-time", replaceFlagKey(once, "none")+`,"action":"DISABLE"`),
 		action("pause", "", "Pause", "POST /config/schedules/ID/pause", "$schedule"),
 		action("resume", "", "Resume", "POST /config/schedules/ID/resume", "$pausedSchedule"),
 		action("delete", "", "Delete", "DELETE /config/schedules/ID", "$schedule"),
@@ -404,7 +406,7 @@ func rolloutParityCases() []parityCase {
 		return rejectedCase("template "+name, code, `TemplateService/Put {"key":"`+key+`","description":"d","plan":`+strconv.Quote(plan)+`}`,
 			"PUT /templates/"+key+` {"description":"d","plan":`+plan+`}`)
 	}
-	plan := strings.Replace(ladder, `"r"`, `"new"`, 1)
+	plan := strings.Replace(rolloutPlanJSON, `"r"`, `"new"`, 1)
 	enable := func(name, code, plan string) parityCase {
 		return rejectedCase("rollout enable"+name, code, `RolloutService/Start {"enable":true,"plan":`+strconv.Quote(plan)+`}`, "POST /rollouts?enable=true "+plan)
 	}
@@ -412,14 +414,14 @@ func rolloutParityCases() []parityCase {
 	return []parityCase{
 		start("", "", plan).asTypical().withWarning("a warning"),
 		start(" of served variant", "", strings.Replace(plan, `"off"`, `"on"`, 1)),
-		start(" for missing flag", errNotFound, forFlag(plan, "none")),
+		start(" for missing flag", errNotFound, replaceFlagKey(plan, "none")),
 		start(" without steps", errInvalid, `{"name":"new","flag":"checkout"}`),
-		acceptedCase("rollout supersede", `RolloutService/Start {"supersede":true,"plan":`+strconv.Quote(forFlag(plan, "rolling"))+`}`,
-			"POST /rollouts?supersede=true "+forFlag(plan, "rolling")),
-		enable("", "", strings.Replace(forFlag(plan, "disabled"), `"off"`, `"on"`, 1)).asTypical(),
-		enable(" with off variant", errInvalid, forFlag(plan, "disabled")),
+		acceptedCase("rollout supersede", `RolloutService/Start {"supersede":true,"plan":`+strconv.Quote(replaceFlagKey(plan, "rolling"))+`}`,
+			"POST /rollouts?supersede=true "+replaceFlagKey(plan, "rolling")),
+		enable("", "", strings.Replace(replaceFlagKey(plan, "disabled"), `"off"`, `"on"`, 1)).asTypical(),
+		enable(" with off variant", errInvalid, replaceFlagKey(plan, "disabled")),
 		enable(" for enabled flag", "", plan),
-		rejectedCase("enable on another write", errInvalid, "", "POST "+devFlags+"/killed/unkill?enable=true"),
+		rejectedCase("enable on another write", errInvalid, "", "POST "+flagsPath+"/killed/unkill?enable=true"),
 		acceptedCase("rollout enable from template", `RolloutService/Start {"enable":true,"fromTemplate":`+disabledFlag+`}`,
 			"POST /rollouts/from-template?enable=true "+disabledFlag),
 		fromTemplate("template", "", `{"template":"unused","flag":"checkout","variant":"off"}`).asTypical(),
@@ -451,10 +453,10 @@ func experimentParityCases() []parityCase {
 	putMetric := func(name, code, key, metric string) parityCase {
 		return rejectedCase("metric "+name, code, `ExperimentService/PutMetric {"metric":`+withFields(metric, `"key":"`+key+`"`)+`}`, "PUT /metrics/"+key+" "+metric)
 	}
-	fresh, named := strings.Replace(ordersPlan, "orders", "fresh", 1), withFields(ordersPlan, `"name":"Orders","minDuration":"7d","plannedUsers":1000`)
+	fresh, named := strings.Replace(ordersExperimentPlan, "orders", "fresh", 1), withFields(ordersExperimentPlan, `"name":"Orders","minDuration":"7d","plannedUsers":1000`)
 	return []parityCase{
 		create("", "", fresh).asTypical(),
-		create(" existing", errExists, ordersPlan),
+		create(" existing", errExists, ordersExperimentPlan),
 		create(" with too fine weights", errInvalid, strings.NewReplacer("80", "79.99995", "20", "20.00005").Replace(fresh)),
 		create(" empty", errInvalid, `{}`),
 		typicalCase("experiment replace", `ExperimentService/Put {"experiment":`+named+`}`, "PUT /experiments/orders "+named),
@@ -466,9 +468,9 @@ func experimentParityCases() []parityCase {
 		action("ship", "", "live", "ship", `{"variant":"off","reason":"$text"}`),
 		action("keep", "", "live", "keep", `{}`),
 		action("start missing", errNotFound, "none", "start", `{}`),
-		putMetric("put", "", "fresh", salesMetric).asTypical(),
-		putMetric("replace", "", "unused", withFields(salesMetric, `"grace":"5m","margin":1.5`)),
-		putMetric("put with zero grace", "", "fresh", withFields(salesMetric, `"grace":"0s"`)),
+		putMetric("put", "", "fresh", salesMetricJSON).asTypical(),
+		putMetric("replace", "", "unused", withFields(salesMetricJSON, `"grace":"5m","margin":1.5`)),
+		putMetric("put with zero grace", "", "fresh", withFields(salesMetricJSON, `"grace":"0s"`)),
 		putMetric("put without window", errInvalid, "fresh", `{"kind":"rate","event":"purchase","good":"up"}`),
 		typicalCase("metric delete", `ExperimentService/DeleteMetric {"key":"unused",`+textAsComment+`}`, "DELETE /metrics/unused "+textAsReason),
 		rejectedCase("metric delete missing", errNotFound, `ExperimentService/DeleteMetric {"key":"none"}`, "DELETE /metrics/none"),

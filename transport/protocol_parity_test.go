@@ -167,12 +167,12 @@ type paritySnapshot struct {
 
 func newParityFixture(t *testing.T) *parityFixture {
 	f := &parityFixture{snapshots: map[string]paritySnapshot{}, tokens: map[string]string{}}
-	node := apitest.NewestNode(t)
+	node := apitest.NewNodeAtNewestVersion(t)
 	for _, name := range slices.Sorted(maps.Keys(parityGrants)) {
-		f.tokens[name] = node.Token(t, name, parityGrants[name])
+		f.tokens[name] = node.CreateToken(t, name, parityGrants[name])
 	}
 	server := startParityServer(t, node)
-	f.populate(t, server, parityObjects())
+	f.populate(t, server, paritySetupSteps())
 	f.snapshots[""] = server.snapshot(t)
 	for name, steps := range paritySetups {
 		server.reset(t, f.snapshots[""])
@@ -201,7 +201,7 @@ func (f *parityFixture) populate(t *testing.T, server *parityServer, steps []set
 			continue
 		}
 		id := cmp.Or(got.guardID, path.Base(got.Header.Get("Location")))
-		if secret, ok := apitest.Field(t, got.Body, "secret").(string); ok {
+		if secret, ok := apitest.JSONField(t, got.Body, "secret").(string); ok {
 			f.tokens[step.variable] = secret
 		}
 		f.variables = append(f.variables, "$"+step.variable+"Revision", got.Header.Get("Hoist-Revision"), "$"+step.variable, id)
@@ -287,7 +287,7 @@ func (n *parityNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt,
 func startParityServer(t *testing.T, base *apitest.Node) *parityServer {
 	node := &parityNode{Node: base}
 	api, err := transport.NewCore(transport.Config{Store: node.Store, Node: node, Calendars: apitest.MidnightCalendar{},
-		Plans: apitest.JSONPlans{}, Notifications: newAnyTarget(t)})
+		Plans: apitest.JSONPlans{}, Notifications: newPermissiveTargetConfig(t)})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, api.Close()) })
 	return &parityServer{api, node}
@@ -363,7 +363,7 @@ func (s *parityServer) send(t *testing.T, r *http.Request, token string) writeRe
 	require.Less(t, got.Status, http.StatusInternalServerError, got.Body)
 
 	got.changeID, got.guardID = body.Receipt.ChangeID, cmp.Or(body.Receipt.GuardID, got.Header.Get("Hoist-Guard-Id"))
-	got.code = cmp.Or(infoOf(got.Response), body.Code)
+	got.code = cmp.Or(hoistErrorCode(got.Response), body.Code)
 	if got.code == string(model.KindMalformed) { // which problems appear during decoding depends on the encoding
 		got.code = string(model.KindInvalid)
 	}

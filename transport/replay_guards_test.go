@@ -1,17 +1,17 @@
 package transport_test
 
-// guardRows returns the replay cases for guards. The policy starts the guard, because a requested guard would query its metric.
-func guardRows() []replayCase {
-	running := func(w *twins) string {
-		w.mustSend(ann("PUT", "/templates/standard", `{"default":true,"plan":{"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":{"metrics":[
+// guardReplayCases returns the replay cases for guards. The policy starts the guard, because a requested guard would query its metric.
+func guardReplayCases() []replayCase {
+	running := func(w *nodePair) string {
+		w.mustSend(restCall("PUT", "/templates/standard", `{"default":true,"plan":{"steps":[{"setWeight":10},{"hold":{}}],"analysis":{"background":{"metrics":[
 			{"name":"errors","scope":"global","interval":"1m","failureCondition":"result > 1","web":{"url":"http://metrics.invalid"}}]}}}}`))
-		w.mustSend(ann("PUT", "/config/environments/dev/policy", `{"guard":"1h"}`))
-		return w.mustSend(ann("POST", devConfigs, config("c2", "one"))).Header.Get("Hoist-Guard-Id")
+		w.mustSend(restCall("PUT", "/config/environments/dev/policy", `{"guard":"1h"}`))
+		return w.mustSend(restCall("POST", configsPath, configJSON("c2", "one"))).Header.Get("Hoist-Guard-Id")
 	}
 	return []replayCase{
-		{pattern: "POST /api/v1/guards/{id}/cancel", other: `{"reason":"other"}`,
-			write: func(w *twins) operation { return ann("POST", "/guards/"+running(w)+"/cancel", `{}`) }},
-		{pattern: "/hoist.v1.GuardService/Cancel", other: `{"id":"1"}`,
-			write: func(w *twins) operation { return connectCall("GuardService/Cancel", `{"id":"`+running(w)+`"}`) }},
+		{pattern: "POST /api/v1/guards/{id}/cancel", otherBody: `{"reason":"other"}`,
+			write: func(w *nodePair) writeRequest { return restCall("POST", "/guards/"+running(w)+"/cancel", `{}`) }},
+		{pattern: "/hoist.v1.GuardService/Cancel", otherBody: `{"id":"1"}`,
+			write: func(w *nodePair) writeRequest { return connectCall("GuardService/Cancel", `{"id":"`+running(w)+`"}`) }},
 	}
 }

@@ -4,23 +4,23 @@ package transport_test
 
 const templatePlan = `{"steps":[{"setWeight":10},{"hold":{}}],"analysis":"none"}`
 
-func templateRows() []replayCase {
-	put := ann("PUT", "/templates/standard", `{"default":true,"plan":`+templatePlan+`}`)
-	withTemplate := func(e operation) func(*twins) operation {
-		return func(w *twins) operation {
+func templateReplayCases() []replayCase {
+	put := restCall("PUT", "/templates/standard", `{"default":true,"plan":`+templatePlan+`}`)
+	withTemplate := func(e writeRequest) func(*nodePair) writeRequest {
+		return func(w *nodePair) writeRequest {
 			w.mustSend(put)
-			w.mustSend(ann("POST", devFlags, freshFlag()))
+			w.mustSend(restCall("POST", flagsPath, freshFlagJSON()))
 			return e
 		}
 	}
-	remove, start := ann("DELETE", "/templates/standard", ""), ann("POST", "/rollouts/from-template", `{"flag":"fresh","variant":"on"}`)
+	remove, start := restCall("DELETE", "/templates/standard", ""), restCall("POST", "/rollouts/from-template", `{"flag":"fresh","variant":"on"}`)
 	removeCall := connectCall("TemplateService/Delete", `{"environment":"dev","key":"standard"}`)
 	const putBody = `{"environment":"dev","key":"standard","plan":"{generate: {fibonacci: true, hold: 1h}, analysis: none}"`
 	return []replayCase{
-		{pattern: "PUT /api/v1/templates/{key}", write: always(put), other: `{"plan":` + templatePlan + `}`},
-		{pattern: "DELETE /api/v1/templates/{key}", write: withTemplate(remove), refused: always(remove), repair: doing(put)},
-		{pattern: "POST /api/v1/rollouts/from-template", write: withTemplate(start), other: `{"flag":"fresh","variant":"off"}`, refused: always(start), repair: doing(put)},
-		{pattern: "/hoist.v1.TemplateService/Put", write: always(connectCall("TemplateService/Put", putBody+`}`)), other: putBody + `,"default":true}`},
-		{pattern: "/hoist.v1.TemplateService/Delete", write: withTemplate(removeCall), other: `{"key":"other"}`, refused: always(removeCall), repair: doing(put)},
+		{pattern: "PUT /api/v1/templates/{key}", write: fixedWrite(put), otherBody: `{"plan":` + templatePlan + `}`},
+		{pattern: "DELETE /api/v1/templates/{key}", write: withTemplate(remove), rejectedWrite: fixedWrite(remove), fixRejection: sendingAll(put)},
+		{pattern: "POST /api/v1/rollouts/from-template", write: withTemplate(start), otherBody: `{"flag":"fresh","variant":"off"}`, rejectedWrite: fixedWrite(start), fixRejection: sendingAll(put)},
+		{pattern: "/hoist.v1.TemplateService/Put", write: fixedWrite(connectCall("TemplateService/Put", putBody+`}`)), otherBody: putBody + `,"default":true}`},
+		{pattern: "/hoist.v1.TemplateService/Delete", write: withTemplate(removeCall), otherBody: `{"key":"other"}`, rejectedWrite: fixedWrite(removeCall), fixRejection: sendingAll(put)},
 	}
 }

@@ -20,24 +20,28 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// operation is one write as a client sends it.
-type operation struct{ method, path, body, user string }
+// writeRequest is one write as a client sends it.
+type writeRequest struct{ method, path, body, user string }
 
-func as(user, method, path, body string) operation { return operation{method, path, body, user} }
-
-func ann(method, path, body string) operation { return as("ann", method, "/api/v1"+path, body) }
-
-// connectCall returns a Connect call with a JSON body.
-func connectCall(procedure, body string) operation {
-	return as("ann", "POST", "/hoist.v1."+procedure, body)
+func requestAs(user, method, path, body string) writeRequest {
+	return writeRequest{method, path, body, user}
 }
 
-func (e operation) connect() bool { return strings.HasPrefix(e.path, "/hoist.v1.") }
+func restCall(method, path, body string) writeRequest {
+	return requestAs("ann", method, "/api/v1"+path, body)
+}
 
-// sendAs sends an operation with an idempotency key.
-func (w *twins) sendAs(node int, e operation, key string) apitest.Response {
+// connectCall returns a Connect call with a JSON body.
+func connectCall(procedure, body string) writeRequest {
+	return requestAs("ann", "POST", "/hoist.v1."+procedure, body)
+}
+
+func (e writeRequest) isConnect() bool { return strings.HasPrefix(e.path, "/hoist.v1.") }
+
+// sendWithIdempotencyKey sends an operation with an idempotency key.
+func (w *nodePair) sendWithIdempotencyKey(node int, e writeRequest, key string) apitest.Response {
 	headers := []string{"X-Tenant-ID", "default", "X-User-ID", e.user, "Idempotency-Key", key}
-	if e.connect() {
+	if e.isConnect() {
 		headers = append(headers[:4:4], "Content-Type", "application/json")
 		e.body = strings.TrimSuffix(e.body, "}") + `,"write":{"requestId":"` + key + `"}}`
 		e.body = strings.Replace(e.body, "{,", "{", 1)
@@ -46,106 +50,112 @@ func (w *twins) sendAs(node int, e operation, key string) apitest.Response {
 }
 
 // mustSend sends an operation that must succeed.
-func (w *twins) mustSend(e operation) apitest.Response {
+func (w *nodePair) mustSend(e writeRequest) apitest.Response {
 	w.t.Helper()
-	w.keys++
-	got := w.sendAs(0, e, fmt.Sprintf("setup-%d", w.keys))
+	w.keyCounter++
+	got := w.sendWithIdempotencyKey(0, e, fmt.Sprintf("setup-%d", w.keyCounter))
 	require.Less(w.t, got.Status, 300, "%v: %s", e, got.Body)
 	return got
 }
 
-// populate creates the objects that the replay cases need.
-func (w *twins) populate() {
-	for _, e := range []operation{
-		ann("POST", devFlags, apitest.FlagBody), ann("POST", devFlags, strings.ReplaceAll(apitest.FlagBody, "checkout", "spare")),
-		ann("POST", devConfigs, config("c1", "one")), ann("POST", devSegments, segment("staff", "u1")),
+// createReplayObjects creates the objects that the replay cases need.
+func (w *nodePair) createReplayObjects() {
+	for _, e := range []writeRequest{
+		restCall("POST", flagsPath, apitest.CheckoutFlagJSON), restCall("POST", flagsPath, strings.ReplaceAll(apitest.CheckoutFlagJSON, "checkout", "spare")),
+		restCall("POST", configsPath, configJSON("c1", "one")), restCall("POST", segmentsPath, segmentJSON("staff", "u1")),
 	} {
 		w.mustSend(e)
 	}
 }
 
-// edit simulates other operators by changing every object that a write may have touched.
-func (w *twins) edit() {
-	try := func(e operation) { w.keys++; w.sendAs(0, e, fmt.Sprintf("edit-%d", w.keys)) }
+// editAllObjects simulates other operators by changing every object that a write may have touched.
+func (w *nodePair) editAllObjects() {
+	try := func(e writeRequest) {
+		w.keyCounter++
+		w.sendWithIdempotencyKey(0, e, fmt.Sprintf("edit-%d", w.keyCounter))
+	}
 	for _, key := range []string{"checkout", "spare", "fresh"} {
-		try(ann("PUT", devFlags+"/"+key, strings.ReplaceAll(otherFlag, "checkout", key)))
-		try(ann("POST", devFlags+"/"+key+"/kill", `{"reason":"edit"}`))
-		try(ann("POST", devFlags+"/"+key+"/toggle", `{}`))
+		try(restCall("PUT", flagsPath+"/"+key, strings.ReplaceAll(editedCheckoutFlagJSON, "checkout", key)))
+		try(restCall("POST", flagsPath+"/"+key+"/kill", `{"reason":"edit"}`))
+		try(restCall("POST", flagsPath+"/"+key+"/toggle", `{}`))
 	}
 	for _, key := range []string{"c1", "c2"} {
-		try(ann("PUT", devConfigs+"/"+key, config(key, "edited")))
+		try(restCall("PUT", configsPath+"/"+key, configJSON(key, "edited")))
 	}
 	for _, key := range []string{"staff", "crew"} {
-		try(ann("PUT", devSegments+"/"+key, segment(key, "edited")))
+		try(restCall("PUT", segmentsPath+"/"+key, segmentJSON(key, "edited")))
 	}
-	for _, c := range w.changes() {
+	for _, c := range w.changeRequests() {
 		at := "/config/promotions/" + c.ID
 		for _, action := range []string{"validate", "approve", "execute", "rollback"} {
-			try(as("eve", "POST", "/api/v1"+at+"/"+action, ""))
+			try(requestAs("eve", "POST", "/api/v1"+at+"/"+action, ""))
 		}
-		try(as("eve", "POST", "/api/v1/config/approvals/"+c.ID+"/approve", ""))
-		try(as("eve", "POST", "/api/v1/config/approvals/"+c.ID+"/apply", ""))
+		try(requestAs("eve", "POST", "/api/v1/config/approvals/"+c.ID+"/approve", ""))
+		try(requestAs("eve", "POST", "/api/v1/config/approvals/"+c.ID+"/apply", ""))
 	}
-	for _, s := range w.schedules() {
-		try(ann("POST", "/config/schedules/"+s+"/pause", ""))
+	for _, s := range w.scheduleIDs() {
+		try(restCall("POST", "/config/schedules/"+s+"/pause", ""))
 	}
-	try(ann("PUT", "/config/environments/dev/policy", `{"maxStep":50000}`))
-	try(ann("POST", "/config/environments", `{"key":"zoo"}`))
+	try(restCall("PUT", "/config/environments/dev/policy", `{"maxStep":50000}`))
+	try(restCall("POST", "/config/environments", `{"key":"zoo"}`))
 	try(connectCall("RolloutService/Freeze", `{"reason":"edit"}`))
 	try(connectCall("RolloutService/SetBudget", `{}`))
-	for _, r := range w.env().LiveRollouts() {
-		try(ann("POST", "/rollouts/"+r.ID+"/abort", `{}`))
+	for _, r := range w.devEnvironment().LiveRollouts() {
+		try(restCall("POST", "/rollouts/"+r.ID+"/abort", `{}`))
 	}
 	try(connectCall("RolloutService/Unfreeze", `{}`))
 }
 
-// clear deletes everything.
-func (w *twins) clear() {
-	try := func(e operation) { w.keys++; w.sendAs(0, e, fmt.Sprintf("clear-%d", w.keys)) }
-	for _, c := range w.changes() {
-		try(ann("DELETE", "/config/promotions/"+c.ID, ""))
-		try(ann("POST", "/config/approvals/"+c.ID+"/cancel", ""))
+// deleteAllObjects deletes everything.
+func (w *nodePair) deleteAllObjects() {
+	try := func(e writeRequest) {
+		w.keyCounter++
+		w.sendWithIdempotencyKey(0, e, fmt.Sprintf("clear-%d", w.keyCounter))
 	}
-	for _, s := range w.schedules() {
-		try(ann("DELETE", "/config/schedules/"+s, ""))
+	for _, c := range w.changeRequests() {
+		try(restCall("DELETE", "/config/promotions/"+c.ID, ""))
+		try(restCall("POST", "/config/approvals/"+c.ID+"/cancel", ""))
 	}
-	for _, x := range w.env().Experiments() {
-		try(ann("POST", "/experiments/"+x.Key+"/keep", ""))
+	for _, s := range w.scheduleIDs() {
+		try(restCall("DELETE", "/config/schedules/"+s, ""))
 	}
-	for _, f := range w.env().Flags() {
-		path := devFlags
+	for _, x := range w.devEnvironment().Experiments() {
+		try(restCall("POST", "/experiments/"+x.Key+"/keep", ""))
+	}
+	for _, f := range w.devEnvironment().Flags() {
+		path := flagsPath
 		if strings.HasPrefix(f.Key, "c") && f.Key != "checkout" {
-			path = devConfigs
+			path = configsPath
 		}
-		try(ann("DELETE", path+"/"+f.Key, ""))
+		try(restCall("DELETE", path+"/"+f.Key, ""))
 	}
-	for _, s := range w.env().Segments() {
-		try(ann("DELETE", devSegments+"/"+s.Key, ""))
+	for _, s := range w.devEnvironment().Segments() {
+		try(restCall("DELETE", segmentsPath+"/"+s.Key, ""))
 	}
 }
 
-func (w *twins) env() *fsm.Environment {
+func (w *nodePair) devEnvironment() *fsm.Environment {
 	e, _ := w.stores[0].State().Environment("default", "dev")
 	return e
 }
 
-func (w *twins) changes() (all []*fsm.Change) {
+func (w *nodePair) changeRequests() (all []*fsm.Change) {
 	for _, e := range w.stores[0].State().Environments("default") {
 		all = append(all, e.Changes()...)
 	}
 	return all
 }
 
-func (w *twins) schedules() (ids []string) {
-	for _, x := range w.env().Scheduled() {
+func (w *nodePair) scheduleIDs() (ids []string) {
+	for _, x := range w.devEnvironment().Scheduled() {
 		ids = append(ids, x.Schedule.ID)
 	}
 	return ids
 }
 
-// writesOf lists every route and procedure that writes. These are the procedures with WriteOptions, and the non-GET routes other than
+// writeEndpoints lists every route and procedure that writes. These are the procedures with WriteOptions, and the non-GET routes other than
 // evaluations and event batches, which have their own IDs.
-func writesOf(t *testing.T, s *transport.Server) (patterns []string) {
+func writeEndpoints(t *testing.T, s *transport.Server) (patterns []string) {
 	for pattern, verb := range s.Verbs() {
 		method, path, rest := strings.Cut(pattern, " ")
 		if rest && method != http.MethodGet && strings.HasPrefix(path, "/api/v1/") && !fsm.Reads(verb) {
@@ -166,7 +176,7 @@ func writesOf(t *testing.T, s *transport.Server) (patterns []string) {
 
 // normalizeResponse removes what may differ between a first response and its replay: the replay marker, and fields derived from the current
 // state.
-func normalizeResponse(t *testing.T, e operation, got apitest.Response) (whole, bare map[string]any) {
+func normalizeResponse(t *testing.T, e writeRequest, got apitest.Response) (whole, bare map[string]any) {
 	t.Helper()
 	require.NoError(t, json.Unmarshal([]byte(got.Body), &whole), "%v: %s", e, got.Body)
 	if got.Status >= 400 {
@@ -192,7 +202,7 @@ func normalizeResponse(t *testing.T, e operation, got apitest.Response) (whole, 
 	} else {
 		bare = map[string]any{"epoch": whole["epoch"], "revision": whole["revision"]}
 	}
-	for _, m := range []map[string]any{whole, of(whole, "promotion")} {
+	for _, m := range []map[string]any{whole, objectField(whole, "promotion")} {
 		if m["promotionId"] != nil || m["promotionType"] != nil {
 			delete(m, "items")
 			delete(m, "stale")
@@ -208,23 +218,23 @@ func normalizeResponse(t *testing.T, e operation, got apitest.Response) (whole, 
 	return whole, bare
 }
 
-func of(m map[string]any, name string) map[string]any {
+func objectField(m map[string]any, name string) map[string]any {
 	inner, _ := m[name].(map[string]any)
 	return inner
 }
 
-func newPopulatedTwins(t *testing.T) *twins {
-	w := newTwins(t)
-	w.populate()
+func newPopulatedNodePair(t *testing.T) *nodePair {
+	w := newNodePair(t)
+	w.createReplayObjects()
 	return w
 }
 
 // requireReplay repeats an operation on the other node. It checks that nothing is written, and that the status and the object, or with
 // mayBeBare only the position, match the first response.
-func (w *twins) requireReplay(e operation, key string, first apitest.Response, mayBeBare bool, why string) {
+func (w *nodePair) requireReplay(e writeRequest, key string, first apitest.Response, mayBeBare bool, why string) {
 	w.t.Helper()
 	domain, head := w.stores[0].State().DomainHash(), w.auditHead()
-	got := w.sendAs(1, e, key)
+	got := w.sendWithIdempotencyKey(1, e, key)
 	require.Equal(w.t, first.Status, got.Status, "%s: first %s\nthen %s", why, first.Body, got.Body)
 	was, wasBare := normalizeResponse(w.t, e, first)
 	is, _ := normalizeResponse(w.t, e, got)
@@ -238,7 +248,7 @@ func (w *twins) requireReplay(e operation, key string, first apitest.Response, m
 	names := []string{"Location", "Idempotency-Key"}
 	if first.Status < 300 {
 		names = append(names, "Hoist-Epoch", "Hoist-Revision")
-		if !e.connect() {
+		if !e.isConnect() {
 			require.Equal(w.t, "true", got.Header.Get("Idempotent-Replay"), why)
 		}
 	}
@@ -250,7 +260,7 @@ func (w *twins) requireReplay(e operation, key string, first apitest.Response, m
 	require.Equal(w.t, w.stores[0].State().FullHash(), w.stores[1].State().FullHash())
 }
 
-func (w *twins) auditHead() uint64 {
+func (w *nodePair) auditHead() uint64 {
 	seq, _ := w.stores[0].State().AuditHead()
 	return seq
 }
@@ -265,42 +275,42 @@ func TestReplay_EveryWriteReturnsFirstResponse(t *testing.T) {
 			continue
 		}
 		t.Run(fmt.Sprintf("%02d %s", i, row.pattern), func(t *testing.T) {
-			w := newPopulatedTwins(t)
+			w := newPopulatedNodePair(t)
 			e := row.write(w)
-			first := w.sendAs(0, e, "key")
+			first := w.sendWithIdempotencyKey(0, e, "key")
 			require.Less(t, first.Status, 300, first.Body)
 			w.requireReplay(e, "key", first, false, "at once")
 			before := w.stores[0].State().DomainHash()
-			w.edit()
+			w.editAllObjects()
 			require.NotEqual(t, before, w.stores[0].State().DomainHash())
 			rollouts := strings.Contains(row.pattern, "ollout")
-			w.requireReplay(e, "key", first, row.short || rollouts, "after edits")
-			if row.other != "" || e.method == http.MethodPost {
+			w.requireReplay(e, "key", first, row.positionOnly || rollouts, "after edits")
+			if row.otherBody != "" || e.method == http.MethodPost {
 				other := e
-				other.body = row.other
+				other.body = row.otherBody
 				domain, head := w.stores[0].State().DomainHash(), w.auditHead()
-				got := w.sendAs(0, other, "key")
+				got := w.sendWithIdempotencyKey(0, other, "key")
 				require.Contains(t, []int{http.StatusUnprocessableEntity, http.StatusBadRequest}, got.Status, got.Body)
-				require.Contains(t, got.Body+infoOf(got), "VAL_REQUEST_REUSED")
+				require.Contains(t, got.Body+hoistErrorCode(got), "VAL_REQUEST_REUSED")
 				require.Equal(t, domain, w.stores[0].State().DomainHash())
 				require.Equal(t, head, w.auditHead())
 			}
-			w.clear()
-			require.Empty(t, w.env().Flags())
-			require.Empty(t, w.env().Segments())
+			w.deleteAllObjects()
+			require.Empty(t, w.devEnvironment().Flags())
+			require.Empty(t, w.devEnvironment().Segments())
 			w.requireReplay(e, "key", first, true, "after deletions")
 		})
 	}
-	server, err := transport.NewCore(transport.Config{Store: fsm.NewStore(), Node: half{}, NoAuth: true})
+	server, err := transport.NewCore(transport.Config{Store: fsm.NewStore(), Node: pairedNode{}, NoAuth: true})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, server.Close()) }()
-	for _, pattern := range writesOf(t, server) {
+	for _, pattern := range writeEndpoints(t, server) {
 		require.True(t, seen[pattern], "%s has no row in the table", pattern)
 	}
 }
 
-// infoOf returns the hoist error code from the details of a Connect error.
-func infoOf(got apitest.Response) string {
+// hoistErrorCode returns the hoist error code from the details of a Connect error.
+func hoistErrorCode(got apitest.Response) string {
 	var m struct{ Details []struct{ Value string } }
 	if json.Unmarshal([]byte(got.Body), &m) != nil || len(m.Details) == 0 {
 		return ""
@@ -316,20 +326,20 @@ func infoOf(got apitest.Response) string {
 // A rejected write returns the same error on a retry, even after its cause is gone.
 func TestReplay_EveryRejectionReturnsFirstError(t *testing.T) {
 	for i, row := range replayCases() {
-		if row.refused == nil {
+		if row.rejectedWrite == nil {
 			continue
 		}
 		t.Run(fmt.Sprintf("%02d %s", i, row.pattern), func(t *testing.T) {
-			w := newPopulatedTwins(t)
-			e := row.refused(w)
-			first := w.sendAs(0, e, "key")
+			w := newPopulatedNodePair(t)
+			e := row.rejectedWrite(w)
+			first := w.sendWithIdempotencyKey(0, e, "key")
 			require.GreaterOrEqual(t, first.Status, 400, first.Body)
 			require.Less(t, first.Status, 500, first.Body)
-			if row.repair != nil {
-				row.repair(w)
+			if row.fixRejection != nil {
+				row.fixRejection(w)
 			}
 			w.requireReplay(e, "key", first, false, "after the reason is gone")
-			w.edit()
+			w.editAllObjects()
 			w.requireReplay(e, "key", first, false, "after edits")
 		})
 	}
@@ -339,41 +349,41 @@ func TestReplay_EveryRejectionReturnsFirstError(t *testing.T) {
 func TestReplay_RebuildsInterruptedLargeWrite(t *testing.T) {
 	var items []string
 	for i := range 40 {
-		items = append(items, config(fmt.Sprintf("c%d", i), strings.Repeat("v", 8<<10)))
+		items = append(items, configJSON(fmt.Sprintf("c%d", i), strings.Repeat("v", 8<<10)))
 	}
 	var flags []string
 	for _, item := range items {
 		flags = append(flags, `"`+base64.StdEncoding.EncodeToString([]byte(item))+`"`)
 	}
-	for name, e := range map[string]operation{
-		"import": ann("POST", devConfigs+"/import", `{"items":[`+strings.Join(items, ",")+`]}`),
+	for name, e := range map[string]writeRequest{
+		"import": restCall("POST", configsPath+"/import", `{"items":[`+strings.Join(items, ",")+`]}`),
 		"apply":  connectCall("ManifestService/Apply", `{"environment":"dev","manifest":{"flags":[`+strings.Join(flags, ",")+`]}}`),
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newPopulatedTwins(t)
-			w.left = 4
-			broken := w.sendAs(0, e, "key")
+			w := newPopulatedNodePair(t)
+			w.commitsBeforeLeaderLoss = 4
+			broken := w.sendWithIdempotencyKey(0, e, "key")
 			require.Equal(t, http.StatusServiceUnavailable, broken.Status, broken.Body)
-			w.edit()
-			w.mustSend(ann("PUT", devConfigs+"/c0", items[0])) // the retry has one item fewer to write
-			done := w.sendAs(1, e, "key")
+			w.editAllObjects()
+			w.mustSend(restCall("PUT", configsPath+"/c0", items[0])) // the retry has one item fewer to write
+			done := w.sendWithIdempotencyKey(1, e, "key")
 			require.Equal(t, http.StatusOK, done.Status, done.Body)
 			require.Contains(t, done.Body, ":39", "all that are left")
-			w.edit()
+			w.editAllObjects()
 			w.requireReplay(e, "key", done, false, "after edits")
 		})
 	}
 }
 
 func TestKillAll_ReturnsEndedRollouts(t *testing.T) {
-	w := newPopulatedTwins(t)
+	w := newPopulatedNodePair(t)
 	start := func() string {
-		return apitest.Field(t, w.mustSend(ann("POST", "/rollouts", ladder)).Body, "rollout", "id").(string)
+		return apitest.JSONField(t, w.mustSend(restCall("POST", "/rollouts", rolloutPlanJSON)).Body, "rollout", "id").(string)
 	}
-	w.mustSend(ann("POST", "/rollouts/"+start()+"/abort", ""))
+	w.mustSend(restCall("POST", "/rollouts/"+start()+"/abort", ""))
 	live := start()
 	for range 2 {
-		got := w.sendAs(0, connectCall("RolloutService/KillAll", `{"environment":"dev","reason":"r"}`), "key")
-		require.Equal(t, []any{live}, apitest.Field(t, got.Body, "ended"))
+		got := w.sendWithIdempotencyKey(0, connectCall("RolloutService/KillAll", `{"environment":"dev","reason":"r"}`), "key")
+		require.Equal(t, []any{live}, apitest.JSONField(t, got.Body, "ended"))
 	}
 }

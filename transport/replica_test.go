@@ -27,8 +27,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// content returns a comparable form of a snapshot's definitions.
-func content(s *evaluator.Snapshot) []string {
+// snapshotDefinitions returns a comparable form of a snapshot's definitions.
+func snapshotDefinitions(s *evaluator.Snapshot) []string {
 	out := []string{}
 	for _, f := range s.Flags() {
 		_, revision, _ := s.Flag(f.Key())
@@ -46,14 +46,14 @@ func TestReplica_HasNoGaps(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := apitest.NewNode(t)
-			web, cut, stop := breakable(t, n)
+			web, cut, stop := startDisconnectableServer(t, n)
 			defer stop()
 			past := map[uint64][]string{} // by revision of the environment's last change
 			env := func() *evaluator.Snapshot {
 				live, _ := n.Store.Live("default", "dev")
 				return live.Snapshot()
 			}
-			remember := func() { past[env().Revision()] = content(env()) }
+			remember := func() { past[env().Revision()] = snapshotDefinitions(env()) }
 			remember()
 			replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://node"}, HTTPClient: web})
 			require.NoError(t, err)
@@ -70,20 +70,20 @@ func TestReplica_HasNoGaps(t *testing.T) {
 				for past[at] == nil {
 					at--
 				}
-				require.Equal(t, past[at], content(s), "at %d", p.Revision)
+				require.Equal(t, past[at], snapshotDefinitions(s), "at %d", p.Revision)
 				require.LessOrEqual(t, s.ScopeRevision(false), env().ScopeRevision(false))
 			}
 			for i := range rapid.IntRange(1, 25).Draw(rt, "steps") {
 				key := rapid.SampledFrom([]string{"a", "b", "c"}).Draw(rt, "key")
 				switch rapid.IntRange(0, 5).Draw(rt, "step") {
 				case 0, 1:
-					n.Put(t, apitest.SimpleFlag(key, rapid.SampledFrom([]string{"on", "off"}).Draw(rt, "variant")))
+					n.PutFlagJSON(t, apitest.BoolFlagServing(key, rapid.SampledFrom([]string{"on", "off"}).Draw(rt, "variant")))
 				case 2:
-					if now, _ := n.Store.State().Environment("default", "dev"); has(now, key) {
-						n.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: key})
+					if now, _ := n.Store.State().Environment("default", "dev"); hasFlag(now, key) {
+						n.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: key})
 					}
 				case 3:
-					n.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "s" + key, Include: []string{fmt.Sprint("u", i)}}})
+					n.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s" + key, Include: []string{fmt.Sprint("u", i)}}})
 				case 4:
 					cut()
 				case 5:
@@ -98,7 +98,7 @@ func TestReplica_HasNoGaps(t *testing.T) {
 			time.Sleep(40 * time.Second)
 			synctest.Wait()
 			inspect()
-			require.Equal(t, content(env()), content(replica.Live().Snapshot()))
+			require.Equal(t, snapshotDefinitions(env()), snapshotDefinitions(replica.Live().Snapshot()))
 			require.Less(t, time.Since(replica.Position().KnownAt), 6*time.Second)
 			require.Equal(t, env().ScopeRevision(false), replica.Live().Snapshot().ScopeRevision(false), "what events and tags are made of")
 			require.Equal(t, env().SegmentRevision(), replica.Live().Snapshot().SegmentRevision())
@@ -106,14 +106,14 @@ func TestReplica_HasNoGaps(t *testing.T) {
 	})
 }
 
-func has(env *fsm.Environment, key string) bool {
+func hasFlag(env *fsm.Environment, key string) bool {
 	_, ok := env.Flag(key)
 	return ok
 }
 
-// breakable is like bubble, with a function that closes all connections.
-func breakable(t *testing.T, n *apitest.Node) (web *http.Client, cut func(), stop func()) {
-	web, _, stop = apitest.Bubble(t, n)
+// startDisconnectableServer is like bubble, with a function that closes all connections.
+func startDisconnectableServer(t *testing.T, n *apitest.Node) (web *http.Client, cut func(), stop func()) {
+	web, _, stop = apitest.StartInMemoryServer(t, n)
 	carrier := web.Transport.(*http.Transport)
 	dial := carrier.DialContext
 	var mu sync.Mutex
@@ -161,8 +161,8 @@ func truncatedSnapshot(t *testing.T) io.ReadCloser {
 func TestReplica_BacksOffAfterUnreadableSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n, func(cfg *transport.Config) { cfg.StreamAge = time.Second })
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		web, _, stop := apitest.StartInMemoryServer(t, n, func(cfg *transport.Config) { cfg.StreamAge = time.Second })
 		defer stop()
 		var streams atomic.Int32
 		first := roundTripFunc(func(r *http.Request) (*http.Response, error) {
@@ -187,30 +187,30 @@ func TestReplica_BacksOffAfterUnreadableSnapshot(t *testing.T) {
 func TestReplica_DoesNotReturnToEpochBeforeRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		missed := apitest.NewNode(t)
-		missed.Put(t, apitest.SimpleFlag("checkout", "on"))
+		missed.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		missed.DataAge = time.Hour
 		restored := apitest.NewNodeWithEpoch(t, "restored")
-		s := newBubbleNetwork()
-		open := s.cores(t, true)
+		s := newMemoryNetwork()
+		open := s.serverStarter(t, true)
 		outMissed := open("missed", missed)
-		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://missed", "http://restored"}, HTTPClient: s.web})
+		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://missed", "http://restored"}, HTTPClient: s.httpClient})
 		require.NoError(t, err)
 		require.NoError(t, replica.Ready(t.Context()))
 		require.Equal(t, apitest.Epoch, replica.Position().Epoch, "better than nothing")
 		outRestored := open("restored", restored)
 		outMissed()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Minute)
 		require.Equal(t, "restored", replica.Position().Epoch)
 
 		outMissed = open("missed", missed)
 		outRestored()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Minute)
 		status := replica.Status()
 		require.NoError(t, replica.Close())
 		outMissed()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.Equal(t, "restored", status.Epoch)
 		require.False(t, status.Connected)
 	})
@@ -218,7 +218,7 @@ func TestReplica_DoesNotReturnToEpochBeforeRestore(t *testing.T) {
 
 func TestReplica_IsNotReadyWithoutResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nobody := &http.Client{Transport: refusing{}}
+		nobody := &http.Client{Transport: failingTransport{}}
 		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{"http://a", "http://b"}, HTTPClient: nobody})
 		require.NoError(t, err)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -239,8 +239,8 @@ func TestClient_RejectsInvalidAddresses(t *testing.T) {
 	require.Error(t, err)
 }
 
-type refusing struct{}
+type failingTransport struct{}
 
-func (refusing) RoundTrip(*http.Request) (*http.Response, error) {
+func (failingTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	return nil, context.DeadlineExceeded
 }

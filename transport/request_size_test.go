@@ -14,7 +14,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-func zipped(t *testing.T, size int) string {
+func gzipZeros(t *testing.T, size int) string {
 	t.Helper()
 	var out bytes.Buffer
 	z := gzip.NewWriter(&out)
@@ -26,8 +26,8 @@ func zipped(t *testing.T, size int) string {
 
 // Health and reflection need no token, and six megabytes of gzip can expand to gigabytes.
 func TestPublicServices_LimitRequestSize(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t), apitest.WithAuth)
-	bomb := zipped(t, 1<<20)
+	web, _ := apitest.StartServer(t, apitest.NewNode(t), apitest.WithAuth)
+	bomb := gzipZeros(t, 1<<20)
 	a := apitest.Do(t, http.MethodPost, web.URL+"/grpc.health.v1.Health/Check", bomb, "Content-Type", "application/proto", "Content-Encoding", "gzip")
 	require.Contains(t, a.Body, "resource_exhausted")
 	envelope := append([]byte{1}, binary.BigEndian.AppendUint32(nil, uint32(len(bomb)))...)
@@ -57,15 +57,15 @@ func TestPublicServices_LimitRequestSize(t *testing.T) {
 // Client tokens are public and a manifest can be 64 MiB, so an unauthorized body must not even be decompressed.
 func TestServer_RejectsUnauthorizedCallBeforeReadingBody(t *testing.T) {
 	n := apitest.NewNode(t)
-	page := n.Token(t, "page", apitest.ClientGrant())
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	page := n.CreateToken(t, "page", apitest.ClientGrant())
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.ManifestService/Apply", "this is no gzip", "Content-Type", "application/proto",
 		"Content-Encoding", "gzip", "Authorization", "Bearer "+page)
 	require.Equal(t, http.StatusForbidden, a.Status, a.Body)
 }
 
 func TestWatch_LimitsRequestSize(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	request := `{"keys":["` + strings.Repeat("x", 300<<10) + `"]}`
 	envelope := string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(request))))
 	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.EvaluationService/Watch", envelope+request, "Content-Type", "application/connect+json",
@@ -75,7 +75,7 @@ func TestWatch_LimitsRequestSize(t *testing.T) {
 
 // Any viewer can diff a manifest. A million empty flags are 2 MB, or 3 KB compressed.
 func TestManifestDiff_LimitsReportedProblems(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	manifest := strings.Repeat("\x0a\x00", 1_000_000)
 	a := apitest.Do(t, http.MethodPost, web.URL+"/hoist.v1.ManifestService/Diff", "\x12"+string(binary.AppendUvarint(nil, uint64(len(manifest))))+manifest,
 		"Content-Type", "application/proto")

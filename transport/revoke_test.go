@@ -31,8 +31,8 @@ type tokenStream struct {
 	read func() error // reads until the stream ends
 }
 
-// openStreams opens one stream of every kind and reads them in the background. ended receives each stream when it ends.
-func openStreams(t *testing.T, web *http.Client, n *apitest.Node) (ended chan tokenStream, count int) {
+// openEveryStreamKind opens one stream of every kind and reads them in the background. ended receives each stream when it ends.
+func openEveryStreamKind(t *testing.T, web *http.Client, n *apitest.Node) (ended chan tokenStream, count int) {
 	t.Helper()
 	srv, adm := apitest.ServerGrant(), model.Grant{Role: model.RoleAdmin}
 	calls := func(token string) *client.Services {
@@ -40,35 +40,35 @@ func openStreams(t *testing.T, web *http.Client, n *apitest.Node) (ended chan to
 		require.NoError(t, err)
 		return c
 	}
-	backend, admin := calls(n.Token(t, "srv", srv)), calls(n.Token(t, "adm", adm))
+	backend, admin := calls(n.CreateToken(t, "srv", srv)), calls(n.CreateToken(t, "adm", adm))
 	var all []tokenStream
 	follow, err := backend.Sync.Follow(t.Context(), &hoistv1.FollowRequest{})
 	require.NoError(t, err)
-	all = append(all, tokenStream{"follow", drain(follow)})
+	all = append(all, tokenStream{"follow", connectStreamDrainer(follow)})
 	watch, err := backend.Evaluation.Watch(t.Context(), &hoistv1.WatchRequest{})
 	require.NoError(t, err)
-	all = append(all, tokenStream{"watch", drain(watch)})
+	all = append(all, tokenStream{"watch", connectStreamDrainer(watch)})
 	tokens, err := admin.Tokens.Follow(t.Context(), &hoistv1.FollowTokensRequest{Environments: []string{"dev"}})
 	require.NoError(t, err)
-	all = append(all, tokenStream{"tokens", drain(tokens)})
+	all = append(all, tokenStream{"tokens", connectStreamDrainer(tokens)})
 	inJSON, err := http.NewRequestWithContext(t.Context(), "POST", "http://hoist/hoist.v1.SyncService/Follow", strings.NewReader("\x00\x00\x00\x00\x02{}"))
 	require.NoError(t, err)
 	inJSON.Header.Set("Content-Type", "application/connect+json")
-	inJSON.Header.Set("Authorization", "Bearer "+apitest.TokenText(model.TokenServer, "srv"))
-	all = append(all, tokenStream{"follow in JSON", raw(t, web, inJSON)})
+	inJSON.Header.Set("Authorization", "Bearer "+apitest.TokenCredential(model.TokenServer, "srv"))
+	all = append(all, tokenStream{"follow in JSON", httpStreamDrainer(t, web, inJSON)})
 	bulk, err := http.NewRequestWithContext(t.Context(), "POST", "http://hoist/ofrep/v1/evaluate/flags", strings.NewReader(`{}`))
 	require.NoError(t, err)
 	bulk.Header.Set("Content-Type", "application/json")
-	bulk.Header.Set("Authorization", "Bearer "+apitest.TokenText(model.TokenServer, "srv"))
+	bulk.Header.Set("Authorization", "Bearer "+apitest.TokenCredential(model.TokenServer, "srv"))
 	res, err := web.Do(bulk)
 	require.NoError(t, err)
 	body, err := io.ReadAll(res.Body)
 	require.NoError(t, err)
 	require.NoError(t, res.Body.Close())
-	events := apitest.Field(t, string(body), "eventStreams").([]any)[0].(map[string]any)["endpoint"].(map[string]any)["requestUri"].(string)
+	events := apitest.JSONField(t, string(body), "eventStreams").([]any)[0].(map[string]any)["endpoint"].(map[string]any)["requestUri"].(string)
 	sse, err := http.NewRequestWithContext(t.Context(), "GET", "http://hoist"+events, nil)
 	require.NoError(t, err)
-	all = append(all, tokenStream{"events", raw(t, web, sse)})
+	all = append(all, tokenStream{"events", httpStreamDrainer(t, web, sse)})
 
 	ended = make(chan tokenStream, len(all))
 	for _, s := range all {
@@ -77,7 +77,7 @@ func openStreams(t *testing.T, web *http.Client, n *apitest.Node) (ended chan to
 	return ended, len(all)
 }
 
-func drain[T any](s *connect.ServerStreamForClient[T]) func() error {
+func connectStreamDrainer[T any](s *connect.ServerStreamForClient[T]) func() error {
 	return func() error {
 		for s.Receive() {
 		}
@@ -85,7 +85,7 @@ func drain[T any](s *connect.ServerStreamForClient[T]) func() error {
 	}
 }
 
-func raw(t *testing.T, web *http.Client, r *http.Request) func() error {
+func httpStreamDrainer(t *testing.T, web *http.Client, r *http.Request) func() error {
 	t.Helper()
 	res, err := web.Do(r)
 	require.NoError(t, err)
@@ -99,13 +99,13 @@ func raw(t *testing.T, web *http.Client, r *http.Request) func() error {
 // The streams of a revoked or expired token are closed within 5 s.
 func TestStreams_EndWhenTokenIsRevoked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
-		ended, count := openStreams(t, web, n)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
+		ended, count := openEveryStreamKind(t, web, n)
 		time.Sleep(20 * time.Second)
 		require.Empty(t, ended, "they live while their token does")
-		n.Revoke(t, "srv")
-		n.Revoke(t, "adm")
+		n.RevokeToken(t, "srv")
+		n.RevokeToken(t, "adm")
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		require.Len(t, ended, count)
@@ -122,16 +122,16 @@ func TestStreams_EndWhenTokenIsRevoked(t *testing.T) {
 // Expiry must also use the local clock, because the state's time advances only with writes.
 func TestStreams_EndWhenTokenExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
-		text := n.TokenFor(t, "brief", apitest.ServerGrant(), time.Minute)
+		text := n.CreateExpiringToken(t, "brief", apitest.ServerGrant(), time.Minute)
 		calls, err := client.OpenServices(client.ServicesConfig{Address: "http://hoist", HTTPClient: web, Token: text})
 		require.NoError(t, err)
 		follow, err := calls.Sync.Follow(t.Context(), &hoistv1.FollowRequest{})
 		require.NoError(t, err)
 		began := time.Now()
-		err = drain(follow)()
+		err = connectStreamDrainer(follow)()
 		require.Equal(t, connect.CodeUnauthenticated, connect.CodeOf(err))
 		require.Equal(t, "AUTH_TOKEN", client.Info(err).GetCode())
 		require.InDelta(t, time.Minute, time.Since(began), float64(5*time.Second))
@@ -140,28 +140,28 @@ func TestStreams_EndWhenTokenExpires(t *testing.T) {
 	})
 }
 
-// guardedEdge starts an edge for dev that authenticates clients with its upstream's tokens.
-func (s *bubbleNetwork) guardedEdge(t *testing.T, name, dir, token string, upstreams ...string) (leave func()) {
+// startEdgeWithAuth starts an edge for dev that authenticates clients with its upstream's tokens.
+func (s *memoryNetwork) startEdgeWithAuth(t *testing.T, name, dir, token string, upstreams ...string) (leave func()) {
 	t.Helper()
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.web, Environment: "dev", Token: token,
+	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: upstreams, HTTPClient: s.httpClient, Environment: "dev", Token: token,
 		CacheFile: filepath.Join(dir, name+".flags")})
 	require.NoError(t, err)
-	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: upstreams, HTTPClient: s.web, Environments: []string{"dev"}, Token: token,
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: upstreams, HTTPClient: s.httpClient, Environments: []string{"dev"}, Token: token,
 		CacheFile: filepath.Join(dir, name+".tokens")})
 	require.NoError(t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica}}, Keyring: keyring})
 	require.NoError(t, err)
-	out := s.add(t, name, server)
+	out := s.serveAs(t, name, server)
 	return func() { out(); require.NoError(t, replica.Close()); require.NoError(t, keyring.Close()) }
 }
 
-func (s *bubbleNetwork) ask(t *testing.T, host, token string) int {
+func (s *memoryNetwork) evaluationStatus(t *testing.T, host, token string) int {
 	t.Helper()
-	req, err := http.NewRequestWithContext(context.Background(), "POST", "http://"+host+"/ofrep/v1/evaluate/flags/banner", strings.NewReader(apitest.OneUser))
+	req, err := http.NewRequestWithContext(context.Background(), "POST", "http://"+host+"/ofrep/v1/evaluate/flags/banner", strings.NewReader(apitest.OFREPRequestBody))
 	require.NoError(t, err)
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+token)
-	res, err := s.web.Do(req)
+	res, err := s.httpClient.Do(req)
 	require.NoError(t, err)
 	require.NoError(t, res.Body.Close())
 	return res.StatusCode
@@ -172,48 +172,48 @@ func (s *bubbleNetwork) ask(t *testing.T, host, token string) int {
 func TestEdge_AuthenticatesWithUpstreamTokens(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		s := newBubbleNetwork()
+		n := apitest.NewGoldenNode(t)
+		s := newMemoryNetwork()
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 		require.NoError(t, err)
-		out := s.add(t, "node", server)
-		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		srv, elsewhere := n.Token(t, "srv", apitest.ServerGrant()), n.Token(t, "prod", model.Grant{Kind: model.TokenServer, Environments: []string{"production"}})
-		leave := s.guardedEdge(t, "edge", dir, edg, "http://node")
-		last := s.guardedEdge(t, "last", dir, edg, "http://edge")
+		out := s.serveAs(t, "node", server)
+		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		srv, elsewhere := n.CreateToken(t, "srv", apitest.ServerGrant()), n.CreateToken(t, "prod", model.Grant{Kind: model.TokenServer, Environments: []string{"production"}})
+		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
+		last := s.startEdgeWithAuth(t, "last", dir, edg, "http://edge")
 		time.Sleep(time.Minute)
 		for _, host := range []string{"node", "edge", "last"} {
-			require.Equal(t, 200, s.ask(t, host, srv), host)
-			require.Equal(t, 401, s.ask(t, host, apitest.TokenText(model.TokenServer, "eve")), host)
-			require.Equal(t, 403, s.ask(t, host, edg), host)
+			require.Equal(t, 200, s.evaluationStatus(t, host, srv), host)
+			require.Equal(t, 401, s.evaluationStatus(t, host, apitest.TokenCredential(model.TokenServer, "eve")), host)
+			require.Equal(t, 403, s.evaluationStatus(t, host, edg), host)
 		}
-		require.Equal(t, 401, s.ask(t, "edge", elsewhere), "an edge knows no tokens of an environment that it does not follow")
-		late := n.Token(t, "late", apitest.ServerGrant())
+		require.Equal(t, 401, s.evaluationStatus(t, "edge", elsewhere), "an edge knows no tokens of an environment that it does not follow")
+		late := n.CreateToken(t, "late", apitest.ServerGrant())
 		time.Sleep(5 * time.Second)
-		require.Equal(t, 200, s.ask(t, "last", late), "a new token reaches the last edge")
-		n.Revoke(t, "late")
+		require.Equal(t, 200, s.evaluationStatus(t, "last", late), "a new token reaches the last edge")
+		n.RevokeToken(t, "late")
 		time.Sleep(5 * time.Second)
-		require.Equal(t, 401, s.ask(t, "edge", late))
-		require.Equal(t, 401, s.ask(t, "last", late))
+		require.Equal(t, 401, s.evaluationStatus(t, "edge", late))
+		require.Equal(t, 401, s.evaluationStatus(t, "last", late))
 
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Hour)
-		require.Equal(t, 200, s.ask(t, "edge", srv), "its upstream is gone, its clients are not")
+		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv), "its upstream is gone, its clients are not")
 		leave()
-		leave = s.guardedEdge(t, "edge", dir, edg, "http://node")
-		require.Equal(t, 200, s.ask(t, "edge", srv), "nor after a restart")
-		require.Equal(t, 401, s.ask(t, "edge", late))
+		leave = s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
+		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv), "nor after a restart")
+		require.Equal(t, 401, s.evaluationStatus(t, "edge", late))
 		leave()
 		file := filepath.Join(dir, "edge.tokens")
 		kept, err := os.ReadFile(file)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(file, bytes.Replace(kept, []byte("dev"), []byte("dew"), 1), 0o600))
-		leave = s.guardedEdge(t, "edge", dir, edg, "http://node")
-		require.Equal(t, 503, s.ask(t, "edge", srv), "no token in a damaged file is accepted")
+		leave = s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
+		require.Equal(t, 503, s.evaluationStatus(t, "edge", srv), "no token in a damaged file is accepted")
 		leave()
 		last()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 	})
 }
 
@@ -221,32 +221,32 @@ func TestEdge_AuthenticatesWithUpstreamTokens(t *testing.T) {
 func TestEdge_LaggingUpstreamDoesNotRestoreRevokedToken(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		srv := n.Token(t, "srv", apitest.ServerGrant())
-		behind := n.Restarted(t)
+		n := apitest.NewGoldenNode(t)
+		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		srv := n.CreateToken(t, "srv", apitest.ServerGrant())
+		behind := n.RestartedCopy(t)
 		behind.NoLeader = true
-		s := newBubbleNetwork()
-		open := s.cores(t, false)
+		s := newMemoryNetwork()
+		open := s.serverStarter(t, false)
 		out := open("node", n)
-		leave := s.guardedEdge(t, "edge", dir, edg, "http://node", "http://behind")
-		last := s.guardedEdge(t, "last", dir, edg, "http://edge", "http://behind")
+		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://node", "http://behind")
+		last := s.startEdgeWithAuth(t, "last", dir, edg, "http://edge", "http://behind")
 		time.Sleep(time.Minute)
-		require.Equal(t, 200, s.ask(t, "last", srv))
-		n.Revoke(t, "srv")
+		require.Equal(t, 200, s.evaluationStatus(t, "last", srv))
+		n.RevokeToken(t, "srv")
 		time.Sleep(5 * time.Second)
 		outBehind := open("behind", behind)
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Minute)
-		first := s.ask(t, "edge", srv)
+		first := s.evaluationStatus(t, "edge", srv)
 		leave()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		time.Sleep(time.Minute)
-		second := s.ask(t, "last", srv)
+		second := s.evaluationStatus(t, "last", srv)
 		last()
 		outBehind()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.Equal(t, 401, first)
 		require.Equal(t, 401, second, "an edge behind an edge knows the cluster's revision too")
 	})
@@ -256,25 +256,25 @@ func TestEdge_LaggingUpstreamDoesNotRestoreRevokedToken(t *testing.T) {
 func TestEdge_LeavesPartitionedUpstreamToLearnRevocation(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		srv := n.Token(t, "srv", apitest.ServerGrant())
-		cut := n.Restarted(t)
+		n := apitest.NewGoldenNode(t)
+		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		srv := n.CreateToken(t, "srv", apitest.ServerGrant())
+		cut := n.RestartedCopy(t)
 		cut.DataAge = time.Minute
-		s := newBubbleNetwork()
-		open := s.cores(t, false)
+		s := newMemoryNetwork()
+		open := s.serverStarter(t, false)
 		outCut := open("cut", cut)
-		leave := s.guardedEdge(t, "edge", dir, edg, "http://cut", "http://node")
+		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://cut", "http://node")
 		time.Sleep(time.Minute)
-		before := s.ask(t, "edge", srv)
-		n.Revoke(t, "srv")
+		before := s.evaluationStatus(t, "edge", srv)
+		n.RevokeToken(t, "srv")
 		out := open("node", n)
 		time.Sleep(time.Minute)
-		after := s.ask(t, "edge", srv)
+		after := s.evaluationStatus(t, "edge", srv)
 		leave()
 		out()
 		outCut()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.Equal(t, 200, before)
 		require.Equal(t, 401, after)
 	})
@@ -284,11 +284,11 @@ func TestEdge_LeavesPartitionedUpstreamToLearnRevocation(t *testing.T) {
 func TestEdge_ReturnsRetryableErrorBeforeFirstTokens(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		s := newBubbleNetwork()
-		leave := s.guardedEdge(t, "edge", dir, apitest.TokenText(model.TokenEdge, "edge"), "http://node")
-		known, mistyped := s.ask(t, "edge", apitest.TokenText(model.TokenServer, "srv")), s.ask(t, "edge", "hst_srv")
+		s := newMemoryNetwork()
+		leave := s.startEdgeWithAuth(t, "edge", dir, apitest.TokenCredential(model.TokenEdge, "edge"), "http://node")
+		known, mistyped := s.evaluationStatus(t, "edge", apitest.TokenCredential(model.TokenServer, "srv")), s.evaluationStatus(t, "edge", "hst_srv")
 		leave()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.Equal(t, 503, known)
 		require.Equal(t, 401, mistyped)
 	})
@@ -298,21 +298,21 @@ func TestEdge_ReturnsRetryableErrorBeforeFirstTokens(t *testing.T) {
 func TestEdge_IsNotReadyWithoutTokens(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		s := newBubbleNetwork()
+		n := apitest.NewGoldenNode(t)
+		s := newMemoryNetwork()
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 		require.NoError(t, err)
-		out := s.add(t, "node", server)
-		leave := s.guardedEdge(t, "edge", dir, n.Token(t, "srv", apitest.ServerGrant()), "http://node") // may subscribe to flags but not to tokens
+		out := s.serveAs(t, "node", server)
+		leave := s.startEdgeWithAuth(t, "edge", dir, n.CreateToken(t, "srv", apitest.ServerGrant()), "http://node") // may subscribe to flags but not to tokens
 		time.Sleep(time.Minute)
-		res, err := s.web.Get("http://edge/readyz?verbose")
+		res, err := s.httpClient.Get("http://edge/readyz?verbose")
 		require.NoError(t, err)
 		body, err := io.ReadAll(res.Body)
 		require.NoError(t, err)
 		require.NoError(t, res.Body.Close())
 		leave()
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.Equal(t, http.StatusServiceUnavailable, res.StatusCode, string(body))
 		require.Contains(t, string(body), "use an edge token")
 	})
@@ -321,9 +321,9 @@ func TestEdge_IsNotReadyWithoutTokens(t *testing.T) {
 // A stream that reaches its maximum age ends normally and must not log a warning every half hour.
 func TestEdge_TokenStreamRotationLogsNoWarning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
+		n := apitest.NewGoldenNode(t)
+		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
 		var log bytes.Buffer
 		k, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: []string{"http://node"}, HTTPClient: web, Environments: []string{"dev"}, Token: edg,
@@ -339,21 +339,21 @@ func TestEdge_TokenStreamRotationLogsNoWarning(t *testing.T) {
 func TestEdge_KeepsServingAfterOwnTokenIsRevoked(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		s := newBubbleNetwork()
+		n := apitest.NewGoldenNode(t)
+		s := newMemoryNetwork()
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n})
 		require.NoError(t, err)
-		out := s.add(t, "node", server)
-		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		srv := n.Token(t, "srv", apitest.ServerGrant())
-		leave := s.guardedEdge(t, "edge", dir, edg, "http://node")
+		out := s.serveAs(t, "node", server)
+		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		srv := n.CreateToken(t, "srv", apitest.ServerGrant())
+		leave := s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")
 		time.Sleep(time.Second)
-		require.Equal(t, 200, s.ask(t, "edge", srv))
-		n.Revoke(t, "edge")
-		n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "banner"})
+		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv))
+		n.RevokeToken(t, "edge")
+		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner"})
 		time.Sleep(time.Minute)
-		require.Equal(t, 200, s.ask(t, "edge", srv))
-		res, err := s.web.Get("http://edge/readyz?verbose")
+		require.Equal(t, 200, s.evaluationStatus(t, "edge", srv))
+		res, err := s.httpClient.Get("http://edge/readyz?verbose")
 		require.NoError(t, err)
 		body, err := io.ReadAll(res.Body)
 		require.NoError(t, err)
@@ -361,29 +361,29 @@ func TestEdge_KeepsServingAfterOwnTokenIsRevoked(t *testing.T) {
 		require.Contains(t, string(body), "the token was revoked")
 		leave()
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 	})
 }
 
 func TestEdge_ReportsRevokedTokenLikeAServer(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		edg := n.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		srv := n.Token(t, "srv", apitest.ServerGrant())
-		s := newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
-		defer s.cores(t, false)("node", n)()
-		defer s.guardedEdge(t, "edge", dir, edg, "http://node")()
-		defer s.guardedEdge(t, "last", dir, edg, "http://edge")()
+		n := apitest.NewGoldenNode(t)
+		edg := n.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		srv := n.CreateToken(t, "srv", apitest.ServerGrant())
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		defer s.serverStarter(t, false)("node", n)()
+		defer s.startEdgeWithAuth(t, "edge", dir, edg, "http://node")()
+		defer s.startEdgeWithAuth(t, "last", dir, edg, "http://edge")()
 		time.Sleep(time.Minute)
-		n.Revoke(t, "srv")
+		n.RevokeToken(t, "srv")
 		time.Sleep(5 * time.Second)
 		for _, host := range []string{"node", "edge", "last"} {
 			req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+host+"/hoist.v1.EvaluationService/Evaluate", strings.NewReader(`{}`))
 			require.NoError(t, err)
 			req.Header = http.Header{"Authorization": {"Bearer " + srv}, "Content-Type": {"application/json"}}
-			res, err := s.web.Do(req)
+			res, err := s.httpClient.Do(req)
 			require.NoError(t, err)
 			body, err := io.ReadAll(res.Body)
 			require.NoError(t, err)

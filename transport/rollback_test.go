@@ -18,21 +18,21 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// forked returns two histories of one epoch. In the abandoned one "checkout" stays on. In the kept one it is switched off, with the
+// newForkedNodes returns two histories of one epoch. In the abandoned one "checkout" stays on. In the kept one it is switched off, with the
 // first revision after the fork. Each has the given number of other writes.
-func forked(t *testing.T, abandonedWrites, keptWrites int) (abandoned, kept *apitest.Node) {
+func newForkedNodes(t *testing.T, abandonedWrites, keptWrites int) (abandoned, kept *apitest.Node) {
 	t.Helper()
 	abandoned = apitest.NewNode(t)
-	abandoned.Put(t, apitest.SimpleFlag("checkout", "on"))
-	kept = abandoned.Restarted(t)
+	abandoned.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	kept = abandoned.RestartedCopy(t)
 	time.Sleep(time.Second)
 	for i := range abandonedWrites {
-		abandoned.Put(t, apitest.SimpleFlag(fmt.Sprint("lost-", i), "on"))
+		abandoned.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("lost-", i), "on"))
 	}
 	time.Sleep(time.Second)
-	kept.Put(t, apitest.SimpleFlag("checkout", "off"))
+	kept.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
 	for i := range keptWrites {
-		kept.Put(t, apitest.SimpleFlag(fmt.Sprint("kept-", i), "on"))
+		kept.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("kept-", i), "on"))
 	}
 	return abandoned, kept
 }
@@ -49,8 +49,8 @@ func requireSameFlags(t *testing.T, n *apitest.Node, got *evaluator.Snapshot, la
 	require.Equal(t, records(live.Snapshot()), records(got), label)
 }
 
-// firstFrames opens a stream and returns its frames up to the given number of progress marks.
-func firstFrames(t *testing.T, web *http.Client, host string, r *hoistv1.FollowRequest, marks int) (frames []*hoistv1.FollowResponse) {
+// readFirstFrames opens a stream and returns its frames up to the given number of progress marks.
+func readFirstFrames(t *testing.T, web *http.Client, host string, r *hoistv1.FollowRequest, marks int) (frames []*hoistv1.FollowResponse) {
 	t.Helper()
 	calls, err := client.OpenServices(client.ServicesConfig{Address: "http://" + host, HTTPClient: web})
 	require.NoError(t, err)
@@ -79,17 +79,17 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) {
-				abandoned, kept := forked(t, c.abandoned, c.kept)
-				abandoned.SkipTo(abandoned.Index + 1 + c.idle)
-				s := newBubbleNetwork()
-				defer s.web.CloseIdleConnections()
-				stop := s.cores(t, true)("node", abandoned)
-				first, leaveFirst := s.edge(t, "first", "", "http://node")
+				abandoned, kept := newForkedNodes(t, c.abandoned, c.kept)
+				abandoned.SkipToRevision(abandoned.Index + 1 + c.idle)
+				s := newMemoryNetwork()
+				defer s.httpClient.CloseIdleConnections()
+				stop := s.serverStarter(t, true)("node", abandoned)
+				first, leaveFirst := s.startEdgeWithoutAuth(t, "first", "", "http://node")
 				defer leaveFirst()
-				second, leaveSecond := s.edge(t, "second", "", "http://first")
+				second, leaveSecond := s.startEdgeWithoutAuth(t, "second", "", "http://first")
 				defer leaveSecond()
 				open := func(host, file string) *client.Client {
-					sdk, err := client.Open(t.Context(), client.Config{Addr: "http://" + host, HTTPClient: s.web, CacheFile: file, NoUseReport: true})
+					sdk, err := client.Open(t.Context(), client.Config{Addr: "http://" + host, HTTPClient: s.httpClient, CacheFile: file, NoUseReport: true})
 					require.NoError(t, err)
 					return sdk
 				}
@@ -98,7 +98,7 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 				for _, host := range []string{"node", "second"} {
 					require.NoError(t, open(host, filepath.Join(dir, host)).Close())
 				}
-				calls, err := client.OpenServices(client.ServicesConfig{Address: "http://second", HTTPClient: s.web})
+				calls, err := client.OpenServices(client.ServicesConfig{Address: "http://second", HTTPClient: s.httpClient})
 				require.NoError(t, err)
 				watch, err := calls.Evaluation.Watch(t.Context(), &hoistv1.WatchRequest{Keys: []string{"checkout"}})
 				require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 
 				time.Sleep(5 * time.Second)
 				stop()
-				defer s.cores(t, true)("node", kept)()
+				defer s.serverStarter(t, true)("node", kept)()
 				time.Sleep(12 * time.Second)
 				requireSameFlags(t, kept, first.Live().Snapshot(), "the edge")
 				requireSameFlags(t, kept, second.Live().Snapshot(), "the edge behind it")
@@ -132,21 +132,21 @@ func TestRollback_ReachesEverySubscriber(t *testing.T) {
 }
 
 // An edge that is cut off still serves the abandoned history, at a higher revision.
-func TestRollback_StaleEdgeDoesNotBringOldHistoryBack(t *testing.T) {
+func TestRollback_StaleEdgeDoesNotRestoreAbandonedHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := forked(t, 5, 0)
-		s := newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
-		stop := s.cores(t, true)("old", abandoned)
-		_, leave := s.edge(t, "edge", "", "http://old")
+		abandoned, kept := newForkedNodes(t, 5, 0)
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		stop := s.serverStarter(t, true)("old", abandoned)
+		_, leave := s.startEdgeWithoutAuth(t, "edge", "", "http://old")
 		defer leave()
 		synctest.Wait()
 		stop()
 		time.Sleep(time.Minute)
 		file := filepath.Join(t.TempDir(), "flags")
-		defer s.cores(t, true)("node", kept)()
+		defer s.serverStarter(t, true)("node", kept)()
 		for _, host := range []string{"node", "edge"} {
-			sdk, err := client.Open(t.Context(), client.Config{Addr: "http://" + host, HTTPClient: s.web, CacheFile: file, NoUseReport: true})
+			sdk, err := client.Open(t.Context(), client.Config{Addr: "http://" + host, HTTPClient: s.httpClient, CacheFile: file, NoUseReport: true})
 			require.NoError(t, err)
 			time.Sleep(10 * time.Second)
 			requireSameFlags(t, kept, sdk.Snapshot(), host)
@@ -164,27 +164,27 @@ func TestFollow_ResumesWithDifferencesAfterRestart(t *testing.T) {
 			return &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: n.Index, LastChange: last}
 		}
 		for i := range 5 {
-			n.Put(t, apitest.SimpleFlag(fmt.Sprint("flag-", i), "on"))
+			n.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("flag-", i), "on"))
 		}
-		n.SkipTo(n.Index + 3)
+		n.SkipToRevision(n.Index + 3)
 		behind := request()
 		time.Sleep(time.Second)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		current := request()
 		missedChange := &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: n.Index, LastChange: behind.GetLastChange()}
-		restarted := n.Restarted(t)
+		restarted := n.RestartedCopy(t)
 		for _, server := range []*apitest.Node{n, restarted} {
 			time.Sleep(time.Second)
-			server.Put(t, apitest.SimpleFlag("later", "on"))
+			server.PutFlagJSON(t, apitest.BoolFlagServing("later", "on"))
 		}
-		restarted = restarted.Restarted(t)
-		s := newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
+		restarted = restarted.RestartedCopy(t)
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
 		for host, server := range map[string]*apitest.Node{"running": n, "restarted": restarted} {
-			defer s.cores(t, true)(host, server)()
-			require.Len(t, firstFrames(t, s.web, host, current, 1)[0].GetDifference().GetUpserts(), 1, host)
-			require.Len(t, firstFrames(t, s.web, host, behind, 1)[0].GetDifference().GetUpserts(), 2, host)
-			require.NotNil(t, firstFrames(t, s.web, host, missedChange, 1)[0].GetReset_(), host)
+			defer s.serverStarter(t, true)(host, server)()
+			require.Len(t, readFirstFrames(t, s.httpClient, host, current, 1)[0].GetDifference().GetUpserts(), 1, host)
+			require.Len(t, readFirstFrames(t, s.httpClient, host, behind, 1)[0].GetDifference().GetUpserts(), 2, host)
+			require.NotNil(t, readFirstFrames(t, s.httpClient, host, missedChange, 1)[0].GetReset_(), host)
 		}
 	})
 }
@@ -192,15 +192,15 @@ func TestFollow_ResumesWithDifferencesAfterRestart(t *testing.T) {
 // Released subscribers send no last change, and accept a lower revision only with another epoch.
 func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := forked(t, 5, 0)
-		s := newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
-		defer s.cores(t, true)("node", kept)()
-		_, leave := s.edge(t, "edge", "", "http://node")
+		abandoned, kept := newForkedNodes(t, 5, 0)
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		defer s.serverStarter(t, true)("node", kept)()
+		_, leave := s.startEdgeWithoutAuth(t, "edge", "", "http://node")
 		defer leave()
 		synctest.Wait()
 		requireReset := func(host string) {
-			frames := firstFrames(t, s.web, host, &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index}, 2)
+			frames := readFirstFrames(t, s.httpClient, host, &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: abandoned.Index}, 2)
 			require.Len(t, frames, 4, host)
 			require.Equal(t, apitest.Epoch+"-reset", frames[0].GetSnapshot().GetEpoch())
 			require.Equal(t, apitest.Epoch+"-reset", frames[1].GetProgress().GetEpoch())
@@ -209,70 +209,70 @@ func TestRollback_ResetsReleasedSubscribers(t *testing.T) {
 		requireReset("node")
 		requireReset("edge")
 		for i := range 10 {
-			kept.Put(t, apitest.SimpleFlag(fmt.Sprint("kept-", i), "on"))
+			kept.PutFlagJSON(t, apitest.BoolFlagServing(fmt.Sprint("kept-", i), "on"))
 		}
 		requireReset("node") // no longer ahead, but the server remembers that this position was abandoned
-		frames := firstFrames(t, s.web, "node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1}, 1)
+		frames := readFirstFrames(t, s.httpClient, "node", &hoistv1.FollowRequest{Epoch: apitest.Epoch, Revision: kept.Index - 1}, 1)
 		require.NotNil(t, frames[0].GetDifference())
 	})
 }
 
 func TestRollback_ChangesETagAndEventID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		abandoned, kept := forked(t, 1, 0)
+		abandoned, kept := newForkedNodes(t, 1, 0)
 		require.Equal(t, abandoned.Index, kept.Index)
-		s := newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
-		stop := s.cores(t, true)("node", abandoned)
-		before := apitest.EvaluateBulk(t, s.web, "")
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		stop := s.serverStarter(t, true)("node", abandoned)
+		before := apitest.EvaluateBulk(t, s.httpClient, "")
 		list := func(tag string) *http.Response {
 			req, err := http.NewRequest(http.MethodGet, "http://node/api/v1/config/feature-flags?environment=dev", nil)
 			require.NoError(t, err)
 			req.Header.Set("If-None-Match", tag)
-			res, err := s.web.Do(req)
+			res, err := s.httpClient.Do(req)
 			require.NoError(t, err)
 			require.NoError(t, res.Body.Close())
 			return res
 		}
 		listTag := list("").Header.Get("Etag")
 		stop()
-		restarted := abandoned.Restarted(t)
-		restarted.SkipTo(restarted.Index + 3)
-		stop = s.cores(t, true)("node", restarted)
+		restarted := abandoned.RestartedCopy(t)
+		restarted.SkipToRevision(restarted.Index + 3)
+		stop = s.serverStarter(t, true)("node", restarted)
 		require.Equal(t, http.StatusNotModified, list(listTag).StatusCode, "after a restart")
-		require.Equal(t, http.StatusNotModified, apitest.EvaluateBulk(t, s.web, "", "If-None-Match", before.Header.Get("Etag")).Status, "after a restart")
+		require.Equal(t, http.StatusNotModified, apitest.EvaluateBulk(t, s.httpClient, "", "If-None-Match", before.Header.Get("Etag")).Status, "after a restart")
 		stop()
-		defer s.cores(t, true)("node", kept)()
-		require.Equal(t, http.StatusOK, apitest.EvaluateBulk(t, s.web, "", "If-None-Match", before.Header.Get("Etag")).Status)
+		defer s.serverStarter(t, true)("node", kept)()
+		require.Equal(t, http.StatusOK, apitest.EvaluateBulk(t, s.httpClient, "", "If-None-Match", before.Header.Get("Etag")).Status)
 		require.Equal(t, http.StatusOK, list(listTag).StatusCode)
-		events := apitest.OpenEventStream(t, s.web, apitest.StreamURI(t, before)).ReadPreamble()
+		events := apitest.OpenEventStream(t, s.httpClient, apitest.StreamURI(t, before)).ReadPreamble()
 		defer events.Close()
-		require.Contains(t, events.Block()[0], "id: "+apitest.Epoch)
+		require.Contains(t, events.ReadBlock()[0], "id: "+apitest.Epoch)
 	})
 }
 
 func TestRollback_ReplacesTokensOfEdges(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		abandoned := apitest.GoldenNode(t)
-		edge := abandoned.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
-		revoked, valid := abandoned.Token(t, "leaked", apitest.ServerGrant()), abandoned.Token(t, "valid", apitest.ServerGrant())
-		kept := abandoned.Restarted(t)
-		abandoned.SkipTo(abandoned.Index + 10)
-		lost := abandoned.Token(t, "lost", apitest.ServerGrant())
-		kept.Revoke(t, "leaked")
-		s := newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
-		stop := s.cores(t, false)("node", abandoned)
-		defer s.guardedEdge(t, "first", dir, edge, "http://node")()
-		defer s.guardedEdge(t, "second", dir, edge, "http://first")()
+		abandoned := apitest.NewGoldenNode(t)
+		edge := abandoned.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+		revoked, valid := abandoned.CreateToken(t, "leaked", apitest.ServerGrant()), abandoned.CreateToken(t, "valid", apitest.ServerGrant())
+		kept := abandoned.RestartedCopy(t)
+		abandoned.SkipToRevision(abandoned.Index + 10)
+		lost := abandoned.CreateToken(t, "lost", apitest.ServerGrant())
+		kept.RevokeToken(t, "leaked")
+		s := newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		stop := s.serverStarter(t, false)("node", abandoned)
+		defer s.startEdgeWithAuth(t, "first", dir, edge, "http://node")()
+		defer s.startEdgeWithAuth(t, "second", dir, edge, "http://first")()
 		time.Sleep(time.Minute)
-		require.Equal(t, http.StatusOK, s.ask(t, "second", lost))
+		require.Equal(t, http.StatusOK, s.evaluationStatus(t, "second", lost))
 		stop()
-		defer s.cores(t, false)("node", kept)()
+		defer s.serverStarter(t, false)("node", kept)()
 		time.Sleep(10 * time.Second)
 		for _, host := range []string{"first", "second"} {
-			require.Equal(t, []int{200, 401, 401}, []int{s.ask(t, host, valid), s.ask(t, host, revoked), s.ask(t, host, lost)}, host)
+			require.Equal(t, []int{200, 401, 401}, []int{s.evaluationStatus(t, host, valid), s.evaluationStatus(t, host, revoked), s.evaluationStatus(t, host, lost)}, host)
 		}
 	})
 }

@@ -54,13 +54,13 @@ var scopeDecisions = map[string]scopeDecision{
 // The matrix tests of permissions_test.go check that the server responds to a scoped admin as Token.Allows decides.
 func TestPermissions_EveryProcedureHasAScopeDecision(t *testing.T) {
 	n := apitest.NewNode(t)
-	_, server := apitest.Serve(t, n, apitest.WithAuth)
+	_, server := apitest.StartServer(t, n, apitest.WithAuth)
 	scope := model.Selector{"owner:payments"}
 	allows := func(g model.Grant, verb string) bool {
 		g.Tenant, g.Scope = "default", scope
 		return (&fsm.Token{Grant: g}).Allows(verb, model.Target{Tenant: "default", Environment: "dev"}) == nil
 	}
-	for procedure, method := range everyProcedure(server) {
+	for procedure, method := range mountedProcedures(server) {
 		d, verb := scopeDecisions[strings.TrimSuffix(string(method.Parent().Name()), "Service")], server.Verbs()[procedure]
 		in := func(list string) bool { return slices.Contains(strings.Fields(list), string(method.Name())) }
 		require.True(t, in(d.unlimited) || in(d.limited) || in(d.filtered) || in(d.denied), "decide in scopeDecisions how a scope limits %s", procedure)
@@ -74,21 +74,21 @@ func TestPermissions_EveryProcedureHasAScopeDecision(t *testing.T) {
 }
 
 func TestScope_RESTWritesAndWarnings(t *testing.T) {
-	n := apitest.NewestNode(t)
-	n.Put(t, offFlag("pay", `,"owner":"payments"`))
-	n.Put(t, offFlag("rank", `,"owner":"search","prerequisites":[{"flag":"pay","variants":["on"]}]`))
-	root := apitest.Bearer(n.Token(t, "root", model.Grant{Role: model.RoleAdmin}))
-	editor := apitest.Bearer(n.Token(t, "editor", model.Grant{Role: model.RoleEditor, Scope: model.Selector{"owner:payments"}}))
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, flagServingOff("pay", `,"owner":"payments"`))
+	n.PutFlagJSON(t, flagServingOff("rank", `,"owner":"search","prerequisites":[{"flag":"pay","variants":["on"]}]`))
+	root := apitest.BearerHeader(n.CreateToken(t, "root", model.Grant{Role: model.RoleAdmin}))
+	editor := apitest.BearerHeader(n.CreateToken(t, "editor", model.Grant{Role: model.RoleEditor, Scope: model.Selector{"owner:payments"}}))
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	put := func(path, body string, caller []string) apitest.Response {
 		return apitest.Do(t, http.MethodPut, web.URL+"/api/v1/config/"+path, body, append(caller, "X-Tenant-ID", "default")...)
 	}
-	apitest.RequireCode(t, put("feature-flags/rank?environment=dev", offFlag("rank", `,"owner":"payments"`), editor), http.StatusForbidden, "PERM_DENIED")
-	got := put("feature-flags/pay?environment=dev", offFlag("pay", `,"owner":"payments","metadata":{"a":1}`), editor)
+	apitest.RequireHTTPError(t, put("feature-flags/rank?environment=dev", flagServingOff("rank", `,"owner":"payments"`), editor), http.StatusForbidden, "PERM_DENIED")
+	got := put("feature-flags/pay?environment=dev", flagServingOff("pay", `,"owner":"payments","metadata":{"a":1}`), editor)
 	require.Equal(t, http.StatusOK, got.Status, got.Body)
 	require.Contains(t, got.Header.Values("Hoist-Warning"), `"other teams: flag pay is used by search (rank)"`)
 
 	got = put("environments/dev/policy", `{"approvers":["pay"],"approverScopes":{"pay":["owner:payments"]},"teamApproval":true}`, root)
-	require.Equal(t, map[string]any{"pay": []any{"owner:payments"}}, apitest.Field(t, got.Body, "policy", "approverScopes"))
-	require.Contains(t, put("feature-flags/pay?environment=dev", offFlag("pay", `,"owner":"payments"`), editor).Body, "ENV_PROTECTED")
+	require.Equal(t, map[string]any{"pay": []any{"owner:payments"}}, apitest.JSONField(t, got.Body, "policy", "approverScopes"))
+	require.Contains(t, put("feature-flags/pay?environment=dev", flagServingOff("pay", `,"owner":"payments"`), editor).Body, "ENV_PROTECTED")
 }

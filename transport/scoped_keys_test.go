@@ -30,7 +30,7 @@ import (
 
 // scopedCluster is a server, "node", with a chain of two edges, "edge" and "last", in a bubble.
 type scopedCluster struct {
-	*bubbleNetwork
+	*memoryNetwork
 	t         *testing.T
 	node      *apitest.Node
 	server    *transport.Server
@@ -40,13 +40,13 @@ type scopedCluster struct {
 }
 
 func newScopedCluster(t *testing.T, dir string) *scopedCluster {
-	c := &scopedCluster{bubbleNetwork: newBubbleNetwork(), t: t, node: apitest.NewestNode(t), dir: dir, running: map[string]func(){}}
-	c.edgeToken = c.node.Token(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+	c := &scopedCluster{memoryNetwork: newMemoryNetwork(), t: t, node: apitest.NewNodeAtNewestVersion(t), dir: dir, running: map[string]func(){}}
+	c.edgeToken = c.node.CreateToken(t, "edge", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
 	t.Cleanup(func() {
 		for _, name := range slices.Backward(slices.Sorted(maps.Keys(c.running))) {
 			c.stop(name)
 		}
-		c.web.CloseIdleConnections()
+		c.httpClient.CloseIdleConnections()
 	})
 	for _, name := range []string{"node", "edge", "last"} {
 		c.restart(name)
@@ -69,31 +69,31 @@ func (c *scopedCluster) restart(name string) {
 		return
 	}
 	var err error
-	c.node = c.node.Restarted(c.t)
+	c.node = c.node.RestartedCopy(c.t)
 	c.server, err = transport.NewCore(transport.Config{Store: c.node.Store, Node: c.node})
 	require.NoError(c.t, err)
-	c.running[name] = c.add(c.t, name, c.server)
+	c.running[name] = c.serveAs(c.t, name, c.server)
 }
 
 // startEdge starts an edge that follows the flags with flagsToken.
 func (c *scopedCluster) startEdge(name, upstream, flagsToken string, others *source.FederatedSources) {
 	addresses := []string{"http://" + upstream}
-	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: addresses, HTTPClient: c.web, Environment: "dev", Token: flagsToken,
+	replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: addresses, HTTPClient: c.httpClient, Environment: "dev", Token: flagsToken,
 		CacheFile: filepath.Join(c.dir, name+".flags"), ReportUse: true, Edge: true, Instance: name})
 	require.NoError(c.t, err)
-	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: addresses, HTTPClient: c.web, Environments: []string{"dev"}, Token: c.edgeToken,
+	keyring, err := auth.OpenKeyring(auth.KeyringConfig{Addresses: addresses, HTTPClient: c.httpClient, Environments: []string{"dev"}, Token: c.edgeToken,
 		CacheFile: filepath.Join(c.dir, name+".tokens")})
 	require.NoError(c.t, err)
 	server, err := transport.NewEdge(transport.EdgeConfig{Followed: []transport.Followed{{Environment: "dev", Replica: replica, Others: others}}, Keyring: keyring})
 	require.NoError(c.t, err)
-	remove := c.add(c.t, name, server)
+	remove := c.serveAs(c.t, name, server)
 	c.running[name] = func() { remove(); require.NoError(c.t, replica.Close()); require.NoError(c.t, keyring.Close()) }
 }
 
-// sdk starts or restarts an SDK, with the cache file of its name.
-func (c *scopedCluster) sdk(name, token string, hosts ...string) *client.Replica {
+// startSDK starts or restarts an SDK, with the cache file of its name.
+func (c *scopedCluster) startSDK(name, token string, hosts ...string) *client.Replica {
 	c.stop("sdk " + name)
-	cfg := client.ReplicaConfig{HTTPClient: c.web, Environment: "dev", Token: token, CacheFile: filepath.Join(c.dir, name+".sdk"), ReportUse: true}
+	cfg := client.ReplicaConfig{HTTPClient: c.httpClient, Environment: "dev", Token: token, CacheFile: filepath.Join(c.dir, name+".sdk"), ReportUse: true}
 	for _, host := range hosts {
 		cfg.Addresses = append(cfg.Addresses, "http://"+host)
 	}
@@ -103,25 +103,25 @@ func (c *scopedCluster) sdk(name, token string, hosts ...string) *client.Replica
 	return replica
 }
 
-func (c *scopedCluster) key(name string, g model.Grant, scope ...string) string {
+func (c *scopedCluster) createScopedToken(name string, g model.Grant, scope ...string) string {
 	g.Scope = scope
-	return c.node.Token(c.t, name, g)
+	return c.node.CreateToken(c.t, name, g)
 }
 
-// put writes a client-visible flag. more is appended to its fields.
-func (c *scopedCluster) put(key, owner, more string) fsm.Receipt {
-	return c.node.Put(c.t, fmt.Sprintf(`{"key":%q,"owner":%q,"type":"boolean","enabled":true,"clientVisible":true,
+// putFlag writes a client-visible flag. more is appended to its fields.
+func (c *scopedCluster) putFlag(key, owner, more string) fsm.Receipt {
+	return c.node.PutFlagJSON(c.t, fmt.Sprintf(`{"key":%q,"owner":%q,"type":"boolean","enabled":true,"clientVisible":true,
 		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}%s}`, key, owner, more))
 }
 
-func (c *scopedCluster) call(method, url, body, token string, headers ...string) apitest.Response {
+func (c *scopedCluster) sendRequest(method, url, body, token string, headers ...string) apitest.Response {
 	req, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+url, strings.NewReader(body))
 	require.NoError(c.t, err)
 	req.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {"Bearer " + token}, "X-Tenant-Id": {"default"}}
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Set(headers[i], headers[i+1])
 	}
-	res, err := c.web.Do(req)
+	res, err := c.httpClient.Do(req)
 	require.NoError(c.t, err)
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
@@ -129,17 +129,17 @@ func (c *scopedCluster) call(method, url, body, token string, headers ...string)
 	return apitest.Response{Status: res.StatusCode, Header: res.Header, Body: string(text)}
 }
 
-func (c *scopedCluster) services(host, token string) *client.Services {
-	s, err := client.OpenServices(client.ServicesConfig{Address: "http://" + host, HTTPClient: c.web, Token: token, Environment: "dev"})
+func (c *scopedCluster) openServices(host, token string) *client.Services {
+	s, err := client.OpenServices(client.ServicesConfig{Address: "http://" + host, HTTPClient: c.httpClient, Token: token, Environment: "dev"})
 	require.NoError(c.t, err)
 	return s
 }
 
-// firstFrames returns the frames of a stream up to its first progress mark.
-func (c *scopedCluster) firstFrames(host, token string, r *hoistv1.FollowRequest) (frames []*hoistv1.FollowResponse) {
+// readFirstFrames returns the frames of a stream up to its first progress mark.
+func (c *scopedCluster) readFirstFrames(host, token string, r *hoistv1.FollowRequest) (frames []*hoistv1.FollowResponse) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	defer cancel()
-	stream, err := c.services(host, token).Sync.Follow(ctx, r)
+	stream, err := c.openServices(host, token).Sync.Follow(ctx, r)
 	require.NoError(c.t, err)
 	defer stream.Close()
 	for stream.Receive() {
@@ -151,13 +151,13 @@ func (c *scopedCluster) firstFrames(host, token string, r *hoistv1.FollowRequest
 	return nil
 }
 
-// settle lets every stream reconnect and catch up, in virtual time.
-func settle() {
+// waitForStreamsToCatchUp lets every stream reconnect and catch up, in virtual time.
+func waitForStreamsToCatchUp() {
 	time.Sleep(40 * time.Second)
 	synctest.Wait()
 }
 
-func recordsOf(s *evaluator.Snapshot) map[string]string {
+func recordsByKey(s *evaluator.Snapshot) map[string]string {
 	all := map[string]string{}
 	for _, f := range s.Flags() {
 		all[f.Key()] = string(f.Record())
@@ -168,12 +168,12 @@ func recordsOf(s *evaluator.Snapshot) map[string]string {
 	return all
 }
 
-// expectedResults returns the records that a scope must receive. It takes the owners from the declared flags.
-func (c *scopedCluster) expectedResults(scope model.Selector) map[string]string {
+// expectedRecords returns the records that a scope must receive. It takes the owners from the declared flags.
+func (c *scopedCluster) expectedRecords(scope model.Selector) map[string]string {
 	env, _ := c.node.Store.State().Environment("default", "dev")
 	s := env.Snapshot()
 	if len(scope) == 0 {
-		return recordsOf(s)
+		return recordsByKey(s)
 	}
 	all := map[string]string{}
 	var follow func(evaluator.References)
@@ -210,15 +210,15 @@ func (c *scopedCluster) writeRandomly(random *rand.Rand) {
 		f.Owner = owner
 		c.node.PutFlag(c.t, &f)
 	case 2:
-		c.put(key, owner, fmt.Sprintf(`,"prerequisites":[{"flag":"f%d","variants":["on"]}]`, i+1+random.IntN(6-i)))
+		c.putFlag(key, owner, fmt.Sprintf(`,"prerequisites":[{"flag":"f%d","variants":["on"]}]`, i+1+random.IntN(6-i)))
 	case 3:
-		c.put(key, owner, fmt.Sprintf(`,"rules":[{"id":"r","if":[{"operator":"segment","values":[%q]}],"then":{"variant":"off"}}]`, segment))
+		c.putFlag(key, owner, fmt.Sprintf(`,"rules":[{"id":"r","if":[{"operator":"segment","values":[%q]}],"then":{"variant":"off"}}]`, segment))
 	case 4:
-		c.node.Write(c.t, fsm.EditMembers{Scope: apitest.Dev, Key: segment, Add: []string{fmt.Sprint("new-", random.Uint32())}})
+		c.node.Write(c.t, fsm.EditMembers{Scope: apitest.DevScope, Key: segment, Add: []string{fmt.Sprint("new-", random.Uint32())}})
 	case 5:
-		c.node.Write(c.t, []fsm.Command{fsm.Kill{Scope: apitest.Dev, Key: key}, fsm.Unkill{Scope: apitest.Dev, Key: key}}[random.IntN(2)])
+		c.node.Write(c.t, []fsm.Command{fsm.Kill{Scope: apitest.DevScope, Key: key}, fsm.Unkill{Scope: apitest.DevScope, Key: key}}[random.IntN(2)])
 	default:
-		c.put(key, owner, "")
+		c.putFlag(key, owner, "")
 	}
 }
 
@@ -236,26 +236,26 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 					members[i] = fmt.Sprint("u", i)
 				}
 				for i := range 7 {
-					c.put(fmt.Sprint("f", i), "", "")
+					c.putFlag(fmt.Sprint("f", i), "", "")
 				}
-				c.node.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "s0", Include: members}})
-				c.node.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "s1", Include: members, Rules: []evaluator.SegmentRule{
+				c.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s0", Include: members}})
+				c.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s1", Include: members, Rules: []evaluator.SegmentRule{
 					{If: []evaluator.Clause{{Operator: evaluator.OpPrerequisite, Attribute: "f6", Values: []evaluator.Value{evaluator.String("on")}}}}}}})
 				var tokens []string
 				for i, scope := range scopes {
-					tokens = append(tokens, c.key(fmt.Sprintf("key%dx", i), apitest.ServerGrant(), scope...))
+					tokens = append(tokens, c.createScopedToken(fmt.Sprintf("key%dx", i), apitest.ServerGrant(), scope...))
 				}
 				sdks, scopeOf := make([]*client.Replica, len(hosts)), make([]int, len(hosts))
-				start := func(i, scope int) { sdks[i], scopeOf[i] = c.sdk(fmt.Sprint(i), tokens[scope], hosts[i]...), scope }
+				start := func(i, scope int) { sdks[i], scopeOf[i] = c.startSDK(fmt.Sprint(i), tokens[scope], hosts[i]...), scope }
 				for i := range sdks {
 					start(i, i)
 				}
 				check := func(step int) {
 					for i, sdk := range sdks {
-						require.Equal(t, c.expectedResults(scopes[scopeOf[i]]), recordsOf(sdk.Live().Snapshot()), "step %d, SDK %d, scope %v", step, i, scopes[scopeOf[i]])
+						require.Equal(t, c.expectedRecords(scopes[scopeOf[i]]), recordsByKey(sdk.Live().Snapshot()), "step %d, SDK %d, scope %v", step, i, scopes[scopeOf[i]])
 					}
 				}
-				settle()
+				waitForStreamsToCatchUp()
 				for step := range 60 {
 					down := ""
 					if random.IntN(5) == 0 {
@@ -273,7 +273,7 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 						c.restart(down)
 					}
 					if down != "" || swapsKey {
-						settle()
+						waitForStreamsToCatchUp()
 					}
 					synctest.Wait() // connected subscribers need no time
 					check(step)
@@ -283,15 +283,15 @@ func TestScopedKeys_SubscriberStateEqualsFilteredState(t *testing.T) {
 	}
 }
 
-// secretFlag and its rule must appear in no response to a key of the team red.
-const secretFlag = "secret"
+// secretFlagKey and its rule must appear in no response to a key of the team red.
+const secretFlagKey = "secret"
 
 func newTeamCluster(t *testing.T, dir string) (c *scopedCluster, red string) {
 	c = newScopedCluster(t, dir)
-	c.put("base", "platform", "")
-	c.put("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
-	c.put(secretFlag, "blue", "")
-	red = c.key("red", apitest.ServerGrant(), "owner:red")
+	c.putFlag("base", "platform", "")
+	c.putFlag("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
+	c.putFlag(secretFlagKey, "blue", "")
+	red = c.createScopedToken("red", apitest.ServerGrant(), "owner:red")
 	return c, red
 }
 
@@ -299,8 +299,8 @@ func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		all, browser := c.key("all", apitest.ServerGrant()), c.key("browser", apitest.ClientGrant(), "owner:red")
-		settle()
+		all, browser := c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("browser", apitest.ClientGrant(), "owner:red")
+		waitForStreamsToCatchUp()
 		const evaluation = "/hoist.v1.EvaluationService/"
 		check := func(host string) {
 			for _, path := range []string{"/ofrep/v1/evaluate/flags", evaluation + "EvaluateAll", "/flagd.evaluation.v1.Service/ResolveAll",
@@ -312,32 +312,32 @@ func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 				if strings.Contains(path, "client") {
 					method = "GET"
 				}
-				body := map[bool]string{true: "{}", false: apitest.OneUser}[strings.Contains(path, "sync")]
+				body := map[bool]string{true: "{}", false: apitest.OFREPRequestBody}[strings.Contains(path, "sync")]
 				for _, token := range tokens {
-					require.Contains(t, c.call(method, host+path, body, all).Body, secretFlag, host+path)
-					got := c.call(method, host+path, body, token).Body
+					require.Contains(t, c.sendRequest(method, host+path, body, all).Body, secretFlagKey, host+path)
+					got := c.sendRequest(method, host+path, body, token).Body
 					require.Contains(t, got, "mine", host+path)
 					require.Contains(t, got, "base", host+path)
-					require.NotContains(t, got, secretFlag, host+path)
+					require.NotContains(t, got, secretFlagKey, host+path)
 				}
 			}
-			single := map[string]string{"/ofrep/v1/evaluate/flags/KEY": apitest.OneUser, evaluation + "Evaluate": `{"key":"KEY"}`, evaluation + "Explain": `{"key":"KEY"}`,
+			single := map[string]string{"/ofrep/v1/evaluate/flags/KEY": apitest.OFREPRequestBody, evaluation + "Evaluate": `{"key":"KEY"}`, evaluation + "Explain": `{"key":"KEY"}`,
 				"/flagd.evaluation.v1.Service/ResolveBoolean": `{"flagKey":"KEY"}`, "/decision/KEY": ""}
 			if host == "node" {
 				single["/api/v1/config/feature-flags/KEY/evaluate"] = "{}"
 			}
 			for path, body := range single {
 				get := func(key, token string) string {
-					got := c.call("POST", host+strings.ReplaceAll(path, "KEY", key), strings.ReplaceAll(body, "KEY", key), token)
+					got := c.sendRequest("POST", host+strings.ReplaceAll(path, "KEY", key), strings.ReplaceAll(body, "KEY", key), token)
 					return strings.ReplaceAll(fmt.Sprint(got.Status, got.Header["Hoist-Variant"], got.Header["Hoist-Error"], got.Body), key, "KEY")
 				}
 				require.Equal(t, get("mine", all), get("mine", red), host+path)
-				require.NotEqual(t, get("absent", all), get(secretFlag, all), host+path)
-				require.Equal(t, get("absent", red), get(secretFlag, red), "%s: a flag outside the scope looks like a missing one", host+path)
+				require.NotEqual(t, get("absent", all), get(secretFlagKey, all), host+path)
+				require.Equal(t, get("absent", red), get(secretFlagKey, red), "%s: a flag outside the scope looks like a missing one", host+path)
 			}
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			watch, err := c.services(host, red).Evaluation.Watch(ctx, &hoistv1.WatchRequest{})
+			watch, err := c.openServices(host, red).Evaluation.Watch(ctx, &hoistv1.WatchRequest{})
 			require.NoError(t, err)
 			defer watch.Close()
 			require.True(t, watch.Receive(), watch.Err())
@@ -346,7 +346,7 @@ func TestScopedKeys_EveryReadPathIsFiltered(t *testing.T) {
 		for _, host := range []string{"node", "edge", "last"} {
 			check(host)
 		}
-		past := c.call("POST", "node"+evaluation+"Explain", `{"key":"mine","at":"4"}`, red)
+		past := c.sendRequest("POST", "node"+evaluation+"Explain", `{"key":"mine","at":"4"}`, red)
 		require.Equal(t, 403, past.Status, past.Body)
 
 		c.stop("node")
@@ -360,40 +360,40 @@ func TestScopedKeys_ChangeEventsFollowTheScope(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		settle()
+		waitForStreamsToCatchUp()
 		bulk := func(host string, headers ...string) apitest.Response {
-			return c.call("POST", host+"/ofrep/v1/evaluate/flags", apitest.OneUser, red, headers...)
+			return c.sendRequest("POST", host+"/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody, red, headers...)
 		}
 		first := bulk("node")
 		tag := first.Header.Get("Etag")
-		events := apitest.OpenEventStream(t, c.web, apitest.StreamURI(t, first)).ReadPreamble()
+		events := apitest.OpenEventStream(t, c.httpClient, apitest.StreamURI(t, first)).ReadPreamble()
 		defer events.Close()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		watch, err := c.services("last", red).Evaluation.Watch(ctx, &hoistv1.WatchRequest{Keys: []string{secretFlag}})
+		watch, err := c.openServices("last", red).Evaluation.Watch(ctx, &hoistv1.WatchRequest{Keys: []string{secretFlagKey}})
 		require.NoError(t, err)
 		defer watch.Close()
 		require.True(t, watch.Receive())
 		require.Empty(t, watch.Msg().GetEvaluations())
 
-		c.node.Write(t, fsm.Kill{Scope: apitest.Dev, Key: secretFlag})
-		c.put("later", "blue", "")
-		require.Equal(t, []string{":"}, events.Block(), "another team's change sends no event")
+		c.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: secretFlagKey})
+		c.putFlag("later", "blue", "")
+		require.Equal(t, []string{":"}, events.ReadBlock(), "another team's change sends no event")
 		for _, host := range []string{"node", "edge", "last"} {
 			require.Equal(t, 304, bulk(host, "If-None-Match", tag).Status, host)
 		}
 
-		entered := c.put(secretFlag, "red", "")
-		require.Contains(t, events.Block()[2], fmt.Sprintf(`%s.%d\"`, entered.Epoch, entered.Revision))
+		entered := c.putFlag(secretFlagKey, "red", "")
+		require.Contains(t, events.ReadBlock()[2], fmt.Sprintf(`%s.%d\"`, entered.Epoch, entered.Revision))
 		for watch.Receive() && len(watch.Msg().GetEvaluations()) == 0 { // heartbeats
 		}
-		require.Equal(t, secretFlag, watch.Msg().GetEvaluations()[0].GetKey())
-		require.Contains(t, bulk("last", "If-None-Match", tag).Body, secretFlag)
+		require.Equal(t, secretFlagKey, watch.Msg().GetEvaluations()[0].GetKey())
+		require.Contains(t, bulk("last", "If-None-Match", tag).Body, secretFlagKey)
 
-		c.put(secretFlag, "blue", "")
-		require.Contains(t, events.Block()[2], "refetchEvaluation")
+		c.putFlag(secretFlagKey, "blue", "")
+		require.Contains(t, events.ReadBlock()[2], "refetchEvaluation")
 		require.True(t, watch.Receive())
-		require.Equal(t, []string{secretFlag}, watch.Msg().GetRemoved())
+		require.Equal(t, []string{secretFlagKey}, watch.Msg().GetRemoved())
 	})
 }
 
@@ -401,11 +401,11 @@ func TestScopedKeys_Resume(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		all := c.key("all", apitest.ServerGrant())
-		c.put("more", "red", "") // keeps the difference smaller than a snapshot
-		settle()
+		all := c.createScopedToken("all", apitest.ServerGrant())
+		c.putFlag("more", "red", "") // keeps the difference smaller than a snapshot
+		waitForStreamsToCatchUp()
 		for _, host := range []string{"node", "last"} {
-			frames := c.firstFrames(host, red, &hoistv1.FollowRequest{Form: evaluator.NewestSchemaVersion, Owners: true})
+			frames := c.readFirstFrames(host, red, &hoistv1.FollowRequest{Form: evaluator.NewestSchemaVersion, Owners: true})
 			part := frames[0].GetSnapshot()
 			require.Len(t, part.GetRecords(), 3)
 			require.Empty(t, part.GetRecords()[0].GetOwner(), "only edges get owners")
@@ -414,22 +414,22 @@ func TestScopedKeys_Resume(t *testing.T) {
 				if lastChange {
 					r.LastChange = &hoistv1.LastChange{Epoch: part.GetEpoch(), Revision: part.GetRevision(), ChangedAt: part.GetChangedAt()}
 				}
-				return c.firstFrames(host, token, r)[0]
+				return c.readFirstFrames(host, token, r)[0]
 			}
 			require.NotNil(t, resume(red, true, true).GetProgress(), "nothing has changed")
 			require.NotNil(t, resume(red, true, false).GetSnapshot(), "the state may be from a cache file of another scope")
 			require.NotNil(t, resume(all, true, false).GetReset_(), "a scoped state is not continued without a scope")
 			require.Len(t, resume(all, false, false).GetSnapshot().GetRecords(), 4, "nor is that of a released SDK")
 
-			c.put("mine", "red", "")
-			c.put(secretFlag, "red", "")
+			c.putFlag("mine", "red", "")
+			c.putFlag(secretFlagKey, "red", "")
 			synctest.Wait()
 			d := resume(red, true, true).GetDifference()
 			require.Len(t, d.GetUpserts(), 2)
 			require.Equal(t, "base", d.GetRemovals()[0].GetKey())
 
-			c.put(secretFlag, "blue", "")
-			c.put("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
+			c.putFlag(secretFlagKey, "blue", "")
+			c.putFlag("mine", "red", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
 			synctest.Wait()
 		}
 	})
@@ -439,21 +439,21 @@ func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		admin := c.node.Token(t, "admin", model.Grant{Role: model.RoleAdmin})
-		settle()
+		admin := c.node.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin})
+		waitForStreamsToCatchUp()
 		before := c.server.Feeds()
-		sdks := []*client.Replica{c.sdk("a", red, "node"), c.sdk("b", c.key("twin", apitest.ServerGrant(), "owner:red", "owner:red"), "node"), c.sdk("c", red, "last")}
-		settle()
+		sdks := []*client.Replica{c.startSDK("a", red, "node"), c.startSDK("b", c.createScopedToken("twin", apitest.ServerGrant(), "owner:red", "owner:red"), "node"), c.startSDK("c", red, "last")}
+		waitForStreamsToCatchUp()
 		require.Equal(t, before+1, c.server.Feeds(), "two tokens with one scope share their frames")
 		for name, write := range map[string]func() fsm.Receipt{
-			"in scope":     func() fsm.Receipt { return c.node.Write(t, fsm.Kill{Scope: apitest.Dev, Key: "base"}) },
-			"out of scope": func() fsm.Receipt { return c.node.Write(t, fsm.Kill{Scope: apitest.Dev, Key: secretFlag}) },
-			"owner":        func() fsm.Receipt { return c.put(secretFlag, "green", "") },
+			"in scope":     func() fsm.Receipt { return c.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "base"}) },
+			"out of scope": func() fsm.Receipt { return c.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: secretFlagKey}) },
+			"owner":        func() fsm.Receipt { return c.putFlag(secretFlagKey, "green", "") },
 		} {
 			receipt := write()
-			got := c.call("POST", "node/hoist.v1.DeliveryService/Wait", fmt.Sprintf(`{"epoch":%q,"revision":%d,"timeoutMs":1000}`, receipt.Epoch, receipt.Revision), admin).Body
-			require.Equal(t, true, apitest.Field(t, got, "confirmed"), "%s: %s", name, got)
-			require.EqualValues(t, len(sdks)+2, apitest.Field(t, got, "counts", "current"), name)
+			got := c.sendRequest("POST", "node/hoist.v1.DeliveryService/Wait", fmt.Sprintf(`{"epoch":%q,"revision":%d,"timeoutMs":1000}`, receipt.Epoch, receipt.Revision), admin).Body
+			require.Equal(t, true, apitest.JSONField(t, got, "confirmed"), "%s: %s", name, got)
+			require.EqualValues(t, len(sdks)+2, apitest.JSONField(t, got, "counts", "current"), name)
 			for _, sdk := range sdks {
 				require.Equal(t, receipt.Epoch, sdk.Position().Epoch)
 				require.GreaterOrEqual(t, sdk.Position().Revision, receipt.Revision, name)
@@ -462,14 +462,14 @@ func TestScopedKeys_ShareFeedsAndConfirmDelivery(t *testing.T) {
 	})
 }
 
-// fixedProvider is a federated source whose flags are all true.
-type fixedProvider []string
+// allTrueProvider is a federated source whose flags are all true.
+type allTrueProvider []string
 
-func (p fixedProvider) Evaluate(_ context.Context, _ source.View, key string, _ *evaluator.Context) (source.Result, error) {
+func (p allTrueProvider) Evaluate(_ context.Context, _ source.View, key string, _ *evaluator.Context) (source.Result, error) {
 	return source.Result{Key: key, JSON: []byte("true"), Result: evaluator.Result{HasValue: true, Value: evaluator.Bool(true), Reason: evaluator.ReasonStatic}}, nil
 }
 
-func (p fixedProvider) EvaluateAll(ctx context.Context, v source.View, about *evaluator.Context) (all []source.Result, err error) {
+func (p allTrueProvider) EvaluateAll(ctx context.Context, v source.View, about *evaluator.Context) (all []source.Result, err error) {
 	for _, key := range p {
 		a, _ := p.Evaluate(ctx, v, key, about)
 		all = append(all, a)
@@ -477,22 +477,22 @@ func (p fixedProvider) EvaluateAll(ctx context.Context, v source.View, about *ev
 	return all, nil
 }
 
-func (fixedProvider) Trouble() string { return "" }
+func (allTrueProvider) Trouble() string { return "" }
 
 func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		c, red := newTeamCluster(t, dir)
-		all, byKey := c.key("all", apitest.ServerGrant()), c.key("bykey", apitest.ServerGrant(), "key:mine", "key:ext.a")
-		settle()
+		all, byKey := c.createScopedToken("all", apitest.ServerGrant()), c.createScopedToken("bykey", apitest.ServerGrant(), "key:mine", "key:ext.a")
+		waitForStreamsToCatchUp()
 		bulk := func(host, token string) apitest.Response {
-			return c.call("POST", host+"/ofrep/v1/evaluate/flags", apitest.OneUser, token)
+			return c.sendRequest("POST", host+"/ofrep/v1/evaluate/flags", apitest.OFREPRequestBody, token)
 		}
 		// A server token gets no owners, like an edge whose upstream is of an earlier release.
 		c.stop("edge")
-		c.put("mine", "blue", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
-		c.startEdge("edge", "node", all, source.NewFederatedSources(map[string]*source.FederatedSource{"ext.*": {Name: "other", Provider: fixedProvider{"ext.a", "ext.b"}}}))
-		settle()
+		c.putFlag("mine", "blue", `,"prerequisites":[{"flag":"base","variants":["on"]}]`)
+		c.startEdge("edge", "node", all, source.NewFederatedSources(map[string]*source.FederatedSource{"ext.*": {Name: "other", Provider: allTrueProvider{"ext.a", "ext.b"}}}))
+		waitForStreamsToCatchUp()
 		for _, host := range []string{"edge", "last"} {
 			got := bulk(host, red)
 			require.Equal(t, 503, got.Status, host)
@@ -501,10 +501,10 @@ func TestScopedKeys_EdgeWithoutOwnersOrWithOtherSources(t *testing.T) {
 		}
 		require.Contains(t, bulk("edge", byKey).Body, "ext.a")
 		require.NotContains(t, bulk("edge", byKey).Body, "ext.b")
-		require.Equal(t, 404, c.call("POST", "edge/ofrep/v1/evaluate/flags/ext.b", apitest.OneUser, byKey).Status)
+		require.Equal(t, 404, c.sendRequest("POST", "edge/ofrep/v1/evaluate/flags/ext.b", apitest.OFREPRequestBody, byKey).Status)
 
 		c.restart("edge")
-		settle()
+		waitForStreamsToCatchUp()
 		for _, host := range []string{"edge", "last"} {
 			got := bulk(host, red)
 			require.Equal(t, 200, got.Status, host)
@@ -532,21 +532,21 @@ func TestScopedKeys_ReportNothingForOtherFlags(t *testing.T) {
 		log := exposureRecorder{make(chan string, 2)}
 		server, err := transport.NewCore(transport.Config{Store: c.node.Store, Node: c.node, Events: log})
 		require.NoError(t, err)
-		c.running["counting"] = c.add(t, "counting", server)
-		api := c.services("counting", red)
-		_, err = api.Events.Record(t.Context(), &hoistv1.RecordEventsRequest{Exposures: []*hoistv1.ExposureEvent{{Flag: secretFlag}, {Flag: "base"}}})
+		c.running["counting"] = c.serveAs(t, "counting", server)
+		api := c.openServices("counting", red)
+		_, err = api.Events.Record(t.Context(), &hoistv1.RecordEventsRequest{Exposures: []*hoistv1.ExposureEvent{{Flag: secretFlagKey}, {Flag: "base"}}})
 		require.NoError(t, err)
 		require.Equal(t, "base", <-log.flags)
 		require.Empty(t, log.flags)
 
 		_, err = api.Sync.ReportUse(t.Context(), &hoistv1.ReportUseRequest{Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "s", Sequence: 1},
-			Applications: []*hoistv1.ApplicationUsage{{Counts: []*hoistv1.VariantCount{{Flag: secretFlag, Variant: "on", Count: 5}, {Flag: "mine", Variant: "on", Count: 3}}}}}})
+			Applications: []*hoistv1.ApplicationUsage{{Counts: []*hoistv1.VariantCount{{Flag: secretFlagKey, Variant: "on", Count: 5}, {Flag: "mine", Variant: "on", Count: 3}}}}}})
 		require.NoError(t, err)
-		require.Equal(t, 202, c.call("POST", "counting/api/client/metrics", `{"bucket":{"toggles":{"secret":{"yes":7},"mine":{"yes":1}}}}`, red).Status)
-		admin := c.node.Token(t, "admin", model.Grant{Role: model.RoleAdmin})
-		for key, want := range map[string]any{"mine": "4", secretFlag: nil} {
-			got := c.call("POST", "counting/hoist.v1.UsageService/Get", `{"key":"`+key+`"}`, admin).Body
-			require.Equal(t, want, apitest.Field(t, got, "flag", "evaluations"), got)
+		require.Equal(t, 202, c.sendRequest("POST", "counting/api/client/metrics", `{"bucket":{"toggles":{"secret":{"yes":7},"mine":{"yes":1}}}}`, red).Status)
+		admin := c.node.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin})
+		for key, want := range map[string]any{"mine": "4", secretFlagKey: nil} {
+			got := c.sendRequest("POST", "counting/hoist.v1.UsageService/Get", `{"key":"`+key+`"}`, admin).Body
+			require.Equal(t, want, apitest.JSONField(t, got, "flag", "evaluations"), got)
 		}
 	})
 }

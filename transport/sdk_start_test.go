@@ -20,10 +20,10 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// distantHosts forwards requests to the server "node" after a delay given by the host name. One special host name simulates a closed port.
-type distantHosts struct{ web *http.Client }
+// delayingTransport forwards requests to the server "node" after a delay given by the host name. One special host name simulates a closed port.
+type delayingTransport struct{ web *http.Client }
 
-func (d distantHosts) Do(r *http.Request) (*http.Response, error) {
+func (d delayingTransport) Do(r *http.Request) (*http.Response, error) {
 	delay, err := time.ParseDuration(r.URL.Host)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
@@ -60,21 +60,21 @@ func TestOpen_UsesCacheFileAsFallback(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "flags")
 			synctest.Test(t, func(t *testing.T) {
-				n, s := apitest.NewNode(t), newBubbleNetwork()
-				defer s.web.CloseIdleConnections()
-				defer s.cores(t, true)("node", n)()
+				n, s := apitest.NewNode(t), newMemoryNetwork()
+				defer s.httpClient.CloseIdleConnections()
+				defer s.serverStarter(t, true)("node", n)()
 				var log bytes.Buffer
 				open := func(ctx context.Context, addr string, wait *time.Duration) *client.Client {
 					log.Reset()
-					sdk, err := client.Open(ctx, client.Config{Addr: addr, HTTPClient: distantHosts{s.web}, CacheFile: file, CacheWait: wait,
+					sdk, err := client.Open(ctx, client.Config{Addr: addr, HTTPClient: delayingTransport{s.httpClient}, CacheFile: file, CacheWait: wait,
 						NoUseReport: true, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 					require.NoError(t, err)
 					return sdk
 				}
-				n.Put(t, apitest.SimpleFlag("checkout", "on"))
+				n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 				require.NoError(t, open(t.Context(), "http://0s", nil).Close())
 				time.Sleep(time.Second)
-				n.Put(t, apitest.SimpleFlag("checkout", "off"))
+				n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
 
 				ctx, cancel := context.WithTimeout(t.Context(), cmp.Or(c.deadline, time.Hour))
 				defer cancel()
@@ -83,7 +83,7 @@ func TestOpen_UsesCacheFileAsFallback(t *testing.T) {
 				require.Equal(t, c.took, time.Since(began))
 				require.Equal(t, c.variant, checkoutVariant(sdk))
 				if c.variant == "off" {
-					offline, err := client.Open(t.Context(), client.Config{Addr: "http://refuses", HTTPClient: distantHosts{}, CacheFile: file})
+					offline, err := client.Open(t.Context(), client.Config{Addr: "http://refuses", HTTPClient: delayingTransport{}, CacheFile: file})
 					require.NoError(t, err)
 					require.Equal(t, "off", checkoutVariant(offline), "a process that exits without Close has renewed the file")
 					require.NoError(t, offline.Close())
@@ -100,17 +100,17 @@ func TestOpen_UsesCacheFileAsFallback(t *testing.T) {
 
 func TestWaitCurrent_AfterFreeze(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, s := apitest.NewNode(t), newBubbleNetwork()
-		defer s.web.CloseIdleConnections()
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
+		n, s := apitest.NewNode(t), newMemoryNetwork()
+		defer s.httpClient.CloseIdleConnections()
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		// The open stream stays on a server that receives no changes, like a connection that died while the process was frozen.
-		stopOld := s.cores(t, true)("node", n.Restarted(t))
+		stopOld := s.serverStarter(t, true)("node", n.RestartedCopy(t))
 		defer stopOld()
-		sdk, err := client.Open(t.Context(), client.Config{Addr: "http://100ms", HTTPClient: distantHosts{s.web}, NoUseReport: true})
+		sdk, err := client.Open(t.Context(), client.Config{Addr: "http://100ms", HTTPClient: delayingTransport{s.httpClient}, NoUseReport: true})
 		require.NoError(t, err)
 		defer sdk.Close()
-		n.Put(t, apitest.SimpleFlag("checkout", "off"))
-		stop := s.cores(t, true)("node", n)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
+		stop := s.serverStarter(t, true)("node", n)
 		began := time.Now()
 		require.NoError(t, sdk.WaitCurrent(t.Context()))
 		require.Equal(t, "off", checkoutVariant(sdk))

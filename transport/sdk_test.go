@@ -28,8 +28,8 @@ import (
 func TestSDK_StaysCurrentWithUnreachableAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		carrier := roundTripFunc(func(r *http.Request) (*http.Response, error) {
 			if r.URL.Host == "gone" {
@@ -54,14 +54,14 @@ func TestSDK_StaysCurrentWithUnreachableAddress(t *testing.T) {
 func TestSDK_LeavesStaleServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		cut := n.Restarted(t)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		cut := n.RestartedCopy(t)
 		cut.DataAge = time.Minute
-		n.Put(t, apitest.SimpleFlag("checkout", "off"))
-		s := newBubbleNetwork()
-		open := s.cores(t, true)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off"))
+		s := newMemoryNetwork()
+		open := s.serverStarter(t, true)
 		outCut := open("cut", cut)
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://cut,http://node", HTTPClient: s.web})
+		c, err := client.Open(t.Context(), client.Config{Addr: "http://cut,http://node", HTTPClient: s.httpClient})
 		require.NoError(t, err)
 		require.Equal(t, "on", c.BoolDetails("checkout", false, nil).Variant, "better than nothing")
 		out := open("node", n)
@@ -70,7 +70,7 @@ func TestSDK_LeavesStaleServer(t *testing.T) {
 		require.NoError(t, c.Close())
 		out()
 		outCut()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.Equal(t, "off", d.Variant)
 		require.False(t, d.Stale)
 	})
@@ -80,22 +80,22 @@ func TestSDK_LeavesStaleServer(t *testing.T) {
 func TestSDK_AgeDoesNotJumpOnStalerServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		old := n.Restarted(t)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		old := n.RestartedCopy(t)
 		old.DataAge = time.Hour
-		s := newBubbleNetwork()
-		open := s.cores(t, true)
+		s := newMemoryNetwork()
+		open := s.serverStarter(t, true)
 		out := open("node", n)
-		c, err := client.Open(t.Context(), client.Config{Addr: "http://node,http://old", HTTPClient: s.web})
+		c, err := client.Open(t.Context(), client.Config{Addr: "http://node,http://old", HTTPClient: s.httpClient})
 		require.NoError(t, err)
 		outOld := open("old", old)
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		time.Sleep(10 * time.Second)
 		status := c.Status()
 		require.NoError(t, c.Close())
 		outOld()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 		require.True(t, status.Connected)
 		require.Less(t, status.Age(), 15*time.Second)
 	})
@@ -105,8 +105,8 @@ func TestSDK_AgeDoesNotJumpOnStalerServer(t *testing.T) {
 func TestSDK_StreamOutlivesHTTPClientTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
-		web, _, stop := apitest.Bubble(t, n)
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		var log bytes.Buffer
 		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: web.Transport, Timeout: 5 * time.Second},
@@ -151,11 +151,11 @@ func TestSDK_ReportsCauseOfMissingData(t *testing.T) {
 func TestSDK_EventsListChangedFlags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.SimpleFlag("base", "on"))
-		n.Put(t, apitest.SimpleFlag("other", "on"))
-		n.Put(t, `{"key":"above","type":"string","enabled":true,"variants":[{"key":"on","value":"x"},{"key":"off","value":"y"}],
+		n.PutFlagJSON(t, apitest.BoolFlagServing("base", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("other", "on"))
+		n.PutFlagJSON(t, `{"key":"above","type":"string","enabled":true,"variants":[{"key":"on","value":"x"},{"key":"off","value":"y"}],
 			"prerequisites":[{"flag":"base","variants":["on"]}],"off":"off","default":{"variant":"on"}}`)
-		web, frozen, stop := freezing(t, n)
+		web, frozen, stop := startFreezableServer(t, n)
 		defer stop()
 		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: web})
 		require.NoError(t, err)
@@ -182,7 +182,7 @@ func TestSDK_EventsListChangedFlags(t *testing.T) {
 		}()
 		require.Equal(t, client.EventReady, take()[0].Kind)
 
-		n.Put(t, apitest.SimpleFlag("base", "off"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("base", "off"))
 		changed := take()
 		require.Len(t, changed, 1)
 		require.Equal(t, []string{"above", "base"}, changed[0].Flags, "what refers to it counts")
@@ -198,7 +198,7 @@ func TestSDK_EventsListChangedFlags(t *testing.T) {
 		require.Contains(t, kinds, client.EventStale)
 		require.Contains(t, kinds, client.EventError)
 		frozen(false)
-		n.Put(t, apitest.SimpleFlag("other", "off"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("other", "off"))
 		time.Sleep(time.Minute)
 		back := take()
 		back = back[len(back)-2:] // skip the errors of the attempts while frozen
@@ -209,9 +209,9 @@ func TestSDK_EventsListChangedFlags(t *testing.T) {
 	})
 }
 
-// freezing is like bubble, with a switch that stalls all connections without closing them.
-func freezing(t *testing.T, n *apitest.Node, edit ...func(*transport.Config)) (web *http.Client, frozen func(bool), stop func()) {
-	web, _, stop = apitest.Bubble(t, n, edit...)
+// startFreezableServer is like bubble, with a switch that stalls all connections without closing them.
+func startFreezableServer(t *testing.T, n *apitest.Node, edit ...func(*transport.Config)) (web *http.Client, frozen func(bool), stop func()) {
+	web, _, stop = apitest.StartInMemoryServer(t, n, edit...)
 	carrier := web.Transport.(*http.Transport)
 	dial := carrier.DialContext
 	var mu sync.Mutex
@@ -228,28 +228,28 @@ func freezing(t *testing.T, n *apitest.Node, edit ...func(*transport.Config)) (w
 		if err != nil {
 			return nil, err
 		}
-		return &freezable{Conn: conn, ice: func() bool { mu.Lock(); defer mu.Unlock(); return ice }, closed: make(chan struct{})}, nil
+		return &freezableConn{Conn: conn, isFrozen: func() bool { mu.Lock(); defer mu.Unlock(); return ice }, closed: make(chan struct{})}, nil
 	}
 	return web, func(on bool) { mu.Lock(); defer mu.Unlock(); ice = on }, stop
 }
 
-type freezable struct {
+type freezableConn struct {
 	net.Conn
-	ice    func() bool
-	once   sync.Once
-	closed chan struct{}
+	isFrozen func() bool
+	once     sync.Once
+	closed   chan struct{}
 }
 
-func (f *freezable) Read(b []byte) (int, error) {
+func (f *freezableConn) Read(b []byte) (int, error) {
 	n, err := f.Conn.Read(b)
-	if err == nil && f.ice() {
+	if err == nil && f.isFrozen() {
 		<-f.closed // data that arrives while frozen is lost
 		return 0, errors.New("closed")
 	}
 	return n, err
 }
 
-func (f *freezable) Close() error {
+func (f *freezableConn) Close() error {
 	f.once.Do(func() { close(f.closed) })
 	return f.Conn.Close()
 }
@@ -257,7 +257,7 @@ func (f *freezable) Close() error {
 func TestSDK_CloseLeaksNothing(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.SimpleFlag("checkout", "on"))
+	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 	require.NoError(t, err)
 	web := httptest.NewServer(server)

@@ -18,7 +18,7 @@ import (
 )
 
 // The verdict and the warning on deletion doubt the same flags: those that a reader receives and does not report.
-func TestStale_DoubtsOnlyFlagsThatReaderReceives(t *testing.T) {
+func TestStale_ReportsUncertaintyOnlyForFlagsThatReaderReceives(t *testing.T) {
 	const bulk, reporting, report = "POST /ofrep/v1/evaluate/flags", "POST /ofrep/v1/evaluate/flags?reportsUsage=true", "POST /ofrep/v1/usage"
 	const features, metrics = "GET /api/client/features", "POST /api/client/metrics"
 	bodies := map[string]string{bulk: `{"context":{}}`, reporting: `{"context":{}}`, report: `{"reads":[{"flag":"read","variant":"off"},{"flag":"team"}]}`,
@@ -41,12 +41,12 @@ func TestStale_DoubtsOnlyFlagsThatReaderReceives(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := apitest.NewNode(t)
-			web, _ := apitest.Serve(t, n, apitest.WithAuth)
+			web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 			keys := []string{"read", "visible", "team", "other"}
 			for i, fields := range []string{`,"clientVisible":true`, `,"clientVisible":true`, `,"owner":"web"`, ""} {
-				n.Put(t, offFlag(keys[i], fields))
+				n.PutFlagJSON(t, flagServingOff(keys[i], fields))
 			}
-			reader, admin := n.Token(t, "reader", c.grant), apitest.Bearer(n.Token(t, "admin", model.Grant{Role: model.RoleAdmin}))
+			reader, admin := n.CreateToken(t, "reader", c.grant), apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))
 			for _, request := range c.requests {
 				method, path, _ := strings.Cut(request, " ")
 				r, err := http.NewRequestWithContext(t.Context(), method, web.URL+path, strings.NewReader(bodies[request]))
@@ -59,7 +59,7 @@ func TestStale_DoubtsOnlyFlagsThatReaderReceives(t *testing.T) {
 			}
 			verdicts := apitest.Post(t, web.URL+hoistv1connect.FlagServiceStaleProcedure, `{"environment":"dev","all":true,"includeRecent":true}`, admin...)
 			uses := map[any]any{}
-			for _, v := range apitest.Field(t, verdicts.Body, "flags").([]any) {
+			for _, v := range apitest.JSONField(t, verdicts.Body, "flags").([]any) {
 				uses[v.(map[string]any)["key"]] = v.(map[string]any)["use"]
 			}
 			for i, want := range strings.Fields(c.want) {
@@ -74,14 +74,14 @@ func TestStale_DoubtsOnlyFlagsThatReaderReceives(t *testing.T) {
 }
 
 func TestStale_ReviewsFlagUntilPeriodAfterUnkill(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
+	withFleet(t, func(t *testing.T, f *fleet) {
 		const day = 24 * time.Hour
-		f.node.Put(t, offFlag("switch", ""))
-		f.node.Write(t, fsm.Kill{Scope: apitest.Dev, Key: "switch"})
+		f.node.PutFlagJSON(t, flagServingOff("switch", ""))
+		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "switch"})
 		time.Sleep(40 * day)
-		f.node.Write(t, fsm.Unkill{Scope: apitest.Dev, Key: "switch"})
+		f.node.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "switch"})
 		time.Sleep(10 * day)
-		f.startServer("a", nil)
+		f.startServerWithConfig("a", nil)
 		for days, want := range map[int32]string{20: "review", 5: "constant"} {
 			got, err := f.flagService().Stale(t.Context(), &hoistv1.StaleRequest{Days: days})
 			require.NoError(t, err)
@@ -95,21 +95,21 @@ func TestStale_ReviewsFlagUntilPeriodAfterUnkill(t *testing.T) {
 }
 
 func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
-		batch := fsm.Batch{Scope: apitest.Dev}
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		batch := fsm.Batch{Scope: apitest.DevScope}
 		for i := range 1001 {
-			flag, err := evaluator.DecodeFlag([]byte(offFlag(fmt.Sprint("f", i), "")))
+			flag, err := evaluator.DecodeFlag([]byte(flagServingOff(fmt.Sprint("f", i), "")))
 			require.NoError(t, err)
-			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: apitest.Dev, Flag: flag})
+			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: apitest.DevScope, Flag: flag})
 		}
 		f.node.Write(t, batch)
 		for i := range 12 {
-			f.evaluateAs("shop", "a", fmt.Sprint("f", 988+i), `{}`)
+			f.evaluateAsApplication("shop", "a", fmt.Sprint("f", 988+i), `{}`)
 		}
-		done, err := hoistv1connect.NewManifestServiceClient(f.net.web, "http://a").Apply(t.Context(), &hoistv1.ApplyRequest{Prune: true})
+		done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(t.Context(), &hoistv1.ApplyRequest{Prune: true})
 		require.NoError(t, err)
-		warnings := withoutGaps(done.GetReceipt().GetWarnings())
+		warnings := withoutPartialDataWarning(done.GetReceipt().GetWarnings())
 		require.Len(t, warnings, 11)
 		require.Contains(t, warnings[0], "in use: flag f988")
 		require.Equal(t, "in use: 2 more warnings not shown", warnings[10])
@@ -117,7 +117,7 @@ func TestWarnings_LargePruneSeesLatestEvaluations(t *testing.T) {
 }
 
 func TestUsageReport_RejectsBadInput(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	for _, body := range []string{"", "{}", `{"reads":[1]}`, `{"reads":[{}` + strings.Repeat(",{}", 1000) + `]}`} {
 		response := apitest.Post(t, web.URL+"/ofrep/v1/usage", body)
 		require.Equal(t, http.StatusBadRequest, response.Status)

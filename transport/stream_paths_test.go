@@ -49,28 +49,28 @@ var streamKinds = []streamKind{
 	{name: "OFREP events"},
 }
 
-// streamRig is a server in virtual time, and the means to open one kind of stream on it.
-type streamRig struct {
+// streamFixture is a server in virtual time, and the means to open one kind of stream on it.
+type streamFixture struct {
 	t         *testing.T
 	kind      streamKind
 	http2     bool
 	tls       *tls.Config // nil: no TLS
 	node      *apitest.Node
 	server    *transport.Server
-	pipes     *apitest.Pipes
+	listener  *apitest.PipeListener
 	metrics   *prometheus.Registry
 	closeOnce sync.Once
 	changes   int
 }
 
-func newStreamRig(t *testing.T, kind streamKind, http2, secure bool) *streamRig {
-	r := &streamRig{t: t, kind: kind, http2: http2, node: apitest.NewestNode(t), pipes: apitest.NewPipes(), metrics: prometheus.NewRegistry()}
-	r.change()
+func newStreamFixture(t *testing.T, kind streamKind, http2, secure bool) *streamFixture {
+	r := &streamFixture{t: t, kind: kind, http2: http2, node: apitest.NewNodeAtNewestVersion(t), listener: apitest.NewPipeListener(), metrics: prometheus.NewRegistry()}
+	r.publishChange()
 	var err error
 	r.server, err = transport.NewCore(transport.Config{Store: r.node.Store, Node: r.node, NoFastPath: kind.noFastPath, Registry: r.metrics,
 		StreamAge: 5 * time.Minute})
 	require.NoError(t, err)
-	var listener net.Listener = r.pipes
+	var listener net.Listener = r.listener
 	if secure {
 		var reloader *certificate.Reloader
 		reloader, r.tls, _ = makeCertificate(t, "node")
@@ -98,20 +98,20 @@ func makeCertificate(t *testing.T, name string) (reloader *certificate.Reloader,
 	return reloader, &tls.Config{RootCAs: roots}, caFile
 }
 
-func (r *streamRig) close() { r.closeOnce.Do(func() { require.NoError(r.t, r.server.Close()) }) }
+func (r *streamFixture) close() { r.closeOnce.Do(func() { require.NoError(r.t, r.server.Close()) }) }
 
-// change makes every kind of stream send a message, and waits until nothing else happens without time passing.
-func (r *streamRig) change() {
+// publishChange makes every kind of stream send a message, and waits until nothing else happens without time passing.
+func (r *streamFixture) publishChange() {
 	r.changes++
-	r.node.Put(r.t, apitest.SimpleFlag("checkout", []string{"on", "off"}[r.changes%2]))
+	r.node.PutFlagJSON(r.t, apitest.BoolFlagServing("checkout", []string{"on", "off"}[r.changes%2]))
 	if r.kind.name == "tokens" {
-		r.node.Token(r.t, fmt.Sprintf("t%04d", r.changes), apitest.ServerGrant())
+		r.node.CreateToken(r.t, fmt.Sprintf("t%04d", r.changes), apitest.ServerGrant())
 	}
 	synctest.Wait()
 }
 
-// openCount returns the value of the gauge of open streams.
-func (r *streamRig) openCount() (open int) {
+// openStreamCount returns the value of the gauge of open streams.
+func (r *streamFixture) openStreamCount() (open int) {
 	synctest.Wait()
 	families, err := r.metrics.Gather()
 	require.NoError(r.t, err)
@@ -127,7 +127,7 @@ func (r *streamRig) openCount() (open int) {
 
 // testStream is the client's side of a stream on its own connection.
 type testStream struct {
-	web        *http.Client
+	httpClient *http.Client
 	base       string
 	frozen     atomic.Bool  // the connection is not read
 	pause      atomic.Int64 // the time between reads of the body
@@ -139,20 +139,20 @@ type testStream struct {
 	err  error
 }
 
-type unreadConn struct {
+type unreadStreamConn struct {
 	net.Conn
 	stream *testStream
 }
 
-func (c unreadConn) Read(p []byte) (int, error) {
+func (c unreadStreamConn) Read(p []byte) (int, error) {
 	if c.stream.frozen.Load() {
 		<-c.stream.gone
 	}
 	return c.Conn.Read(p)
 }
 
-// dial returns a stream with only its HTTP client.
-func (r *streamRig) dial() *testStream {
+// newStreamClient returns a stream with only its HTTP client.
+func (r *streamFixture) newStreamClient() *testStream {
 	s := &testStream{gone: make(chan struct{}), base: "http://node"}
 	carrier := &http.Transport{TLSClientConfig: r.tls.Clone(), Protocols: new(http.Protocols), DisableCompression: true,
 		HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 1 << 10}}
@@ -162,27 +162,27 @@ func (r *streamRig) dial() *testStream {
 	if r.tls != nil {
 		s.base = "https://node"
 	}
-	conn, err := r.pipes.Dial(context.Background(), "", "")
+	conn, err := r.listener.Dial(context.Background(), "", "")
 	require.NoError(r.t, err)
-	carrier.DialContext = func(context.Context, string, string) (net.Conn, error) { return unreadConn{conn, s}, nil }
-	s.web = &http.Client{Transport: carrier}
+	carrier.DialContext = func(context.Context, string, string) (net.Conn, error) { return unreadStreamConn{conn, s}, nil }
+	s.httpClient = &http.Client{Transport: carrier}
 	s.disconnect = sync.OnceFunc(func() { conn.Close(); close(s.gone) })
 	r.t.Cleanup(s.disconnect)
 	return s
 }
 
-func (s *testStream) call(t *testing.T, method, path, contentType, body, token string) *http.Response {
+func (s *testStream) sendRequest(t *testing.T, method, path, contentType, body, token string) *http.Response {
 	request, err := http.NewRequest(method, s.base+path, strings.NewReader(body))
 	require.NoError(t, err)
 	request.Header = http.Header{"Content-Type": {contentType}, "Authorization": {"Bearer " + token}}
-	response, err := s.web.Do(request)
+	response, err := s.httpClient.Do(request)
 	require.NoError(t, err)
 	require.Equal(t, http.StatusOK, response.StatusCode)
 	return response
 }
 
-func (s *testStream) text(t *testing.T, method, path, body, token string) string {
-	response := s.call(t, method, path, "application/json", body, token)
+func (s *testStream) fetchBody(t *testing.T, method, path, body, token string) string {
+	response := s.sendRequest(t, method, path, "application/json", body, token)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
@@ -190,30 +190,30 @@ func (s *testStream) text(t *testing.T, method, path, body, token string) string
 	return string(text)
 }
 
-func enveloped(message string) string {
+func withEnvelope(message string) string {
 	return string(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message)))) + message
 }
 
-// open opens a stream with a new token of this name, and reads it in the background.
-func (r *streamRig) open(name string) *testStream {
+// openStream opens a stream with a new token of this name, and reads it in the background.
+func (r *streamFixture) openStream(name string) *testStream {
 	grant := apitest.ServerGrant()
 	if r.kind.name == "tokens" {
 		grant = model.Grant{Role: model.RoleAdmin}
 	}
-	s, token := r.dial(), r.node.Token(r.t, name, grant)
-	method, path, body := "POST", r.kind.path, enveloped(r.kind.message)
+	s, token := r.newStreamClient(), r.node.CreateToken(r.t, name, grant)
+	method, path, body := "POST", r.kind.path, withEnvelope(r.kind.message)
 	if path == "" {
-		uri := apitest.StreamURI(r.t, apitest.Response{Body: s.text(r.t, "POST", "/ofrep/v1/evaluate/flags", "{}", token)})
+		uri := apitest.StreamURI(r.t, apitest.Response{Body: s.fetchBody(r.t, "POST", "/ofrep/v1/evaluate/flags", "{}", token)})
 		method, path, body = "GET", strings.TrimPrefix(uri, "http://node"), ""
 	}
-	response := s.call(r.t, method, path, r.kind.contentType, body, token)
+	response := s.sendRequest(r.t, method, path, r.kind.contentType, body, token)
 	require.Equal(r.t, r.http2, response.ProtoMajor == 2)
-	go s.read(response)
+	go s.readUntilEnd(response)
 	synctest.Wait()
 	return s
 }
 
-func (s *testStream) read(response *http.Response) {
+func (s *testStream) readUntilEnd(response *http.Response) {
 	defer response.Body.Close()
 	for buffer := make([]byte, 200); ; {
 		n, err := response.Body.Read(buffer)
@@ -232,8 +232,8 @@ func (s *testStream) read(response *http.Response) {
 	}
 }
 
-// take returns the bytes that have arrived since its last call, and the error that ended the stream, or nil.
-func (s *testStream) take() (string, error) {
+// takeReceived returns the bytes that have arrived since its last call, and the error that ended the stream, or nil.
+func (s *testStream) takeReceived() (string, error) {
 	synctest.Wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -242,58 +242,58 @@ func (s *testStream) take() (string, error) {
 }
 
 // requireDelivery checks that a change reaches the stream without any time passing.
-func (r *streamRig) requireDelivery(s *testStream) {
+func (r *streamFixture) requireDelivery(s *testStream) {
 	r.t.Helper()
-	_, _ = s.take()
-	r.change()
-	body, err := s.take()
+	_, _ = s.takeReceived()
+	r.publishChange()
+	body, err := s.takeReceived()
 	require.NoError(r.t, err)
 	require.NotEmpty(r.t, body)
 }
 
-// requireDisconnected stalls one of two streams. The other one must get every change on time.
-func (r *streamRig) requireDisconnected(stall func(*testStream)) {
-	stalled, healthy := r.open("stalled"), r.open("healthy")
+// requireStalledStreamIsClosed stalls one of two streams. The other one must get every change on time.
+func (r *streamFixture) requireStalledStreamIsClosed(stall func(*testStream)) {
+	stalled, healthy := r.openStream("stalled"), r.openStream("healthy")
 	stall(stalled)
 	for range 80 {
 		r.requireDelivery(healthy)
 	}
-	require.Equal(r.t, 2, r.openCount())
+	require.Equal(r.t, 2, r.openStreamCount())
 	time.Sleep(16 * time.Second) // 10 s for the write, and 5 s for closing a TLS connection
-	require.Equal(r.t, 1, r.openCount())
+	require.Equal(r.t, 1, r.openStreamCount())
 	r.requireDelivery(healthy)
 }
 
-var streamScenarios = map[string]func(*testing.T, *streamRig){
-	"an idle stream stays open": func(t *testing.T, r *streamRig) {
-		s := r.open("idle")
+var streamScenarios = map[string]func(*testing.T, *streamFixture){
+	"an idle stream stays open": func(t *testing.T, r *streamFixture) {
+		s := r.openStream("idle")
 		time.Sleep(time.Minute)
 		r.requireDelivery(s)
 	},
-	"shutdown": func(t *testing.T, r *streamRig) {
-		s, began := r.open("leaving"), time.Now()
+	"shutdown": func(t *testing.T, r *streamFixture) {
+		s, began := r.openStream("leaving"), time.Now()
 		time.Sleep(20 * time.Second)
-		_, _ = s.take()
+		_, _ = s.takeReceived()
 		r.close()
-		body, err := s.take()
+		body, err := s.takeReceived()
 		require.ErrorIs(t, err, io.EOF)
 		require.Contains(t, body, r.kind.goAway)
 		require.Less(t, time.Since(began), 22*time.Second)
-		require.Zero(t, r.openCount())
+		require.Zero(t, r.openStreamCount())
 	},
-	"shutdown with a stalled subscriber": func(t *testing.T, r *streamRig) {
-		r.open("stalled").frozen.Store(true)
-		r.change()
-		r.change()
+	"shutdown with a stalled subscriber": func(t *testing.T, r *streamFixture) {
+		r.openStream("stalled").frozen.Store(true)
+		r.publishChange()
+		r.publishChange()
 		began := time.Now()
 		r.close()
 		require.Less(t, time.Since(began), 6*time.Second)
-		require.Zero(t, r.openCount())
+		require.Zero(t, r.openStreamCount())
 	},
-	"maximum age": func(t *testing.T, r *streamRig) {
-		s := r.open("aging")
+	"maximum age": func(t *testing.T, r *streamFixture) {
+		s := r.openStream("aging")
 		time.Sleep(6*time.Minute + time.Second)
-		body, err := s.take()
+		body, err := s.takeReceived()
 		if !r.kind.rotates {
 			require.NoError(t, err)
 			return
@@ -301,48 +301,48 @@ var streamScenarios = map[string]func(*testing.T, *streamRig){
 		require.ErrorIs(t, err, io.EOF)
 		require.Equal(t, r.kind.path == followPath, strings.Contains(body, "maximum age"))
 	},
-	"revocation": func(t *testing.T, r *streamRig) {
-		revoked, kept := r.open("revoked"), r.open("kept")
-		r.node.Revoke(t, "revoked")
+	"revocation": func(t *testing.T, r *streamFixture) {
+		revoked, kept := r.openStream("revoked"), r.openStream("kept")
+		r.node.RevokeToken(t, "revoked")
 		time.Sleep(2 * time.Second)
-		body, err := revoked.take()
+		body, err := revoked.takeReceived()
 		require.ErrorIs(t, err, io.EOF)
 		if strings.HasPrefix(r.kind.contentType, "application/connect") {
 			require.Contains(t, body, `"unauthenticated"`)
 		}
 		r.requireDelivery(kept)
 	},
-	"revocation of a subscriber that never catches up": func(t *testing.T, r *streamRig) {
-		r.open("revoked").pause.Store(int64(100 * time.Millisecond))
+	"revocation of a subscriber that never catches up": func(t *testing.T, r *streamFixture) {
+		r.openStream("revoked").pause.Store(int64(100 * time.Millisecond))
 		for i := range 70 {
 			if i == 20 {
-				r.node.Revoke(t, "revoked")
+				r.node.RevokeToken(t, "revoked")
 			}
-			r.change()
-			r.change()
+			r.publishChange()
+			r.publishChange()
 			time.Sleep(100 * time.Millisecond)
 		}
 		if r.kind.name != "tokens" { // its last message takes longer at this speed
-			require.Zero(t, r.openCount())
+			require.Zero(t, r.openStreamCount())
 		}
 		time.Sleep(20 * time.Second)
-		require.Zero(t, r.openCount())
+		require.Zero(t, r.openStreamCount())
 	},
-	"the connection is not read": func(_ *testing.T, r *streamRig) {
-		r.requireDisconnected(func(s *testStream) { s.frozen.Store(true) })
+	"the connection is not read": func(_ *testing.T, r *streamFixture) {
+		r.requireStalledStreamIsClosed(func(s *testStream) { s.frozen.Store(true) })
 	},
-	"the body is not read": func(_ *testing.T, r *streamRig) {
-		r.requireDisconnected(func(s *testStream) { s.pause.Store(int64(time.Hour)) })
+	"the body is not read": func(_ *testing.T, r *streamFixture) {
+		r.requireStalledStreamIsClosed(func(s *testStream) { s.pause.Store(int64(time.Hour)) })
 	},
-	"the client leaves": func(t *testing.T, r *streamRig) {
-		s, viewer, token := r.open("leaver"), r.dial(), r.node.Token(t, "viewer", model.Grant{Role: model.RoleAdmin})
-		require.Equal(t, r.kind.name != "tokens", strings.Contains(viewer.text(t, "GET", "/api/v1/clients", "", token), `"protocol"`))
+	"the client leaves": func(t *testing.T, r *streamFixture) {
+		s, viewer, token := r.openStream("leaver"), r.newStreamClient(), r.node.CreateToken(t, "viewer", model.Grant{Role: model.RoleAdmin})
+		require.Equal(t, r.kind.name != "tokens", strings.Contains(viewer.fetchBody(t, "GET", "/api/v1/clients", "", token), `"protocol"`))
 		s.disconnect()
 		time.Sleep(4 * time.Second)
-		require.Zero(t, r.openCount())
+		require.Zero(t, r.openStreamCount())
 		require.Zero(t, r.server.Feeds())
 		time.Sleep(70 * time.Second)
-		require.NotContains(t, viewer.text(t, "GET", "/api/v1/clients", "", token), `"protocol"`)
+		require.NotContains(t, viewer.fetchBody(t, "GET", "/api/v1/clients", "", token), `"protocol"`)
 	},
 }
 
@@ -358,7 +358,7 @@ func TestStreams_BehaveAlikeOnEveryPath(t *testing.T) {
 			for name, scenario := range streamScenarios {
 				t.Run(kind.name+"/"+over.name+"/"+name, func(t *testing.T) {
 					t.Parallel()
-					synctest.Test(t, func(t *testing.T) { scenario(t, newStreamRig(t, kind, over.http2, over.secure)) })
+					synctest.Test(t, func(t *testing.T) { scenario(t, newStreamFixture(t, kind, over.http2, over.secure)) })
 				})
 			}
 		}

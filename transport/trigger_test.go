@@ -20,9 +20,9 @@ import (
 
 // nodeWithTrigger returns a node with the flag checkout in dev, and the secret of a trigger that kills it.
 func nodeWithTrigger(t *testing.T) (*apitest.Node, string) {
-	n := apitest.NewestNode(t)
-	n.Put(t, apitest.FlagBody)
-	return n, n.Token(t, "alarm", model.Grant{Kind: model.TokenTrigger, Environments: []string{"dev"}, Action: model.TriggerKill, Flags: []string{"checkout"}})
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+	return n, n.CreateToken(t, "alarm", model.Grant{Kind: model.TokenTrigger, Environments: []string{"dev"}, Action: model.TriggerKill, Flags: []string{"checkout"}})
 }
 
 func alertmanagerBody(status string, count int) string {
@@ -38,29 +38,29 @@ func TestTrigger_FiresOnceOverRESTAndConnect(t *testing.T) {
 	for name, configure := range map[string]func(*transport.Config){"with authentication": apitest.WithAuth, "without": func(*transport.Config) {}} {
 		t.Run(name, func(t *testing.T) {
 			n, secret := nodeWithTrigger(t)
-			web, _ := apitest.Serve(t, n, configure)
+			web, _ := apitest.StartServer(t, n, configure)
 			url := web.URL + "/api/v1/trigger"
 			expect := func(a apitest.Response, result string, killed bool) {
 				t.Helper()
-				require.Equal(t, result, apitest.Field(t, a.Body, "result"), a.Body)
-				require.Equal(t, killed, n.Write(t, fsm.Unkill{Scope: apitest.Dev, Key: "checkout"}).Changed)
+				require.Equal(t, result, apitest.JSONField(t, a.Body, "result"), a.Body)
+				require.Equal(t, killed, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed)
 			}
 			one, storm := alertmanagerBody("firing", 1), alertmanagerBody("firing", 2000)
-			apitest.RequireCode(t, apitest.Post(t, url, one), http.StatusUnauthorized, "AUTH_REQUIRED")
+			apitest.RequireHTTPError(t, apitest.Post(t, url, one), http.StatusUnauthorized, "AUTH_REQUIRED")
 			require.Equal(t, http.StatusMethodNotAllowed, apitest.Do(t, http.MethodGet, url+"?token="+secret, "").Status)
 			require.Equal(t, http.StatusBadRequest, apitest.Post(t, url+"?token="+secret, one, "Hoist-Change", "later").Status)
 			require.Equal(t, http.StatusBadRequest, apitest.Post(t, url+"?dryrun=true&token="+secret, one).Status)
-			require.Equal(t, http.StatusForbidden, apitest.Post(t, url, one, apitest.Bearer(n.Token(t, "admin", model.Grant{Role: model.RoleAdmin}))...).Status)
+			require.Equal(t, http.StatusForbidden, apitest.Post(t, url, one, apitest.BearerHeader(n.CreateToken(t, "admin", model.Grant{Role: model.RoleAdmin}))...).Status)
 			expect(apitest.Post(t, url+"?dryRun=true&token="+secret, one), "fired", false)
 			expect(apitest.Post(t, url+"?token="+secret, alertmanagerBody("resolved", 1)), "resolved", false)
-			expect(apitest.Post(t, url, one, apitest.Bearer(secret)...), "fired", true)
-			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", fmt.Sprintf(`{"payload":%q}`, one), apitest.Bearer(secret)...), "duplicate", false)
-			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", `{}`, apitest.Bearer(secret)...), "fired", true)
+			expect(apitest.Post(t, url, one, apitest.BearerHeader(secret)...), "fired", true)
+			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", fmt.Sprintf(`{"payload":%q}`, one), apitest.BearerHeader(secret)...), "duplicate", false)
+			expect(apitest.Post(t, web.URL+"/hoist.v1.TokenService/Fire", `{}`, apitest.BearerHeader(secret)...), "fired", true)
 			expect(apitest.Post(t, url+"?token="+secret, storm), "fired", true)
 			expect(apitest.Post(t, url+"?token="+secret, storm), "duplicate", false)
 			expect(apitest.Post(t, url+"?token="+secret, "text", "Idempotency-Key", "k"), "fired", true)
 			expect(apitest.Post(t, url+"?token="+secret, "text", "Idempotency-Key", "k"), "fired", false)
-			n.Revoke(t, "alarm")
+			n.RevokeToken(t, "alarm")
 			require.Equal(t, http.StatusUnauthorized, apitest.Post(t, url+"?token="+secret, "").Status)
 		})
 	}
@@ -76,21 +76,21 @@ func TestTrigger_IncompleteNotificationFiresOrFails(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, secret := nodeWithTrigger(t)
-			log := &lockedLog{}
-			web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
+			log := &syncBuffer{}
+			web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) })
 			notify := func(status string) apitest.Response {
 				return apitest.Post(t, web.URL+"/api/v1/trigger?token="+secret, strings.TrimSuffix(alertmanagerBody(status, 1), "]}")+c.suffix)
 			}
 			fired := notify("firing")
 			require.Contains(t, fired.Header.Get("Hoist-Warning"), c.remedy, fired.Body)
-			requireServesOff(t, web.URL)
-			n.Write(t, fsm.Unkill{Scope: apitest.Dev, Key: "checkout"})
+			requireCheckoutServesOff(t, web.URL)
+			n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"})
 			for _, status := range []string{"firing", "resolved"} {
 				a := notify(status)
 				require.Equal(t, c.status, a.Status, a.Body)
 				require.Contains(t, a.Body, c.remedy)
 			}
-			require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.Dev, Key: "checkout"}).Changed, "a repeat or a recovery does not undo the unkill")
+			require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed, "a repeat or a recovery does not undo the unkill")
 			log.mu.Lock()
 			defer log.mu.Unlock()
 			require.Equal(t, 3, strings.Count(log.text.String(), "incomplete notification"))
@@ -100,21 +100,21 @@ func TestTrigger_IncompleteNotificationFiresOrFails(t *testing.T) {
 
 func TestTrigger_IgnoresGrafanaNoDataAndNormalizesNames(t *testing.T) {
 	n, secret := nodeWithTrigger(t)
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	url := web.URL + "/api/v1/trigger?token=" + secret
 	a := apitest.Post(t, url, `{"status":"firing","alerts":[{"status":"firing","labels":{"alertname":"DatasourceNoData","rulename":"Errors"}}]}`)
-	require.Equal(t, "ignored", apitest.Field(t, a.Body, "result"))
-	require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.Dev, Key: "checkout"}).Changed)
+	require.Equal(t, "ignored", apitest.JSONField(t, a.Body, "result"))
+	require.False(t, n.Write(t, fsm.Unkill{Scope: apitest.DevScope, Key: "checkout"}).Changed)
 	require.Contains(t, apitest.Post(t, url, `{"title":"two\nlines \ud83d"}`).Header.Get("Hoist-Warning"), "text changed")
-	requireServesOff(t, web.URL)
+	requireCheckoutServesOff(t, web.URL)
 	require.Contains(t, fmt.Sprint(n.Store.State().Audit(0, 100)), `alert "two lines ?"`)
 }
 
 // Tries the token on every procedure and route that needs one, and on the protocols that authenticate requests themselves.
 func TestTrigger_PermitsNothingElse(t *testing.T) {
 	n, secret := nodeWithTrigger(t)
-	web, server := apitest.Serve(t, n, apitest.WithAuth)
-	index, procedures := n.Store.State().Index(), everyProcedure(server)
+	web, server := apitest.StartServer(t, n, apitest.WithAuth)
+	index, procedures := n.Store.State().Index(), mountedProcedures(server)
 	patterns := server.Verbs()
 	for _, pattern := range []string{"POST /ofrep/v1/evaluate/flags", "POST /ofrep/v1/evaluate/flags/checkout", "GET /decision/checkout",
 		"GET /api/client/features", "POST /api/client/metrics", "POST /flagd.evaluation.v1.Service/ResolveAll", "POST /flagd.sync.v1.FlagSyncService/FetchAllFlags",
@@ -130,7 +130,7 @@ func TestTrigger_PermitsNothingElse(t *testing.T) {
 			method, path = http.MethodPost, pattern
 		}
 		body, contentType := `{}`, "application/json"
-		if m, ok := procedures[pattern]; ok && streams(m) {
+		if m, ok := procedures[pattern]; ok && isStreaming(m) {
 			body, contentType = "\x00\x00\x00\x00\x02{}", "application/connect+json"
 		} else if strings.HasSuffix(path, "/Revoke") {
 			body = `{"id":"` + apitest.TokenID("alarm") + `"}`
@@ -142,13 +142,13 @@ func TestTrigger_PermitsNothingElse(t *testing.T) {
 	require.Equal(t, index, n.Store.State().Index())
 }
 
-// lockedLog collects log output from several goroutines.
-type lockedLog struct {
+// syncBuffer collects log output from several goroutines.
+type syncBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *lockedLog) Write(p []byte) (int, error) {
+func (l *syncBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(p)
@@ -156,8 +156,8 @@ func (l *lockedLog) Write(p []byte) (int, error) {
 
 func TestTrigger_SecretIsNeverRecorded(t *testing.T) {
 	n, secret := nodeWithTrigger(t)
-	log := &lockedLog{}
-	web, _ := apitest.Serve(t, n, apitest.WithAuth, func(c *transport.Config) {
+	log := &syncBuffer{}
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(c *transport.Config) {
 		c.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	})
 	url, seen := web.URL+"/api/v1/trigger?token="+secret, ""
@@ -165,7 +165,7 @@ func TestTrigger_SecretIsNeverRecorded(t *testing.T) {
 		apitest.Do(t, http.MethodGet, url, ""), apitest.Do(t, http.MethodGet, web.URL+"/metrics", "")} {
 		seen += fmt.Sprint(a)
 	}
-	n.Revoke(t, "alarm")
+	n.RevokeToken(t, "alarm")
 	seen += fmt.Sprint(apitest.Post(t, url, ""), n.Store.State().Audit(0, 100))
 	log.mu.Lock()
 	defer log.mu.Unlock()

@@ -22,8 +22,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// usageRows returns one line for each application of each flag and unknown key, and for each bulk reader.
-func usageRows(got *hoistv1.ListUsageResponse) (rows []string) {
+// usageLines returns one line for each application of each flag and unknown key, and for each bulk reader.
+func usageLines(got *hoistv1.ListUsageResponse) (rows []string) {
 	for _, flag := range got.GetFlags() {
 		for _, u := range flag.GetApplications() {
 			rows = append(rows, fmt.Sprint(flag.GetKey(), " ", u.GetApplication(), " ", u.GetVariants(), map[bool]string{true: " uncounted"}[u.GetUncounted()]))
@@ -51,17 +51,17 @@ func listUsageREST(t *testing.T, url string, headers ...string) *hoistv1.ListUsa
 func TestUsageCounts_AttributesRequestsToApplications(t *testing.T) {
 	n := apitest.NewNode(t)
 	for _, key := range []string{"checkout", "retired"} {
-		n.Put(t, apitest.SimpleFlag(key, "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing(key, "on"))
 	}
-	n.Write(t, fsm.SetArchived{Scope: apitest.Dev, Key: "retired", Archived: true})
+	n.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "retired", Archived: true})
 	token := func(id, name string, g model.Grant) []string {
 		g.Name = name
-		return apitest.Bearer(n.Token(t, id, g))
+		return apitest.BearerHeader(n.CreateToken(t, id, g))
 	}
 	backend, browser := token("backend", "backend", apitest.ServerGrant()), token("browser", "browser", apitest.ClientGrant())
 	nameless, operator := token("nameless", "", apitest.ServerGrant()), token("operator", "", model.Grant{Role: model.RoleAdmin})
 	named := func(headers []string) []string { return append([]string{"Hoist-Application", "shop"}, headers...) }
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 
 	const user = `{"context":{"targetingKey":"u"}}`
 	for _, key := range []string{"checkout", "retired", "typo"} {
@@ -83,15 +83,15 @@ func TestUsageCounts_AttributesRequestsToApplications(t *testing.T) {
 		"retired nameless0000 map[:1]", "retired shop map[:3]",
 		"unknown checkout browser 1", "unknown retired browser 1", "unknown typo browser 1", "unknown typo nameless0000 1", "unknown typo shop 3",
 		"bulk backend 0 true", "bulk browser 2 false",
-	}, usageRows(listUsageREST(t, web.URL+"/api/v1/usage?environment=dev&flag=checkout&flag=retired", operator...)))
+	}, usageLines(listUsageREST(t, web.URL+"/api/v1/usage?environment=dev&flag=checkout&flag=retired", operator...)))
 }
 
 func TestUsageCounts_ReadsUnleashMetrics(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.SimpleFlag("checkout", "on"))
-	n.Put(t, colourFlag("checkout.variant", `"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"red",`, "blue"))
-	n.Put(t, colourFlag("colour", `"metadata":{"unleash.name":"Button Colour","unleash.name.red":"Dark Red"},`, "red"))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	n.PutFlagJSON(t, colourFlagJSON("checkout.variant", `"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"red",`, "blue"))
+	n.PutFlagJSON(t, colourFlagJSON("colour", `"metadata":{"unleash.name":"Button Colour","unleash.name.red":"Dark Red"},`, "red"))
+	web, _ := apitest.StartServer(t, n)
 	response := apitest.Post(t, web.URL+"/api/client/metrics", `{"appName":"legacy","instanceId":"1","bucket":{"start":"2026-01-01T00:00:00Z","toggles":{
 		"checkout":{"yes":5,"no":2,"variants":{"blue":3}},
 		"Button Colour":{"yes":9,"no":1,"variants":{"Dark Red":4,"green":2,"disabled":1}},
@@ -100,25 +100,25 @@ func TestUsageCounts_ReadsUnleashMetrics(t *testing.T) {
 	apitest.Do(t, http.MethodGet, web.URL+"/api/client/features", "", "Unleash-Appname", "legacy")
 	require.Equal(t, []string{"checkout legacy map[off:2 on:5]", "checkout.variant legacy map[blue:3]", "colour legacy map[:4 green:2 red:4]",
 		"unknown typo legacy 6", "bulk legacy 0 true"},
-		usageRows(listUsageREST(t, web.URL+"/api/v1/usage?flag=checkout&flag=checkout.variant&flag=colour")))
+		usageLines(listUsageREST(t, web.URL+"/api/v1/usage?flag=checkout&flag=checkout.variant&flag=colour")))
 }
 
 func TestUsageCounts_FlagOmittedFromUnleashHasNoVariant(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.SimpleFlag("checkout", "on"))
-	n.Put(t, strings.Replace(apitest.SimpleFlag("wallet", "on"), `"default"`, `"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"on","default"`, 1))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	n.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing("wallet", "on"), `"default"`, `"prerequisites":[{"flag":"checkout","variants":["on"]}],"off":"on","default"`, 1))
+	web, _ := apitest.StartServer(t, n)
 	require.Contains(t, apitest.Do(t, http.MethodGet, web.URL+"/api/client/features", "").Body, `"hoistLeftOut":{"wallet"`)
 	apitest.Post(t, web.URL+"/api/client/metrics", `{"appName":"legacy","bucket":{"toggles":{"wallet":{"yes":1,"no":6}}}}`)
-	require.Contains(t, usageRows(listUsageREST(t, web.URL+"/api/v1/usage?flag=wallet")), "wallet legacy map[:7]")
+	require.Contains(t, usageLines(listUsageREST(t, web.URL+"/api/v1/usage?flag=wallet")), "wallet legacy map[:7]")
 }
 
 func TestUsageCounts_QuotesNamesThatImitateLabels(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.SimpleFlag("checkout", "on"))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	web, _ := apitest.StartServer(t, n)
 	for i, name := range []string{"(other)", "(unnamed)", "shop (eu)", "web [client token]"} {
-		apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", apitest.OneUser, "Hoist-Application", name)
+		apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", apitest.OFREPRequestBody, "Hoist-Application", name)
 		apitest.Post(t, web.URL+"/api/client/metrics", `{"appName":"`+name+`","bucket":{"toggles":{"checkout":{"yes":1}}}}`)
 		_, err := hoistv1connect.NewSyncServiceClient(http.DefaultClient, web.URL).ReportUse(t.Context(), &hoistv1.ReportUseRequest{
 			Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s", Sdk: "go"}},
@@ -128,7 +128,7 @@ func TestUsageCounts_QuotesNamesThatImitateLabels(t *testing.T) {
 	}
 	got := listUsageREST(t, web.URL+"/api/v1/usage?flag=checkout")
 	require.Equal(t, []string{`checkout "(other)" map[on:3]`, `checkout "(unnamed)" map[on:3]`, `checkout "web [client token]" map[on:3]`,
-		"checkout shop (eu) map[on:3]"}, usageRows(got))
+		"checkout shop (eu) map[on:3]"}, usageLines(got))
 	for _, gap := range got.GetCoverage().GetGaps() {
 		require.NotEqual(t, "limit", gap.GetKind())
 	}
@@ -136,8 +136,8 @@ func TestUsageCounts_QuotesNamesThatImitateLabels(t *testing.T) {
 
 func TestUsageCounts_RejectsInvalidRequests(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.SimpleFlag("checkout", "on"))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	web, _ := apitest.StartServer(t, n)
 	for query, problem := range map[string]string{
 		"?window=31d": "from 1m to 30d", "?window=-1h": "from 1m to 30d", "/checkout?window=soon": "from 1m to 30d",
 		"/checkout?step=7m": "invalid step", "/checkout?step=30s": "invalid step", "/checkout?step=5h": "invalid step", "/checkout?step=0s": "invalid step",
@@ -154,14 +154,14 @@ func TestUsageCounts_RejectsInvalidRequests(t *testing.T) {
 func TestUsageCounts_LaggingServerWaitsForNewFlag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		report := &hoistv1.ReportUseRequest{Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: "s"}, Sequence: 1, Epoch: apitest.Epoch, Revision: 2},
 			Usage: &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: "s", Sequence: 1},
 				Applications: []*hoistv1.ApplicationUsage{{Application: "shop", Counts: []*hoistv1.VariantCount{{Flag: "checkout", Variant: "on", Count: 7}}}}}}
 		_, err := hoistv1connect.NewSyncServiceClient(web, "http://node").ReportUse(t.Context(), report)
 		require.ErrorContains(t, err, "has applied 1 so far")
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		_, err = hoistv1connect.NewSyncServiceClient(web, "http://node").ReportUse(t.Context(), report)
 		require.NoError(t, err)
 		got, err := hoistv1connect.NewUsageServiceClient(web, "http://node").Get(t.Context(), &hoistv1.GetUsageRequest{Key: "checkout"})
@@ -170,13 +170,13 @@ func TestUsageCounts_LaggingServerWaitsForNewFlag(t *testing.T) {
 	})
 }
 
-// responseLoss delivers every second usage report but loses its response.
-type responseLoss struct {
+// responseDroppingTransport delivers every second usage report but loses its response.
+type responseDroppingTransport struct {
 	http.RoundTripper
 	reports atomic.Int64
 }
 
-func (l *responseLoss) RoundTrip(r *http.Request) (*http.Response, error) {
+func (l *responseDroppingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := l.RoundTripper.RoundTrip(r)
 	if err == nil && strings.HasSuffix(r.URL.Path, "/ReportUse") && l.reports.Add(1)%2 == 0 {
 		return nil, errors.Join(errors.New("connection reset"), response.Body.Close())
@@ -187,21 +187,21 @@ func (l *responseLoss) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestUsageCounts_ExactThroughEdgeWithLostResponsesAndRestart(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		n, network := apitest.NewNode(t), newBubbleNetwork()
-		defer network.web.CloseIdleConnections()
-		n.Put(t, apitest.SimpleFlag("checkout", "on"))
+		n, network := apitest.NewNode(t), newMemoryNetwork()
+		defer network.httpClient.CloseIdleConnections()
+		n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
 		start := func() (stop func()) {
 			server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true, DataDir: dir})
 			require.NoError(t, err)
-			return network.add(t, "node", server)
+			return network.serveAs(t, "node", server)
 		}
 		stop := start()
-		_, stopEdge := network.edge(t, "edge", "", "http://node")
+		_, stopEdge := network.startEdgeWithoutAuth(t, "edge", "", "http://node")
 		defer func() { stopEdge(); stop() }()
 		var clients []*client.Client
 		for _, upstream := range []string{"node", "edge"} {
 			c, err := client.Open(t.Context(), client.Config{Addr: "http://" + upstream, Application: "via-" + upstream,
-				HTTPClient: &http.Client{Transport: &responseLoss{RoundTripper: network.web.Transport}}})
+				HTTPClient: &http.Client{Transport: &responseDroppingTransport{RoundTripper: network.httpClient.Transport}}})
 			require.NoError(t, err)
 			defer c.Close()
 			clients = append(clients, c)
@@ -218,22 +218,22 @@ func TestUsageCounts_ExactThroughEdgeWithLostResponsesAndRestart(t *testing.T) {
 			}
 		}
 		time.Sleep(10 * time.Minute)
-		got, err := hoistv1connect.NewUsageServiceClient(network.web, "http://node").List(t.Context(), &hoistv1.ListUsageRequest{Keys: []string{"checkout"}})
+		got, err := hoistv1connect.NewUsageServiceClient(network.httpClient, "http://node").List(t.Context(), &hoistv1.ListUsageRequest{Keys: []string{"checkout"}})
 		require.NoError(t, err)
-		require.Equal(t, []string{"checkout via-edge map[on:30]", "checkout via-node map[on:30]", "unknown typo via-edge 30", "unknown typo via-node 30"}, usageRows(got))
+		require.Equal(t, []string{"checkout via-edge map[on:30]", "checkout via-node map[on:30]", "unknown typo via-edge 30", "unknown typo via-node 30"}, usageLines(got))
 		require.Empty(t, got.GetCoverage().GetGaps())
 	})
 }
 
 // The log records a flag's day of use up to ten minutes late.
-func TestUsageCounts_StaleListAgreesAtOnce(t *testing.T) {
+func TestUsageCounts_AppearInStaleListImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, colourFlag("base", planRule, "red"))
-		n.Put(t, colourFlag("used", planRule+`"prerequisites":[{"flag":"base","variants":["red"]}],"off":"red",`, "red"))
-		n.Put(t, colourFlag("unused", planRule, "red"))
+		n.PutFlagJSON(t, colourFlagJSON("base", planRule, "red"))
+		n.PutFlagJSON(t, colourFlagJSON("used", planRule+`"prerequisites":[{"flag":"base","variants":["red"]}],"off":"red",`, "red"))
+		n.PutFlagJSON(t, colourFlagJSON("unused", planRule, "red"))
 		time.Sleep(40 * 24 * time.Hour)
-		web, _, stop := apitest.Bubble(t, n)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		staleAfter := func(path string) (keys []string, readWhole bool) {
 			response, err := web.Post("http://node/ofrep/v1/evaluate/flags"+path, "application/json", strings.NewReader(`{"context":{}}`))

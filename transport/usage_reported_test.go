@@ -20,10 +20,10 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// unevaluated returns the flags of dev that the stale report lists as not evaluated for the given number of days.
-func unevaluated(n *apitest.Node, days int) (keys []string) {
+// unevaluatedFlagKeys returns the flags of dev that the stale report lists as not evaluated for the given number of days.
+func unevaluatedFlagKeys(n *apitest.Node, days int) (keys []string) {
 	state := n.Store.State()
-	env, _ := state.Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+	env, _ := state.Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 	for _, f := range env.Stale(max(state.Now(), time.Now().UnixMilli()), days) {
 		if strings.Contains(strings.Join(f.Reasons, ";"), "evaluated") {
 			keys = append(keys, f.Flag.Key)
@@ -32,14 +32,14 @@ func unevaluated(n *apitest.Node, days int) (keys []string) {
 	return keys
 }
 
-// counting is a RoundTripper that counts usage reports and fails them while down is set.
-type counting struct {
+// reportCountingTransport is a RoundTripper that counts usage reports and fails them while down is set.
+type reportCountingTransport struct {
 	http.RoundTripper
 	reports atomic.Int64
 	down    atomic.Bool
 }
 
-func (c *counting) RoundTrip(r *http.Request) (*http.Response, error) {
+func (c *reportCountingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if strings.HasSuffix(r.URL.Path, hoistv1connect.SyncServiceReportUseProcedure) {
 		if c.down.Load() {
 			return nil, errors.New("down")
@@ -55,47 +55,47 @@ func TestUsage_IncludesEdgeAndSDKEvaluations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
 		for _, key := range []string{"at-edge", "at-second", "in-sdk", "behind", "by-nobody"} {
-			n.Put(t, apitest.SimpleFlag(key, "on"))
+			n.PutFlagJSON(t, apitest.BoolFlagServing(key, "on"))
 		}
 		time.Sleep(50 * time.Hour) // skip ahead before any stream is open, since heartbeats would make this slow
-		require.Len(t, unevaluated(n, 1), 5)
-		s := newBubbleNetwork()
+		require.Len(t, unevaluatedFlagKeys(n, 1), 5)
+		s := newMemoryNetwork()
 		server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 		require.NoError(t, err)
-		out := s.add(t, "node", server)
-		first, leaveFirst := s.edge(t, "edge", "", "http://node")
-		second, leaveSecond := s.edge(t, "second", "", "http://edge")
+		out := s.serveAs(t, "node", server)
+		first, leaveFirst := s.startEdgeWithoutAuth(t, "edge", "", "http://node")
+		second, leaveSecond := s.startEdgeWithoutAuth(t, "second", "", "http://edge")
 		require.NoError(t, first.Ready(t.Context()))
 		require.NoError(t, second.Ready(t.Context()))
-		near, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: s.web})
+		near, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: s.httpClient})
 		require.NoError(t, err)
-		far, err := client.Open(t.Context(), client.Config{Addr: "http://second", HTTPClient: s.web})
+		far, err := client.Open(t.Context(), client.Config{Addr: "http://second", HTTPClient: s.httpClient})
 		require.NoError(t, err)
 
 		near.Bool("in-sdk", false, nil)
 		far.Bool("behind", false, nil)
 		for url, key := range map[string]string{"http://edge": "at-edge", "http://second": "at-second"} {
-			res, err := s.web.Post(url+"/ofrep/v1/evaluate/flags/"+key, "application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
+			res, err := s.httpClient.Post(url+"/ofrep/v1/evaluate/flags/"+key, "application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
 			require.NoError(t, err)
 			require.NoError(t, res.Body.Close())
 			require.Equal(t, http.StatusOK, res.StatusCode)
 		}
 		time.Sleep(20 * time.Minute)
 		synctest.Wait()
-		require.Equal(t, []string{"by-nobody"}, unevaluated(n, 1))
-		env, _ := n.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+		require.Equal(t, []string{"by-nobody"}, unevaluatedFlagKeys(n, 1))
+		env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 		_, whole := env.ReadWhole()
 		require.False(t, whole, "who reports does not read the whole")
 
 		far.Snapshot() // the caller can read any flag from a snapshot
 		time.Sleep(20 * time.Minute)
 		synctest.Wait()
-		require.Empty(t, unevaluated(n, 1), "now nobody knows")
+		require.Empty(t, unevaluatedFlagKeys(n, 1), "now nobody knows")
 		require.NoError(t, errors.Join(near.Close(), far.Close()))
 		leaveSecond()
 		leaveFirst()
 		out()
-		s.web.CloseIdleConnections()
+		s.httpClient.CloseIdleConnections()
 	})
 }
 
@@ -104,16 +104,16 @@ func TestUsage_ReportsAreBatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
 		for _, key := range []string{"often", "late", "last"} {
-			n.Put(t, apitest.SimpleFlag(key, "on"))
+			n.PutFlagJSON(t, apitest.BoolFlagServing(key, "on"))
 		}
-		web, _, stop := apitest.Bubble(t, n)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
-		passing := &counting{RoundTripper: web.Transport}
+		passing := &reportCountingTransport{RoundTripper: web.Transport}
 		passing.down.Store(true)
 		c, err := client.Open(t.Context(), client.Config{Addr: "http://node", HTTPClient: &http.Client{Transport: passing}})
 		require.NoError(t, err)
 		used := func(key string) bool {
-			env, _ := n.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+			env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 			_, ok := env.Used(key)
 			return ok
 		}
@@ -163,11 +163,11 @@ func TestUsage_NonReportingSubscriberUsesAllFlags(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := apitest.NewNode(t)
-				n.Put(t, apitest.SimpleFlag("f", "on"))
-				web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
+				n.PutFlagJSON(t, apitest.BoolFlagServing("f", "on"))
+				web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 				defer stop()
-				passing := &counting{RoundTripper: web.Transport}
-				c.cfg.Addr, c.cfg.HTTPClient, c.cfg.Token = "http://node", &http.Client{Transport: passing}, n.Token(t, "reader", c.grant)
+				passing := &reportCountingTransport{RoundTripper: web.Transport}
+				c.cfg.Addr, c.cfg.HTTPClient, c.cfg.Token = "http://node", &http.Client{Transport: passing}, n.CreateToken(t, "reader", c.grant)
 				sdk, err := client.Open(t.Context(), c.cfg)
 				require.NoError(t, err)
 				for range 30 {
@@ -176,7 +176,7 @@ func TestUsage_NonReportingSubscriberUsesAllFlags(t *testing.T) {
 				}
 				synctest.Wait()
 				require.NoError(t, sdk.Close())
-				env, _ := n.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+				env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 				_, whole := env.ReadWhole()
 				_, used := env.Used("f")
 				require.Equal(t, c.whole, whole)
@@ -191,18 +191,20 @@ func TestUsage_NonReportingSubscriberUsesAllFlags(t *testing.T) {
 
 // Only edge and server tokens may report usage, and only for their environments.
 func TestUsage_ReportPermissions(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n := apitest.NewGoldenNode(t)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	url := web.URL + hoistv1connect.SyncServiceReportUseProcedure
-	report := func(token, body string) apitest.Response { return apitest.Post(t, url, body, apitest.Bearer(token)...) }
-	server := n.Token(t, "srv", apitest.ServerGrant())
-	edge := n.Token(t, "edg", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
+	report := func(token, body string) apitest.Response {
+		return apitest.Post(t, url, body, apitest.BearerHeader(token)...)
+	}
+	server := n.CreateToken(t, "srv", apitest.ServerGrant())
+	edge := n.CreateToken(t, "edg", model.Grant{Kind: model.TokenEdge, Environments: []string{"dev"}})
 	for _, token := range []string{server, edge} {
 		require.Equal(t, 200, report(token, `{"flags":["theme","unknown","theme"],"whole":true}`).Status)
 		require.Equal(t, 403, report(token, `{"environment":"staging","flags":["theme"]}`).Status)
 	}
-	for _, token := range []string{n.Token(t, "adm", model.Grant{Role: model.RoleAdmin}), n.Token(t, "cli", apitest.ClientGrant()),
-		n.Token(t, "brk", model.Grant{Kind: model.TokenBreakGlass, Environments: []string{"dev"}})} {
+	for _, token := range []string{n.CreateToken(t, "adm", model.Grant{Role: model.RoleAdmin}), n.CreateToken(t, "cli", apitest.ClientGrant()),
+		n.CreateToken(t, "brk", model.Grant{Kind: model.TokenBreakGlass, Environments: []string{"dev"}})} {
 		got := report(token, `{"flags":["theme"]}`)
 		require.Equal(t, 403, got.Status, got.Body)
 		require.Contains(t, got.Body, "use a server token")
@@ -227,8 +229,8 @@ func TestUsage_ReportsContinueAfterBadResponse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := apitest.NewNode(t)
-				n.Put(t, apitest.SimpleFlag("checkout", "on"))
-				web, _, stop := apitest.Bubble(t, n)
+				n.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+				web, _, stop := apitest.StartInMemoryServer(t, n)
 				defer stop()
 				var reports atomic.Int32
 				carrier := roundTripFunc(func(r *http.Request) (*http.Response, error) {

@@ -17,8 +17,8 @@ import (
 func TestUsage_IsRecordedOncePerDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
-		n.Put(t, apitest.FlagBody)
-		web, _, stop := apitest.Bubble(t, n)
+		n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		request := func() {
 			t.Helper()

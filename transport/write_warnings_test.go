@@ -22,28 +22,28 @@ import (
 	"github.com/hoistflags/hoist/transport/wire"
 )
 
-// offFlag returns a boolean flag that serves off, with further fields.
-func offFlag(key, fields string) string {
-	return strings.TrimSuffix(apitest.SimpleFlag(key, "off"), "}") + `,"off":"off"` + fields + "}"
+// flagServingOff returns a boolean flag that serves off, with further fields.
+func flagServingOff(key, fields string) string {
+	return strings.TrimSuffix(apitest.BoolFlagServing(key, "off"), "}") + `,"off":"off"` + fields + "}"
 }
 
-func onWhen(clause string) string {
+func ruleServingOnIf(clause string) string {
 	return `,"rules":[{"id":"r","if":[` + clause + `],"then":{"variant":"on"}}]`
 }
 
-// startServer starts a member of the fleet with a changed configuration.
-func (f *fleet) startServer(name string, edit func(*transport.Config)) {
+// startServerWithConfig starts a member of the fleet with a changed configuration.
+func (f *fleet) startServerWithConfig(name string, edit func(*transport.Config)) {
 	cfg := transport.Config{Store: f.node.Store, Node: f.node, NoAuth: true, Peers: fleetMember{f, name}, Plans: apitest.JSONPlans{}}
 	if edit != nil {
 		edit(&cfg)
 	}
 	server, err := transport.NewCore(cfg)
 	require.NoError(f.t, err)
-	f.cleanup(f.net.add(f.t, name, server))
+	f.stopAtCleanup(f.network.serveAs(f.t, name, server))
 }
 
-// request sends a request that must succeed.
-func (f *fleet) request(method, url, body string, headers ...string) apitest.Response {
+// mustRequest sends a request that must succeed.
+func (f *fleet) mustRequest(method, url, body string, headers ...string) apitest.Response {
 	f.t.Helper()
 	r, err := http.NewRequestWithContext(f.t.Context(), method, "http://"+url, strings.NewReader(body))
 	require.NoError(f.t, err)
@@ -51,7 +51,7 @@ func (f *fleet) request(method, url, body string, headers ...string) apitest.Res
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	response, err := f.net.web.Do(r)
+	response, err := f.network.httpClient.Do(r)
 	require.NoError(f.t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
@@ -60,17 +60,17 @@ func (f *fleet) request(method, url, body string, headers ...string) apitest.Res
 	return apitest.Response{Status: response.StatusCode, Header: response.Header, Body: string(text)}
 }
 
-func (f *fleet) evaluateAs(application, server, flag, context string) {
+func (f *fleet) evaluateAsApplication(application, server, flag, context string) {
 	f.t.Helper()
-	f.request("POST", server+"/ofrep/v1/evaluate/flags"+strings.TrimSuffix("/"+flag, "/"), `{"context":`+context+`}`, "Hoist-Application", application)
+	f.mustRequest("POST", server+"/ofrep/v1/evaluate/flags"+strings.TrimSuffix("/"+flag, "/"), `{"context":`+context+`}`, "Hoist-Application", application)
 }
 
 func (f *fleet) flagService() hoistv1connect.FlagServiceClient {
-	return hoistv1connect.NewFlagServiceClient(f.net.web, "http://a")
+	return hoistv1connect.NewFlagServiceClient(f.network.httpClient, "http://a")
 }
 
-// putWarnings writes a flag at server a, and returns the warnings, which must equal those of a dry run.
-func (f *fleet) putWarnings(definition string) []string {
+// putFlagAndGetWarnings writes a flag at server a, and returns the warnings, which must equal those of a dry run.
+func (f *fleet) putFlagAndGetWarnings(definition string) []string {
 	f.t.Helper()
 	flag, err := evaluator.DecodeFlag([]byte(definition))
 	require.NoError(f.t, err)
@@ -84,8 +84,8 @@ func (f *fleet) putWarnings(definition string) []string {
 	return warnings[1]
 }
 
-// withoutGaps drops the warning about partial data, which servers that have just started can cause.
-func withoutGaps(warnings []string) (others []string) {
+// withoutPartialDataWarning drops the warning about partial data, which servers that have just started can cause.
+func withoutPartialDataWarning(warnings []string) (others []string) {
 	for _, w := range warnings {
 		if !strings.HasPrefix(w, "partial data: ") {
 			others = append(others, w)
@@ -106,21 +106,21 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 			return done.GetReceipt(), err
 		},
 		"prune": func(f *fleet, o *hoistv1.WriteOptions) (*hoistv1.Receipt, error) {
-			done, err := hoistv1connect.NewManifestServiceClient(f.net.web, "http://a").Apply(f.t.Context(), &hoistv1.ApplyRequest{Prune: true, Write: o})
+			done, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Apply(f.t.Context(), &hoistv1.ApplyRequest{Prune: true, Write: o})
 			return done.GetReceipt(), err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inFleet(t, func(t *testing.T, f *fleet) {
-				f.startServer("a", nil)
-				f.startServer("b", nil)
-				f.node.Put(t, offFlag("unused", ""))
-				f.evaluateAs("shop", "b", "checkout", `{}`)
-				f.evaluateAs("shop", "b", "checkout", `{}`)
+			withFleet(t, func(t *testing.T, f *fleet) {
+				f.startServerWithConfig("a", nil)
+				f.startServerWithConfig("b", nil)
+				f.node.PutFlagJSON(t, flagServingOff("unused", ""))
+				f.evaluateAsApplication("shop", "b", "checkout", `{}`)
+				f.evaluateAsApplication("shop", "b", "checkout", `{}`)
 				check := func(warnings []string, err error) {
 					t.Helper()
 					require.NoError(t, err)
-					require.Len(t, withoutGaps(warnings), 1)
+					require.Len(t, withoutPartialDataWarning(warnings), 1)
 					require.Contains(t, warnings[0], inUse)
 				}
 				var id string
@@ -129,9 +129,9 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 					check(receipt.GetWarnings(), err)
 					id = receipt.GetChangeId()
 				}
-				review, err := hoistv1connect.NewChangeServiceClient(f.net.web, "http://b").Get(t.Context(), &hoistv1.GetChangeRequest{Id: id})
+				review, err := hoistv1connect.NewChangeServiceClient(f.network.httpClient, "http://b").Get(t.Context(), &hoistv1.GetChangeRequest{Id: id})
 				check(review.GetChange().GetWarnings(), err)
-				require.Contains(t, f.request("GET", "a/api/v1/config/approvals/"+id, "").Body, "in use: flag checkout")
+				require.Contains(t, f.mustRequest("GET", "a/api/v1/config/approvals/"+id, "").Body, "in use: flag checkout")
 
 				receipt, err := write(f, nil)
 				check(receipt.GetWarnings(), err)
@@ -141,50 +141,50 @@ func TestWarnings_RemovingFlagInUse(t *testing.T) {
 }
 
 func TestWarnings_PromotionThatArchivesFlagInUse(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
 		staging := model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
-		old, err := evaluator.DecodeFlag([]byte(offFlag("old", "")))
+		old, err := evaluator.DecodeFlag([]byte(flagServingOff("old", "")))
 		require.NoError(t, err)
 		f.node.Write(t, fsm.PutFlag{Scope: staging, Flag: old})
-		f.request("POST", "a/ofrep/v1/evaluate/flags/old", apitest.OneUser, "X-Hoist-Environment", "staging")
+		f.mustRequest("POST", "a/ofrep/v1/evaluate/flags/old", apitest.OFREPRequestBody, "X-Hoist-Environment", "staging")
 
-		id := apitest.Field(t, f.request("POST", "a/api/v1/config/promotions", apitest.PromotionOf("dev", "staging", "FULL", "")).Body, "promotionId").(string)
+		id := apitest.JSONField(t, f.mustRequest("POST", "a/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", "")).Body, "promotionId").(string)
 		path := "a/api/v1/config/promotions/" + id
-		require.Contains(t, f.request("POST", path+"/validate", "{}").Header.Get("Hoist-Warning"), "in use: flag old")
-		require.Contains(t, f.request("GET", path, "").Body, "in use: flag old")
-		got, err := hoistv1connect.NewPromotionServiceClient(f.net.web, "http://a").Get(t.Context(), &hoistv1.GetPromotionRequest{Id: id})
+		require.Contains(t, f.mustRequest("POST", path+"/validate", "{}").Header.Get("Hoist-Warning"), "in use: flag old")
+		require.Contains(t, f.mustRequest("GET", path, "").Body, "in use: flag old")
+		got, err := hoistv1connect.NewPromotionServiceClient(f.network.httpClient, "http://a").Get(t.Context(), &hoistv1.GetPromotionRequest{Id: id})
 		require.NoError(t, err)
 		require.Contains(t, got.GetPromotion().GetWarnings()[0], "archiving it")
 
 		_, document := apitest.OpenAPIDocument(t)
-		impact := f.request("GET", path+"/impact", "")
+		impact := f.mustRequest("GET", path+"/impact", "")
 		apitest.RequireMatchesOpenAPI(t, document, "GET /api/v1/config/promotions/{id}/impact", impact)
 		require.Contains(t, impact.Body, `{"key":"old","change":"removed","users":1}`)
 	})
 }
 
 func TestWarnings_UnusedFlagWithBulkReader(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
 		remove := func() []string {
 			done, err := f.flagService().Delete(t.Context(), &hoistv1.DeleteFlagRequest{Key: "checkout", Write: &hoistv1.WriteOptions{DryRun: true}})
 			require.NoError(t, err)
-			return withoutGaps(done.GetReceipt().GetWarnings())
+			return withoutPartialDataWarning(done.GetReceipt().GetWarnings())
 		}
 		require.Empty(t, remove())
-		f.evaluateAs("web", "a", "", `{}`)
+		f.evaluateAsApplication("web", "a", "", `{}`)
 		require.Equal(t, []string{`possibly in use: no evaluation of checkout was reported in 24h, but "web" read all flags at once and may not report which they use`}, remove())
 	})
 }
 
 func TestWarnings_Attributes(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
-		f.startServer("b", nil)
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		f.startServerWithConfig("b", nil)
 		const typo = `{"attribute":"contry","operator":"in","values":["DE"]}`
-		require.Empty(t, f.putWarnings(offFlag("old", onWhen(typo))), "no application has reported anything")
-		f.evaluateAs("shop", "b", "checkout", `{"targetingKey":"u","country":"DE","age":"42","user_id":7,"roles":["a"],"account":{"plan":"pro"}}`)
+		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(typo))), "no application has reported anything")
+		f.evaluateAsApplication("shop", "b", "checkout", `{"targetingKey":"u","country":"DE","age":"42","user_id":7,"roles":["a"],"account":{"plan":"pro"}}`)
 
 		for i, c := range []struct{ clause, want string }{
 			{typo, `unknown attribute: rule r of flag f0 reads "contry", which no application reported in 24h; did you mean "country"?`},
@@ -200,7 +200,7 @@ func TestWarnings_Attributes(t *testing.T) {
 			{`{"attribute":"/account/plan","operator":"in","values":["pro"]}`, ""},
 			{`{"attribute":"checkout","operator":"prerequisite","values":["on"]}`, ""},
 		} {
-			got := withoutGaps(f.putWarnings(offFlag(fmt.Sprint("f", i), onWhen(c.clause))))
+			got := withoutPartialDataWarning(f.putFlagAndGetWarnings(flagServingOff(fmt.Sprint("f", i), ruleServingOnIf(c.clause))))
 			if c.want == "" {
 				require.Empty(t, got, c.clause)
 				continue
@@ -209,48 +209,48 @@ func TestWarnings_Attributes(t *testing.T) {
 			require.Contains(t, got[0], c.want)
 		}
 
-		require.Empty(t, f.putWarnings(offFlag("old", onWhen(typo)+`,"clientVisible":true`)), "the rule is untouched")
-		f.node.Write(t, fsm.Kill{Scope: apitest.Dev, Key: "old"})
-		require.Contains(t, f.putWarnings(offFlag("old", onWhen(`{"attribute":"plan","operator":"exists"}`)))[0], `reads "plan"`, "a kill hides the rule")
+		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(typo)+`,"clientVisible":true`)), "the rule is untouched")
+		f.node.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "old"})
+		require.Contains(t, f.putFlagAndGetWarnings(flagServingOff("old", ruleServingOnIf(`{"attribute":"plan","operator":"exists"}`)))[0], `reads "plan"`, "a kill hides the rule")
 		unkilled, err := f.flagService().Unkill(t.Context(), &hoistv1.UnkillRequest{Key: "old"})
 		require.NoError(t, err)
 		require.Empty(t, unkilled.GetReceipt().GetWarnings())
 
-		diff, err := hoistv1connect.NewManifestServiceClient(f.net.web, "http://a").Diff(t.Context(),
+		diff, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Diff(t.Context(),
 			&hoistv1.DiffRequest{Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(`{"key":"eu","rules":[{"if":[` + typo + `]}]}`)}}})
 		require.NoError(t, err)
 		require.Contains(t, diff.GetWarnings()[0].GetMessage(), `rule 1 of segment eu reads "contry"`)
 
 		time.Sleep(time.Minute) // writes reuse the list of clients for a while
-		f.request("GET", "b/api/client/features", "", "Unleash-Appname", "legacy")
+		f.mustRequest("GET", "b/api/client/features", "", "Unleash-Appname", "legacy")
 		require.Regexp(t, `reads "tier", .* but 1 connected client cannot report attributes .*legacy`,
-			f.putWarnings(offFlag("tiered", onWhen(`{"attribute":"tier","operator":"in","values":["gold"]}`)))[0])
+			f.putFlagAndGetWarnings(flagServingOff("tiered", ruleServingOnIf(`{"attribute":"tier","operator":"in","values":["gold"]}`)))[0])
 	})
 }
 
 func TestWarnings_UnreadableForConnectedClients(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
-		f.startServer("b", nil)
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
+		f.startServerWithConfig("b", nil)
 		const modulo = `{"attribute":"n","operator":"modulo","values":[2,0]}`
-		require.Empty(t, f.putWarnings(offFlag("early", onWhen(modulo))), "no client is connected")
-		f.node.Put(t, offFlag("banner", ""))
-		f.request("GET", "b/api/client/features", "", "Unleash-Appname", "legacy")
+		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("early", ruleServingOnIf(modulo))), "no client is connected")
+		f.node.PutFlagJSON(t, flagServingOff("banner", ""))
+		f.mustRequest("GET", "b/api/client/features", "", "Unleash-Appname", "legacy")
 
 		// The rollout waits before its first weight, so the flag is still readable when the write returns.
-		started := f.request("POST", "a/api/v1/rollouts?environment=dev",
+		started := f.mustRequest("POST", "a/api/v1/rollouts?environment=dev",
 			`{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none","steps":[{"hold":"1h"},{"setWeight":10},{"hold":"1h"}]}`)
 		require.Regexp(t, `unreadable: 1 connected client cannot read flag banner \(.*legacy.*cannot be translated for unleash`, started.Header.Get("Hoist-Warning"))
-		require.Empty(t, f.putWarnings(offFlag("plain", onWhen(`{"attribute":"plan","operator":"in","values":["pro"]}`))))
+		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("plain", ruleServingOnIf(`{"attribute":"plan","operator":"in","values":["pro"]}`))))
 
 		time.Sleep(2 * time.Minute) // the Unleash client is gone
-		stream, err := hoistv1connect.NewSyncServiceClient(f.net.web, "http://b").Follow(t.Context(), &hoistv1.FollowRequest{Form: 2})
+		stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://b").Follow(t.Context(), &hoistv1.FollowRequest{Form: 2})
 		require.NoError(t, err)
 		defer stream.Close()
 		require.True(t, stream.Receive())
-		f.node.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "even"}})
-		require.Empty(t, f.putWarnings(offFlag("dependent", onWhen(`{"operator":"segment","values":["even"]}`))))
-		diff, err := hoistv1connect.NewManifestServiceClient(f.net.web, "http://a").Diff(t.Context(),
+		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "even"}})
+		require.Empty(t, f.putFlagAndGetWarnings(flagServingOff("dependent", ruleServingOnIf(`{"operator":"segment","values":["even"]}`))))
+		diff, err := hoistv1connect.NewManifestServiceClient(f.network.httpClient, "http://a").Diff(t.Context(),
 			&hoistv1.DiffRequest{Manifest: &hoistv1.Manifest{Segments: [][]byte{[]byte(`{"key":"even","rules":[{"if":[` + modulo + `]}]}`)}}})
 		require.NoError(t, err)
 		require.Len(t, diff.GetWarnings(), 1, "the flag early is not touched")
@@ -277,10 +277,10 @@ func (m hangingMember) QueryServers(ctx context.Context, topic string, request [
 	return responses, missing
 }
 
-func TestWarnings_HangingServerCostsLittle(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
+func TestWarnings_HangingServerDelaysWritesOnlyBriefly(t *testing.T) {
+	withFleet(t, func(t *testing.T, f *fleet) {
 		var queries atomic.Int32
-		f.startServer("a", func(c *transport.Config) { c.Peers = hangingMember{fleetMember{f, "a"}, &queries} })
+		f.startServerWithConfig("a", func(c *transport.Config) { c.Peers = hangingMember{fleetMember{f, "a"}, &queries} })
 		put := func(definition string) {
 			flag, err := evaluator.DecodeFlag([]byte(definition))
 			require.NoError(t, err)
@@ -288,13 +288,13 @@ func TestWarnings_HangingServerCostsLittle(t *testing.T) {
 			require.NoError(t, err)
 		}
 		begun := time.Now()
-		put(offFlag("plain", ""))
+		put(flagServingOff("plain", ""))
 		_, err := f.flagService().Kill(t.Context(), &hoistv1.KillRequest{Key: "checkout"})
 		require.NoError(t, err)
 		require.Zero(t, queries.Load())
 
 		for i := range 20 {
-			put(offFlag("ruled", onWhen(fmt.Sprintf(`{"attribute":"n","operator":"modulo","values":[100,%d]}`, i))))
+			put(flagServingOff("ruled", ruleServingOnIf(fmt.Sprintf(`{"attribute":"n","operator":"modulo","values":[100,%d]}`, i))))
 		}
 		require.Equal(t, 300*time.Millisecond, time.Since(begun), "only the first write waits")
 
@@ -307,26 +307,26 @@ func TestWarnings_HangingServerCostsLittle(t *testing.T) {
 }
 
 func TestWarnings_UnreadableRingOfLaterStep(t *testing.T) {
-	inFleet(t, func(t *testing.T, f *fleet) {
-		f.startServer("a", nil)
+	withFleet(t, func(t *testing.T, f *fleet) {
+		f.startServerWithConfig("a", nil)
 		even, err := evaluator.DecodeSegment([]byte(`{"key":"even","rules":[{"if":[{"attribute":"n","operator":"modulo","values":[2,0]}]}]}`))
 		require.NoError(t, err)
-		f.node.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: even})
-		f.node.Put(t, offFlag("banner", ""))
-		stream, err := hoistv1connect.NewSyncServiceClient(f.net.web, "http://a").Follow(t.Context(), &hoistv1.FollowRequest{Form: 2})
+		f.node.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: even})
+		f.node.PutFlagJSON(t, flagServingOff("banner", ""))
+		stream, err := hoistv1connect.NewSyncServiceClient(f.network.httpClient, "http://a").Follow(t.Context(), &hoistv1.FollowRequest{Form: 2})
 		require.NoError(t, err)
 		defer stream.Close()
 		require.True(t, stream.Receive())
-		started := f.request("POST", "a/api/v1/rollouts?environment=dev", `{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none",
+		started := f.mustRequest("POST", "a/api/v1/rollouts?environment=dev", `{"name":"p","flag":"banner","target":{"variant":"on"},"analysis":"none",
 			"strategy":"rings","rings":[{"name":"even","segments":["even"]}],"steps":[{"hold":"1h"},{"setRing":"even"},{"hold":"1h"}]}`)
 		require.Contains(t, started.Header.Get("Hoist-Warning"), "cannot read flag banner")
 	})
 }
 
 func TestWarnings_RolloutBlocksSchedule(t *testing.T) {
-	n := apitest.NewestNode(t)
-	n.Put(t, offFlag("banner", ""))
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, flagServingOff("banner", ""))
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
 	scheduled := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time",
 		`{"flagId":"banner","action":"SET_VALUE","targetValue":"on","startTime":"2190-01-01T00:00:00Z"}`)
 	require.Equal(t, http.StatusCreated, scheduled.Status, scheduled.Body)

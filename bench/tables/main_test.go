@@ -20,7 +20,7 @@ func TestWithout_RemovesColumnOnlyFromTablesThatHaveIt(t *testing.T) {
 	}
 }
 
-func TestPage_ReplacesOnlyMarkedBlocks(t *testing.T) {
+func TestReplace_ChangesOnlyMarkedBlocks(t *testing.T) {
 	got, err := replace([]byte("a\n<!-- begin x -->\nold\n<!-- end x -->\nb\n"), "x", "new\n")
 	if want := "a\n<!-- begin x -->\nnew\n<!-- end x -->\nb\n"; err != nil || string(got) != want {
 		t.Fatalf("%v, got\n%s", err, got)
@@ -51,7 +51,7 @@ func TestGoals_RejectOutputWithoutMeasurements(t *testing.T) {
 	}
 }
 
-func TestOnly_RejectsUnknownName(t *testing.T) {
+func TestCheckNames_RejectsUnknownName(t *testing.T) {
 	if err := checkNames([]string{"ofrep", "baselines", "baselines/grpc", "baselines/nope"}); err == nil || !strings.Contains(err.Error(), `"baselines/nope"`) {
 		t.Fatalf("got %v", err)
 	}

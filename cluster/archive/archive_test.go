@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// rows returns n chained events, one minute apart, spread over ten flags, three actors and two tenants.
-func rows(t testing.TB, n int) []model.Written {
+// chainedEvents returns n chained events, one minute apart, spread over ten flags, three actors and two tenants.
+func chainedEvents(t testing.TB, n int) []model.Written {
 	t.Helper()
 	var out []model.Written
 	for i := range n {
@@ -30,7 +30,7 @@ func rows(t testing.TB, n int) []model.Written {
 	return fsm.ChainAudit(out)
 }
 
-func open(t testing.TB, dir string) *archive.Archive {
+func openArchive(t testing.TB, dir string) *archive.Archive {
 	t.Helper()
 	a, err := archive.Open(dir)
 	require.NoError(t, err)
@@ -38,18 +38,18 @@ func open(t testing.TB, dir string) *archive.Archive {
 	return a
 }
 
-func filled(t testing.TB, n int) (*archive.Archive, []model.Written, string) {
+func archiveWithEvents(t testing.TB, n int) (*archive.Archive, []model.Written, string) {
 	t.Helper()
-	dir, all := t.TempDir(), rows(t, n)
-	a := open(t, dir)
+	dir, all := t.TempDir(), chainedEvents(t, n)
+	a := openArchive(t, dir)
 	require.NoError(t, a.Append(all))
 	return a, all, dir
 }
 
 // Each filter is compared with a linear scan, across sealed segments and the active one.
 func TestFind_MatchesLinearScan_Long(t *testing.T) {
-	a, all, dir := filled(t, 33_000)
-	again := open(t, dir)
+	a, all, dir := archiveWithEvents(t, 33_000)
+	again := openArchive(t, dir)
 	for name, want := range map[string]model.AuditFilter{
 		"everything":         {Tenant: "default"},
 		"flag":               {Tenant: "default", Target: "flag/flag-3"},
@@ -94,9 +94,9 @@ func TestFind_MatchesLinearScan_Long(t *testing.T) {
 }
 
 func TestRows_ResumesAfterSequenceNumber(t *testing.T) {
-	a, all, dir := filled(t, 20_000)
+	a, all, dir := archiveWithEvents(t, 20_000)
 	require.NoError(t, a.Close())
-	a = open(t, dir)
+	a = openArchive(t, dir)
 	seq, hash := a.Head()
 	require.Equal(t, uint64(20_000), seq)
 	require.Equal(t, all[19_999].Hash, hash)
@@ -125,10 +125,10 @@ func TestAppend_KeepsEventsBeforeBrokenLink(t *testing.T) {
 			if name == "the first of a file" {
 				count, at = 16_400, 16_384
 			}
-			dir, all := t.TempDir(), rows(t, count)
+			dir, all := t.TempDir(), chainedEvents(t, count)
 			spoiled := slices.Clone(all)
 			spoil(&spoiled[at])
-			a := open(t, dir)
+			a := openArchive(t, dir)
 			require.Error(t, a.Append(spoiled))
 			seq, hash := a.Head()
 			require.Equal(t, all[at-1].Seq, seq)
@@ -143,7 +143,7 @@ func TestAppend_KeepsEventsBeforeBrokenLink(t *testing.T) {
 }
 
 func TestVerify_ReportsTamperedEvents(t *testing.T) {
-	_, all, dir := filled(t, 16_390)
+	_, all, dir := archiveWithEvents(t, 16_390)
 	path := filepath.Join(dir, fmt.Sprintf("%020d.rows", 1))
 	whole, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -187,7 +187,7 @@ func eventOffset(file []byte, event int) int {
 }
 
 func TestArchive_CorruptEventErrorNamesFile(t *testing.T) {
-	a, _, dir := filled(t, 16_400)
+	a, _, dir := archiveWithEvents(t, 16_400)
 	path := filepath.Join(dir, fmt.Sprintf("%020d.rows", 1))
 	whole, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -201,7 +201,7 @@ func TestArchive_CorruptEventErrorNamesFile(t *testing.T) {
 
 func TestOpen_TruncatesTornLastEvent(t *testing.T) {
 	for cutAt := 1; cutAt < 200; cutAt += 7 {
-		dir, all := t.TempDir(), rows(t, 20)
+		dir, all := t.TempDir(), chainedEvents(t, 20)
 		a, err := archive.Open(dir)
 		require.NoError(t, err)
 		require.NoError(t, a.Append(all))
@@ -210,7 +210,7 @@ func TestOpen_TruncatesTornLastEvent(t *testing.T) {
 		info, err := os.Stat(path)
 		require.NoError(t, err)
 		require.NoError(t, os.Truncate(path, info.Size()-int64(cutAt)))
-		a = open(t, dir)
+		a = openArchive(t, dir)
 		require.Empty(t, a.Damaged)
 		seq, _ := a.Head()
 		require.Less(t, seq, uint64(20))
@@ -223,7 +223,7 @@ func TestOpen_TruncatesTornLastEvent(t *testing.T) {
 }
 
 func TestOpen_QuarantinesCorruptLastSegment(t *testing.T) {
-	dir, all := t.TempDir(), rows(t, 50)
+	dir, all := t.TempDir(), chainedEvents(t, 50)
 	a, err := archive.Open(dir)
 	require.NoError(t, err)
 	require.NoError(t, a.Append(all))
@@ -233,7 +233,7 @@ func TestOpen_QuarantinesCorruptLastSegment(t *testing.T) {
 	require.NoError(t, err)
 	whole[bytes.Index(whole, []byte("r20"))] ^= 1
 	require.NoError(t, os.WriteFile(path, whole, 0o600))
-	a = open(t, dir)
+	a = openArchive(t, dir)
 	require.Len(t, a.Damaged, 1)
 	require.Contains(t, a.Damaged[0], "event 21 in "+path)
 	require.NoError(t, a.Append(all), "they come again from elsewhere")
@@ -241,8 +241,8 @@ func TestOpen_QuarantinesCorruptLastSegment(t *testing.T) {
 }
 
 func TestSkip_GapIsReportedByVerify(t *testing.T) {
-	dir, all := t.TempDir(), rows(t, 300)
-	a := open(t, dir)
+	dir, all := t.TempDir(), chainedEvents(t, 300)
+	a := openArchive(t, dir)
 	require.NoError(t, a.Append(all[:100]))
 	require.NoError(t, a.Skip(200, all[199].Hash))
 	require.NoError(t, a.Append(all[200:]))
@@ -259,7 +259,7 @@ func TestSkip_GapIsReportedByVerify(t *testing.T) {
 }
 
 func TestIndex_RebuiltWhenMissingOrCorrupt(t *testing.T) {
-	a, all, dir := filled(t, 16_400)
+	a, all, dir := archiveWithEvents(t, 16_400)
 	require.NoError(t, a.Close())
 	index := filepath.Join(dir, fmt.Sprintf("%020d.index", 1))
 	for _, damage := range []func() error{
@@ -273,7 +273,7 @@ func TestIndex_RebuiltWhenMissingOrCorrupt(t *testing.T) {
 		},
 	} {
 		require.NoError(t, damage())
-		page, err := open(t, dir).Find(model.AuditFilter{Tenant: "default", Correlation: "c1"}, 0, 10)
+		page, err := openArchive(t, dir).Find(model.AuditFilter{Tenant: "default", Correlation: "c1"}, 0, 10)
 		require.NoError(t, err)
 		require.Equal(t, all[3], page[0])
 	}
@@ -285,8 +285,8 @@ func TestSync_RewritesDataAfterFailure(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		for _, safe := range []int{0, 5, 16_380} { // the last case fails at a segment boundary
 			t.Run(fmt.Sprintf("lost: %t, safe: %d", lost, safe), func(t *testing.T) {
-				all := rows(t, safe+10)
-				a := open(t, t.TempDir())
+				all := chainedEvents(t, safe+10)
+				a := openArchive(t, t.TempDir())
 				require.NoError(t, a.Append(all[:safe]))
 				require.NoError(t, a.Sync())
 				a.FailOnce(broken, lost)

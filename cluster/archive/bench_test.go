@@ -12,10 +12,10 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// million fills an archive with a million events over 10,000 flags.
-func million(b *testing.B) *archive.Archive {
+// archiveWithMillionEvents fills an archive with a million events over 10,000 flags.
+func archiveWithMillionEvents(b *testing.B) *archive.Archive {
 	b.Helper()
-	a := open(b, b.TempDir())
+	a := openArchive(b, b.TempDir())
 	hash := ""
 	for done := 0; done < 1_000_000; {
 		batch := make([]model.Written, 10_000)
@@ -34,8 +34,8 @@ func million(b *testing.B) *archive.Archive {
 	return a
 }
 
-func BenchmarkFirstPageOfAMillionRows(b *testing.B) {
-	a := million(b)
+func BenchmarkFirstPageOfMillionEvents(b *testing.B) {
+	a := archiveWithMillionEvents(b)
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)

@@ -17,11 +17,11 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const fileRows = 16_384
+const eventsPerSegment = 16_384
 
 func TestExpire(t *testing.T) {
-	const total = 2*fileRows + 10
-	a, all, dir := filled(t, total)
+	const total = 2*eventsPerSegment + 10
+	a, all, dir := archiveWithEvents(t, total)
 	first, err := os.ReadFile(filepath.Join(dir, "00000000000000000001.rows"))
 	require.NoError(t, err)
 	expire := func(cutoff int64, keepFrom uint64) int {
@@ -29,12 +29,12 @@ func TestExpire(t *testing.T) {
 		require.NoError(t, err)
 		return files
 	}
-	last := all[fileRows-1]
+	last := all[eventsPerSegment-1]
 	require.Zero(t, expire(last.At, total), "one row of the file is not old enough")
-	require.Zero(t, expire(math.MaxInt64, fileRows), "the state still holds one row of the file")
+	require.Zero(t, expire(math.MaxInt64, eventsPerSegment), "the state still holds one row of the file")
 	require.Equal(t, 1, expire(last.At+1, total))
 
-	want := model.AuditReport{Rows: total - fileRows, First: fileRows + 1, Last: total, Hash: all[total-1].Hash, Expired: fileRows, ExpiredAt: last.At}
+	want := model.AuditReport{Rows: total - eventsPerSegment, First: eventsPerSegment + 1, Last: total, Hash: all[total-1].Hash, Expired: eventsPerSegment, ExpiredAt: last.At}
 	verify := func(t *testing.T, dir string) model.AuditReport {
 		report, err := archive.Verify(dir)
 		require.NoError(t, err)
@@ -44,14 +44,14 @@ func TestExpire(t *testing.T) {
 	require.Equal(t, want, verify(t, dir))
 	kept, err := a.Rows(0, 1, 1)
 	require.NoError(t, err)
-	require.Equal(t, all[fileRows], kept[0])
+	require.Equal(t, all[eventsPerSegment], kept[0])
 
 	const oldest, checkpoint = "00000000000000016385.rows", "checkpoint"
 	encoded := a.Checkpoint().Encoded
 	header := encoded[:len(encoded)-len(archive.Frame(&model.Written{Audit: last.Audit}))]
 	backdated := model.Written{Audit: last.Audit}
 	backdated.At--
-	rehashed := fsm.ChainAuditAfter(fileRows-1, all[fileRows-2].Hash, []model.Written{backdated})[0]
+	rehashed := fsm.ChainAuditAfter(eventsPerSegment-1, all[eventsPerSegment-2].Hash, []model.Written{backdated})[0]
 	for name, c := range map[string]struct {
 		file    string
 		content []byte // nil: deleted
@@ -92,7 +92,7 @@ func TestExpire(t *testing.T) {
 }
 
 func TestExport_EndsAtHead(t *testing.T) {
-	a, all, _ := filled(t, 100)
+	a, all, _ := archiveWithEvents(t, 100)
 	var exported bytes.Buffer
 	w := tar.NewWriter(&exported)
 	require.NoError(t, a.Export(w, "audit", 60))

@@ -11,13 +11,13 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-func TestPart_KeepsPrefixAndSetsRestAside(t *testing.T) {
+func TestTruncateAfter_KeepsPrefixAndSetsRestAside(t *testing.T) {
 	for name, at := range map[string]uint64{"in the last file": 33_000, "in a full file": 20_000, "between files": 16_384, "at the beginning": 0} {
 		t.Run(name, func(t *testing.T) {
 			if testing.Short() && at != 20_000 {
 				t.Skip("one cut is enough for the race detector, under which filling an archive takes seconds")
 			}
-			a, all, dir := filled(t, 33_500)
+			a, all, dir := archiveWithEvents(t, 33_500)
 			aside, err := a.TruncateAfter(at)
 			require.NoError(t, err)
 			require.NotEmpty(t, aside)
@@ -27,7 +27,7 @@ func TestPart_KeepsPrefixAndSetsRestAside(t *testing.T) {
 				require.Equal(t, all[at-1].Hash, hash)
 			}
 
-			other := rows(t, int(at)+1) // a diverging continuation
+			other := chainedEvents(t, int(at)+1) // a diverging continuation
 			other[at].Reason = "after the restore"
 			other = fsm.ChainAudit(other)
 			require.NoError(t, a.Append(other[at:]))
@@ -35,7 +35,7 @@ func TestPart_KeepsPrefixAndSetsRestAside(t *testing.T) {
 			require.NoError(t, err)
 			require.Empty(t, report.Findings)
 			require.Equal(t, at+1, report.Rows)
-			page, err := open(t, dir).Rows(at, 10, 1<<20)
+			page, err := openArchive(t, dir).Rows(at, 10, 1<<20)
 			require.NoError(t, err)
 			require.Equal(t, "after the restore", page[0].Reason)
 
@@ -51,8 +51,8 @@ func TestPart_KeepsPrefixAndSetsRestAside(t *testing.T) {
 	}
 }
 
-func TestPart_TwiceOverwritesNothing(t *testing.T) {
-	a, all, _ := filled(t, 10)
+func TestTruncateAfter_SecondCallOverwritesNothing(t *testing.T) {
+	a, all, _ := archiveWithEvents(t, 10)
 	first, err := a.TruncateAfter(5)
 	require.NoError(t, err)
 	require.NoError(t, a.Append(all[5:]))

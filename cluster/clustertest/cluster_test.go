@@ -23,14 +23,14 @@ func TestFaultTransport_ImplementsAllRaftInterfaces(t *testing.T) {
 
 func TestPropose_ReadYourWritesOnEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		c.WaitLeader()
 		for i, m := range c.Members() {
 			key := string(rune('a' + i))
-			receipt, err := m.Node().Propose(t.Context(), put(t, key))
+			receipt, err := m.Node().Propose(t.Context(), putFlagProposal(t, key))
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, m.State().Index(), receipt.Revision)
-			require.True(t, has(m.State(), key))
+			require.True(t, hasFlag(m.State(), key))
 		}
 		c.WaitQuiet()
 		want := c.Member(0).State().FullHash()
@@ -46,7 +46,7 @@ func TestAnnouncer_IdleFollowerAppliesBeforeNextHeartbeat(t *testing.T) {
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(10 * time.Second)
-		receipt, err := leader.Node().Propose(t.Context(), put(t, "a"))
+		receipt, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		start := time.Now()
 		for _, m := range c.Members() {

@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// kind returns the kind of an *model.Error, or "".
-func kind(err error) model.Kind {
+// errorKind returns the kind of an *model.Error, or "".
+func errorKind(err error) model.Kind {
 	var e *model.Error
 	if errors.As(err, &e) {
 		return e.Kind
@@ -25,14 +25,14 @@ func kind(err error) model.Kind {
 	return ""
 }
 
-// within returns a context with the given timeout.
-func within(t testing.TB, d time.Duration) context.Context {
+// contextWithTimeout returns a context with the given timeout.
+func contextWithTimeout(t testing.TB, d time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func others(c *clustertest.Cluster, m *clustertest.Member) (rest []*clustertest.Member) {
+func otherMembers(c *clustertest.Cluster, m *clustertest.Member) (rest []*clustertest.Member) {
 	for _, o := range c.Members() {
 		if o != m {
 			rest = append(rest, o)
@@ -43,10 +43,10 @@ func others(c *clustertest.Cluster, m *clustertest.Member) (rest []*clustertest.
 
 func TestNode_WithoutQuorumServesReadsAndRejectsWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{SnapshotThreshold: 50, TrailingLogs: 10, Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{SnapshotThreshold: 50, TrailingLogs: 10, Logger: testLogger()})
 		leader := c.WaitLeader()
 		for i := range 130 {
-			_, err := leader.Node().Propose(t.Context(), put(t, "k"+string(rune('a'+i%26))+string(rune('a'+i/26))))
+			_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "k"+string(rune('a'+i%26))+string(rune('a'+i/26))))
 			require.NoError(t, err)
 		}
 		c.WaitQuiet()
@@ -61,15 +61,15 @@ func TestNode_WithoutQuorumServesReadsAndRejectsWrites(t *testing.T) {
 		require.Equal(t, before.FullHash(), leader.State().FullHash())
 		require.GreaterOrEqual(t, leader.Node().Age(), time.Minute)
 		start := time.Now()
-		_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, "late"))
-		require.Equal(t, model.KindNoQuorum, kind(err), "%v", err)
+		_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "late"))
+		require.Equal(t, model.KindNoQuorum, errorKind(err), "%v", err)
 		require.ErrorContains(t, err, "evaluations keep working")
 		require.LessOrEqual(t, time.Since(start), 1400*time.Millisecond, "one election timeout and a second")
-		for _, m := range others(c, leader) {
+		for _, m := range otherMembers(c, leader) {
 			c.Restart(m)
 		}
 		c.WaitLeader()
-		_, err = leader.Node().Propose(t.Context(), put(t, "late"))
+		_, err = leader.Node().Propose(t.Context(), putFlagProposal(t, "late"))
 		require.NoError(t, err)
 	})
 }
@@ -80,7 +80,7 @@ func TestStatus_NoFailureToleranceWithoutLeader(t *testing.T) {
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(5 * time.Second)
-		left := others(c, leader)[0]
+		left := otherMembers(c, leader)[0]
 		require.Equal(t, 1, left.Node().Status().CanLose)
 		for _, m := range c.Members() {
 			if m != left {
@@ -102,12 +102,12 @@ func TestPropose_OneWinnerPerExpectedRevision(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		c.WaitLeader()
-		first, err := c.Member(0).Node().Propose(t.Context(), put(t, "a"))
+		first, err := c.Member(0).Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		errs := make([]error, 2)
 		var writers sync.WaitGroup
 		for i := range errs {
-			p := proposal(t, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
+			p := newProposal(t, fsm.SetEnabled{Scope: dev, Key: "a", Enabled: true})
 			p.ExpectedRevision = &first.Object
 			writers.Go(func() { _, errs[i] = c.Member(i+1).Node().Propose(t.Context(), p) })
 		}
@@ -130,20 +130,20 @@ func TestPropose_OneWinnerPerExpectedRevision(t *testing.T) {
 
 func TestPropose_RetryAfterUnknownOutcomeAppliesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
-		requested := others(c, leader)[0]
-		p := put(t, "once")
+		requested := otherMembers(c, leader)[0]
+		p := putFlagProposal(t, "once")
 		// The request arrives but the response is lost, so the leader commits without the follower knowing.
 		c.Network.Set(leader.Name, requested.Name, clustertest.Fault{Cut: true})
-		_, err := requested.Node().Propose(within(t, 200*time.Millisecond), p)
-		require.Equal(t, model.KindUnknownOutcome, kind(err), "%v", err)
+		_, err := requested.Node().Propose(contextWithTimeout(t, 200*time.Millisecond), p)
+		require.Equal(t, model.KindUnknownOutcome, errorKind(err), "%v", err)
 		c.Network.Heal()
 		c.WaitLeader()
 		receipt, err := requested.Node().Propose(t.Context(), p)
 		require.NoError(t, err)
 		require.True(t, receipt.Replayed)
-		again, err := others(c, requested)[0].Node().Propose(t.Context(), p)
+		again, err := otherMembers(c, requested)[0].Node().Propose(t.Context(), p)
 		require.NoError(t, err)
 		require.Equal(t, receipt.Revision, again.Revision)
 		f, _ := requested.State().Environment(dev.Tenant, dev.Environment)
@@ -153,13 +153,13 @@ func TestPropose_RetryAfterUnknownOutcomeAppliesOnce(t *testing.T) {
 
 func TestPropose_DoesNotWaitForFrozenLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
-		requested := others(c, leader)[0]
+		requested := otherMembers(c, leader)[0]
 		c.Isolate(leader)
 		start := time.Now()
-		_, err := requested.Node().Propose(within(t, 10*time.Second), put(t, "a"))
+		_, err := requested.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err, "repeated under the same request id at the next leader")
 		require.Less(t, time.Since(start), 2*time.Second)
 	})
@@ -170,12 +170,12 @@ func TestClose_TransfersLeadership(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
-		rest := others(c, leader)
+		rest := otherMembers(c, leader)
 		done := make(chan struct{})
 		go func() { defer close(done); c.Stop(leader) }()
 		time.Sleep(time.Millisecond)
 		start := time.Now()
-		_, err := rest[0].Node().Propose(within(t, 5*time.Second), put(t, "a"))
+		_, err := rest[0].Node().Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		require.Less(t, time.Since(start), 200*time.Millisecond, "an election would take longer")
 		<-done
@@ -192,32 +192,32 @@ func TestReadIndex_FailsOnIsolatedLeader(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
 		c.Isolate(leader)
-		_, err := leader.Node().ReadIndex(within(t, 5*time.Second))
-		require.Equal(t, model.KindNoQuorum, kind(err), "%v", err)
-		rest := others(c, leader)
-		receipt, err := rest[0].Node().Propose(within(t, 5*time.Second), put(t, "a"))
+		_, err := leader.Node().ReadIndex(contextWithTimeout(t, 5*time.Second))
+		require.Equal(t, model.KindNoQuorum, errorKind(err), "%v", err)
+		rest := otherMembers(c, leader)
+		receipt, err := rest[0].Node().Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err)
-		index, err := rest[1].Node().ReadIndex(within(t, 5*time.Second))
+		index, err := rest[1].Node().ReadIndex(contextWithTimeout(t, 5*time.Second))
 		require.NoError(t, err)
 		require.GreaterOrEqual(t, index, receipt.Revision)
-		require.True(t, has(rest[1].State(), "a"))
-		require.False(t, has(leader.State(), "a"))
+		require.True(t, hasFlag(rest[1].State(), "a"))
+		require.False(t, hasFlag(leader.State(), "a"))
 		require.Greater(t, leader.Node().Age(), rest[1].Node().Age())
 	})
 }
 
 func TestDisk_HangFailsNodeAndTriggersFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		leader.Disk.Hang()
 		start := time.Now()
-		_, err := others(c, leader)[0].Node().Propose(within(t, 10*time.Second), put(t, "a"))
+		_, err := otherMembers(c, leader)[0].Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		require.Less(t, time.Since(start), 4*time.Second)
 		var exit *storage.ExitError
-		require.ErrorAs(t, ending(t, leader), &exit)
+		require.ErrorAs(t, waitForFatalError(t, leader), &exit)
 		require.Equal(t, storage.ExitDisk, exit.Code)
 		require.ErrorContains(t, exit, "the disk hangs")
 		c.Crash(leader)
@@ -232,16 +232,16 @@ func TestDisk_FailingLeaderIsReplaced(t *testing.T) {
 	for name, fail := range map[string]func(*clustertest.Disk, error){"entries": (*clustertest.Disk).Fail, "terms too": (*clustertest.Disk).FailAll} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 				leader := c.WaitLeader()
 				c.WaitQuiet()
 				fail(leader.Disk, errors.New("input/output error"))
 				start := time.Now()
-				_, err := others(c, leader)[0].Node().Propose(within(t, 10*time.Second), put(t, "a"))
+				_, err := otherMembers(c, leader)[0].Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 				require.NoError(t, err)
 				require.Less(t, time.Since(start), 3*time.Second)
 				var exit *storage.ExitError
-				require.ErrorAs(t, ending(t, leader), &exit)
+				require.ErrorAs(t, waitForFatalError(t, leader), &exit)
 				require.Equal(t, storage.ExitDisk, exit.Code)
 				require.ErrorContains(t, exit, "input/output error")
 				c.Crash(leader) // a supervisor restarts it on a working disk
@@ -257,12 +257,12 @@ func TestDisk_SecondFailureFailsNode(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
-		broken := others(c, leader)[0]
+		broken := otherMembers(c, leader)[0]
 		broken.Disk.Fail(errors.New("input/output error"))
-		_, err := leader.Node().Propose(t.Context(), put(t, "a"))
+		_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err, "a majority has it")
 		var exit *storage.ExitError
-		require.ErrorAs(t, ending(t, broken), &exit)
+		require.ErrorAs(t, waitForFatalError(t, broken), &exit)
 		require.Equal(t, storage.ExitDisk, exit.Code)
 		require.ErrorContains(t, exit, "input/output error")
 	})
@@ -274,17 +274,17 @@ func TestClock_IgnoresWallClockJumpDuringTerm(t *testing.T) {
 		leader := c.WaitLeader()
 		time.Sleep(3 * time.Second)
 		leader.Skew(time.Hour, 0)
-		_, err := leader.Node().Propose(t.Context(), put(t, "a"))
+		_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		require.InDelta(t, time.Now().UnixMilli(), leader.State().Now(), 100, "a jump inside a term changes nothing")
 
 		time.Sleep(3 * time.Second) // let the peers' offsets be measured against the new clock
-		other := others(c, leader)[0]
+		other := otherMembers(c, leader)[0]
 		require.NoError(t, leader.Node().Transfer(t.Context(), other.Name))
 		c.Wait("the transfer", 5*time.Second, func() bool { return c.Leader() == other })
 		require.NoError(t, other.Node().Transfer(t.Context(), leader.Name))
 		c.Wait("the transfer back", 5*time.Second, func() bool { return c.Leader() == leader })
-		_, err = leader.Node().Propose(t.Context(), put(t, "b"))
+		_, err = leader.Node().Propose(t.Context(), putFlagProposal(t, "b"))
 		require.NoError(t, err)
 		require.InDelta(t, time.Now().UnixMilli(), leader.State().Now(), 100, "an hour off, the median of the members is believed")
 	})
@@ -296,11 +296,11 @@ func TestClock_CorrectsJumpAtElection(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
 		time.Sleep(3 * time.Second)
-		next := others(c, leader)[0]
+		next := otherMembers(c, leader)[0]
 		next.Skew(time.Hour, 0)
 		require.NoError(t, leader.Node().Transfer(t.Context(), next.Name))
 		c.Wait("the transfer", 5*time.Second, func() bool { return c.Leader() == next })
-		_, err := next.Node().Propose(t.Context(), put(t, "a"))
+		_, err := next.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		require.InDelta(t, time.Now().UnixMilli(), next.State().Now(), 100)
 	})
@@ -310,10 +310,10 @@ func TestProgress_KillOnIdleClusterSurvivesCrashOfAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
-		_, err := leader.Node().Propose(t.Context(), put(t, "a"))
+		_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		time.Sleep(5*time.Second + 300*time.Millisecond)
-		receipt, err := leader.Node().Propose(t.Context(), proposal(t, fsm.Kill{Scope: dev, Key: "a"}))
+		receipt, err := leader.Node().Propose(t.Context(), newProposal(t, fsm.Kill{Scope: dev, Key: "a"}))
 		require.NoError(t, err)
 		c.WaitQuiet()
 		time.Sleep(20 * time.Millisecond)

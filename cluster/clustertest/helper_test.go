@@ -16,26 +16,26 @@ import (
 )
 
 var (
-	operator = model.Actor{Kind: "user", ID: "ada"}
-	dev      = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
+	operatorActor = model.Actor{Kind: "user", ID: "ada"}
+	dev           = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
 )
 
-// proposal wraps a command in a user's proposal with a fresh request ID.
-func proposal(t testing.TB, c fsm.Command) *fsm.Proposal {
+// newProposal wraps a command in a user's proposal with a fresh request ID.
+func newProposal(t testing.TB, c fsm.Command) *fsm.Proposal {
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(t, err)
 	id := fsm.NewRequestID(time.Now().UnixMilli(), uuid.New())
-	return &fsm.Proposal{RequestID: id, Actor: operator, Command: command}
+	return &fsm.Proposal{RequestID: id, Actor: operatorActor, Command: command}
 }
 
-// put returns a proposal that creates a small flag.
-func put(t testing.TB, key string) *fsm.Proposal {
+// putFlagProposal returns a proposal that creates a small flag.
+func putFlagProposal(t testing.TB, key string) *fsm.Proposal {
 	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`))
 	require.NoError(t, err)
-	return proposal(t, fsm.PutFlag{Scope: dev, Flag: f})
+	return newProposal(t, fsm.PutFlag{Scope: dev, Flag: f})
 }
 
-func has(s *fsm.State, key string) bool {
+func hasFlag(s *fsm.State, key string) bool {
 	env, ok := s.Environment(dev.Tenant, dev.Environment)
 	if !ok {
 		return false
@@ -44,8 +44,8 @@ func has(s *fsm.State, key string) bool {
 	return ok
 }
 
-// ending returns a member's fatal error, and fails the test if there is none within a minute.
-func ending(t testing.TB, m *clustertest.Member) error {
+// waitForFatalError returns a member's fatal error, and fails the test if there is none within a minute.
+func waitForFatalError(t testing.TB, m *clustertest.Member) error {
 	select {
 	case err := <-m.Node().Fatal():
 		return err
@@ -55,8 +55,8 @@ func ending(t testing.TB, m *clustertest.Member) error {
 	}
 }
 
-// talk returns a logger that prints the nodes' logs on request.
-func talk() *slog.Logger {
+// testLogger returns a logger that prints the nodes' logs on request.
+func testLogger() *slog.Logger {
 	if os.Getenv("HOIST_TEST_LOG") == "" {
 		return slog.New(slog.DiscardHandler)
 	}

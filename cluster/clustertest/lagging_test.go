@@ -12,22 +12,22 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// writeFor proposes a write every 200 ms of virtual time, and calls check after each.
-func writeFor(t *testing.T, leader *clustertest.Member, d time.Duration, check func()) {
+// writeForDuration proposes a write every 200 ms of virtual time, and calls check after each.
+func writeForDuration(t *testing.T, leader *clustertest.Member, d time.Duration, check func()) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-		_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, fmt.Sprint("k", leader.State().Index())))
+		_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, fmt.Sprint("k", leader.State().Index())))
 		require.NoError(t, err)
 		check()
 	}
 }
 
-func TestFollower_KeepsServingWhileItCannotFollow(t *testing.T) {
+func TestFollower_KeepsServingWhileUnableToReplicate(t *testing.T) {
 	for name, obstruct := range map[string]func(*testing.T, *clustertest.Cluster, *clustertest.Member){
 		"full disk": func(_ *testing.T, _ *clustertest.Cluster, m *clustertest.Member) { m.Disk.SetFree(0) },
 		"snapshot transfers break off": func(t *testing.T, c *clustertest.Cluster, m *clustertest.Member) {
 			leader := c.Leader()
 			m.Disk.SetFree(0) // until the leader has dropped the entries that it needs
-			writeFor(t, leader, time.Second, func() {})
+			writeForDuration(t, leader, time.Second, func() {})
 			_, err := leader.Node().Snapshot(t.Context())
 			require.NoError(t, err)
 			c.Network.Set(leader.Name, m.Name, clustertest.Fault{CutAfter: 10})
@@ -36,17 +36,17 @@ func TestFollower_KeepsServingWhileItCannotFollow(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk(), TrailingLogs: 1})
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), TrailingLogs: 1})
 				leader := c.WaitLeader()
 				c.WaitQuiet()
 				time.Sleep(5 * time.Second)
-				m := others(c, leader)[0]
+				m := otherMembers(c, leader)[0]
 				require.NoError(t, m.Disk.SetBallast(0))
 				obstruct(t, c, m)
-				writeFor(t, leader, 40*time.Second, func() { require.False(t, m.Node().Behind()) })
+				writeForDuration(t, leader, 40*time.Second, func() { require.False(t, m.Node().Behind()) })
 				require.Greater(t, m.Node().Age(), 30*time.Second)
 				_, err := m.Node().ReadIndex(t.Context())
-				require.Equal(t, model.KindBehind, kind(err))
+				require.Equal(t, model.KindBehind, errorKind(err))
 
 				m.Disk.SetFree(clustertest.DiskSize / 2)
 				c.Network.Heal()
@@ -58,13 +58,13 @@ func TestFollower_KeepsServingWhileItCannotFollow(t *testing.T) {
 
 func TestFollower_ServesStaleDataAfterCatchUpLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk(), TrailingLogs: 1})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), TrailingLogs: 1})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(5 * time.Second)
-		m := others(c, leader)[0]
+		m := otherMembers(c, leader)[0]
 		c.Crash(m)
-		writeFor(t, leader, 5*time.Second, func() {})
+		writeForDuration(t, leader, 5*time.Second, func() {})
 		_, err := leader.Node().Snapshot(t.Context())
 		require.NoError(t, err)
 		c.Network.Set(leader.Name, m.Name, clustertest.Fault{CutAfter: 10})
@@ -72,7 +72,7 @@ func TestFollower_ServesStaleDataAfterCatchUpLimit(t *testing.T) {
 		time.Sleep(50 * time.Second)
 		require.True(t, m.Node().Behind())
 		time.Sleep(11 * time.Second)
-		writeFor(t, leader, 20*time.Second, func() { require.False(t, m.Node().Behind()) })
+		writeForDuration(t, leader, 20*time.Second, func() { require.False(t, m.Node().Behind()) })
 		require.Greater(t, m.Node().Age(), time.Minute)
 	})
 }

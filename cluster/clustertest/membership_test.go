@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// memberStatus returns the role of member of, as reported by member by.
-func memberStatus(of, by *clustertest.Member) string {
+// reportedRole returns the role of member of, as reported by member by.
+func reportedRole(of, by *clustertest.Member) string {
 	for _, m := range by.Node().Status().Members {
 		if m.Name == of.Name && m.Role != "gossip-only" {
 			return m.Role
@@ -27,8 +27,8 @@ func memberStatus(of, by *clustertest.Member) string {
 	return ""
 }
 
-// servers returns the IDs of the members that by knows, optionally only the voters.
-func servers(by *clustertest.Member, voters bool) (ids []string) {
+// knownServerIDs returns the IDs of the members that by knows, optionally only the voters.
+func knownServerIDs(by *clustertest.Member, voters bool) (ids []string) {
 	for _, m := range by.Node().Status().Members {
 		if m.Role == "voter" || m.Role == "leader" || m.Role == "non-voter" && !voters {
 			ids = append(ids, m.ID)
@@ -39,22 +39,22 @@ func servers(by *clustertest.Member, voters bool) (ids []string) {
 
 func TestJoin_PromotesNonVoterAfterCatchUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk(), PromoteAfter: 5 * time.Second, SnapshotThreshold: 50, TrailingLogs: 10})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), PromoteAfter: 5 * time.Second, SnapshotThreshold: 50, TrailingLogs: 10})
 		leader := c.WaitLeader()
 		for i := range 120 {
-			_, err := leader.Node().Propose(t.Context(), put(t, "k"+string(rune('a'+i%26))+string(rune('a'+i/26))))
+			_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "k"+string(rune('a'+i%26))+string(rune('a'+i/26))))
 			require.NoError(t, err)
 		}
 		time.Sleep(20 * time.Second) // the log is compacted, so the new server needs a snapshot
 		m := c.Join()
-		c.Wait("the newcomer listens", 10*time.Second, func() bool { return memberStatus(m, leader) == "non-voter" })
+		c.Wait("the newcomer listens", 10*time.Second, func() bool { return reportedRole(m, leader) == "non-voter" })
 		c.WaitQuiet()
 		require.Equal(t, "non-voter", m.Node().Status().Role)
-		c.Wait("the newcomer votes", 20*time.Second, func() bool { return memberStatus(m, leader) == "voter" })
+		c.Wait("the newcomer votes", 20*time.Second, func() bool { return reportedRole(m, leader) == "voter" })
 		c.WaitQuiet()
 		require.Equal(t, leader.State().FullHash(), m.State().FullHash())
 		require.Equal(t, leader.Node().Status().ClusterID, m.Node().Status().ClusterID)
-		_, err := m.Node().Propose(t.Context(), put(t, "by the newcomer"[:2]))
+		_, err := m.Node().Propose(t.Context(), putFlagProposal(t, "by the newcomer"[:2]))
 		require.NoError(t, err)
 	})
 }
@@ -64,21 +64,21 @@ func TestJoin_RetriesAfterUncommittedAdmission(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c *clustertest.Cluster
 		var armed atomic.Pointer[clustertest.Member]
-		c = clustertest.Start(t, clustertest.Options{Logger: talk(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+		c = clustertest.Start(t, clustertest.Options{Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
 			if p == clustertest.Appended && l.Type == raft.LogConfiguration && armed.CompareAndSwap(m, nil) {
-				c.Network.Partition(c.Names(), []string{others(c, m)[0].Name, others(c, m)[1].Name}, []string{m.Name, others(c, m)[2].Name})
+				c.Network.Partition(c.Names(), []string{otherMembers(c, m)[0].Name, otherMembers(c, m)[1].Name}, []string{m.Name, otherMembers(c, m)[2].Name})
 			}
 		}})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		armed.Store(leader)
 		m := c.Join()
-		c.Wait("the newcomer to believe it", 10*time.Second, func() bool { return memberStatus(m, m) == "non-voter" })
+		c.Wait("the newcomer to believe it", 10*time.Second, func() bool { return reportedRole(m, m) == "non-voter" })
 		time.Sleep(5 * time.Second)
 		require.NotEqual(t, leader, c.Leader())
-		require.Empty(t, memberStatus(m, c.Leader()))
+		require.Empty(t, reportedRole(m, c.Leader()))
 		c.Network.Heal()
-		c.Wait("it votes", 30*time.Second, func() bool { return memberStatus(m, c.WaitLeader()) == "voter" })
+		c.Wait("it votes", 30*time.Second, func() bool { return reportedRole(m, c.WaitLeader()) == "voter" })
 		require.Empty(t, m.Node().Fatal())
 		c.WaitQuiet()
 	})
@@ -89,14 +89,14 @@ func TestRemove_RejectsQuorumLossWithCounts(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
 		time.Sleep(3 * time.Second)
-		rest := others(c, leader)
+		rest := otherMembers(c, leader)
 		c.Crash(rest[0])
 		time.Sleep(5 * time.Second)
 		err := leader.Node().Remove(t.Context(), rest[1].Name, false)
-		require.Equal(t, model.KindInvalid, kind(err), "%v", err)
+		require.Equal(t, model.KindInvalid, errorKind(err), "%v", err)
 		require.ErrorContains(t, err, "2 voters remain, their quorum is 2, and 1 of them are healthy")
 		require.NoError(t, rest[1].Node().Remove(t.Context(), rest[0].Name, false), "any server accepts the removal of the dead server")
-		require.Empty(t, memberStatus(rest[0], leader))
+		require.Empty(t, reportedRole(rest[0], leader))
 	})
 }
 
@@ -104,10 +104,10 @@ func TestRemove_ServerExitsAndCannotRestart(t *testing.T) {
 	for name, down := range map[string]bool{"while it runs": false, "while it is down": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 				leader := c.WaitLeader()
 				time.Sleep(3 * time.Second)
-				gone := others(c, leader)[0]
+				gone := otherMembers(c, leader)[0]
 				if down {
 					c.Stop(gone)
 				}
@@ -117,13 +117,13 @@ func TestRemove_ServerExitsAndCannotRestart(t *testing.T) {
 					c.Restart(gone)
 				}
 				var exit *storage.ExitError
-				require.ErrorAs(t, ending(t, gone), &exit)
+				require.ErrorAs(t, waitForFatalError(t, gone), &exit)
 				require.Equal(t, storage.ExitRemoved, exit.Code)
 				c.Stop(gone)
 				require.ErrorAs(t, c.TryStart(gone, 0, nil), &exit)
 				require.Equal(t, storage.ExitRemoved, exit.Code)
 				require.ErrorContains(t, exit, "empty data directory")
-				_, err := leader.Node().Propose(t.Context(), put(t, "a"))
+				_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 				require.NoError(t, err)
 			})
 		})
@@ -133,39 +133,39 @@ func TestRemove_ServerExitsAndCannotRestart(t *testing.T) {
 // The operator stops the server right after removing it, before it learns of the removal.
 func TestRemove_StoppedServerLearnsOfRemovalOnRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(3300 * time.Millisecond) // between two status polls
-		gone := others(c, leader)[0]
+		gone := otherMembers(c, leader)[0]
 		require.NoError(t, leader.Node().Remove(t.Context(), gone.Name, false))
 		c.Stop(gone)
 		time.Sleep(5 * time.Second)
 		c.Restart(gone)
-		require.ErrorContains(t, ending(t, gone), "was removed")
-		require.Empty(t, memberStatus(gone, leader))
+		require.ErrorContains(t, waitForFatalError(t, gone), "was removed")
+		require.Empty(t, reportedRole(gone, leader))
 	})
 }
 
 func TestRemove_Leader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		time.Sleep(3 * time.Second)
-		require.NoError(t, leader.Node().Remove(within(t, 10*time.Second), leader.Name, false))
+		require.NoError(t, leader.Node().Remove(contextWithTimeout(t, 10*time.Second), leader.Name, false))
 		var exit *storage.ExitError
-		require.ErrorAs(t, ending(t, leader), &exit)
+		require.ErrorAs(t, waitForFatalError(t, leader), &exit)
 		require.Equal(t, storage.ExitRemoved, exit.Code)
-		_, err := others(c, leader)[0].Node().Propose(t.Context(), put(t, "a"))
+		_, err := otherMembers(c, leader)[0].Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 	})
 }
 
 func TestMembership_RecoversWhenAllAddressesChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
-		receipt, err := leader.Node().Propose(t.Context(), put(t, "a"))
+		receipt, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "a"))
 		require.NoError(t, err)
 		c.WaitQuiet()
 		for _, m := range c.Members() {
@@ -178,9 +178,9 @@ func TestMembership_RecoversWhenAllAddressesChange(t *testing.T) {
 			c.Restart(m)
 		}
 		start := time.Now()
-		_, err = c.Member(1).Node().Propose(within(t, 30*time.Second), put(t, "b"))
-		for kind(err) == model.KindNoQuorum && time.Since(start) < 30*time.Second {
-			_, err = c.Member(1).Node().Propose(within(t, 30*time.Second), put(t, "b"))
+		_, err = c.Member(1).Node().Propose(contextWithTimeout(t, 30*time.Second), putFlagProposal(t, "b"))
+		for errorKind(err) == model.KindNoQuorum && time.Since(start) < 30*time.Second {
+			_, err = c.Member(1).Node().Propose(contextWithTimeout(t, 30*time.Second), putFlagProposal(t, "b"))
 		}
 		require.NoError(t, err)
 		require.Less(t, time.Since(start), 30*time.Second)
@@ -199,7 +199,7 @@ func TestMembership_RecoversWhenAllAddressesChange(t *testing.T) {
 // Raft requires unique addresses, so two servers that swap theirs cannot simply be updated one after the other.
 func TestMembership_HandlesSwappedAddresses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		c.WaitLeader()
 		c.WaitQuiet()
 		for _, m := range c.Members() {
@@ -218,24 +218,24 @@ func TestMembership_HandlesSwappedAddresses(t *testing.T) {
 			return maps.Equal(want, named)
 		})
 		m := c.Join()
-		c.Wait("a newcomer votes", 30*time.Second, func() bool { return memberStatus(m, c.WaitLeader()) == "voter" })
+		c.Wait("a newcomer votes", 30*time.Second, func() bool { return reportedRole(m, c.WaitLeader()) == "voter" })
 	})
 }
 
 func TestJoin_DoesNotReplaceRunningServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		time.Sleep(5 * time.Second)
-		for _, m := range []*clustertest.Member{others(c, leader)[0], leader} {
+		for _, m := range []*clustertest.Member{otherMembers(c, leader)[0], leader} {
 			copied := c.Add()
 			copied.Advertise = m.Name + ".0:7701" // as if the configuration had been copied
 			require.NoError(t, c.TryStart(copied, 0, c.Seeds()))
 			time.Sleep(10 * time.Second)
 			require.Equal(t, leader, c.Leader())
-			require.NotEmpty(t, memberStatus(m, leader))
+			require.NotEmpty(t, reportedRole(m, leader))
 			require.Empty(t, m.Node().Fatal())
-			require.Empty(t, memberStatus(copied, leader))
+			require.Empty(t, reportedRole(copied, leader))
 			c.Stop(copied)
 		}
 	})
@@ -252,7 +252,7 @@ func TestGossip_ClustersNeverMerge(t *testing.T) {
 		second := outsider.Node().Status().ClusterID
 		require.NotEqual(t, first, second)
 		time.Sleep(2 * time.Second)
-		err := outsider.Node().Join(within(t, 5*time.Second), c.Seeds()[:1])
+		err := outsider.Node().Join(contextWithTimeout(t, 5*time.Second), c.Seeds()[:1])
 		require.ErrorContains(t, err, "clusters cannot be merged")
 		time.Sleep(30 * time.Second)
 		for _, m := range c.Members() {
@@ -266,7 +266,7 @@ func TestBootstrap_ReportsMismatchedExpect(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{Nodes: 2})
 		odd := c.Add()
 		require.NoError(t, c.TryStart(odd, 5, c.Seeds()))
-		err := ending(t, odd)
+		err := waitForFatalError(t, odd)
 		require.ErrorContains(t, err, "bootstrap-expect is 5 here and 2 on")
 	})
 }
@@ -276,14 +276,14 @@ func TestBootstrap_SurplusServersFormOneCluster(t *testing.T) {
 	for round := range 6 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Nodes: 2, Expect: 3, Logger: talk()})
+				c := clustertest.Start(t, clustertest.Options{Nodes: 2, Expect: 3, Logger: testLogger()})
 				time.Sleep(3 * time.Second)
 				for i := range 3 {
 					require.NoError(t, c.TryStart(c.Add(), 3, c.Seeds()[i%2:][:1]))
 				}
 				c.Wait("all to vote", time.Minute, func() bool {
 					for _, m := range c.Members() {
-						if l := c.Leader(); l == nil || memberStatus(m, l) != "voter" && memberStatus(m, l) != "leader" {
+						if l := c.Leader(); l == nil || reportedRole(m, l) != "voter" && reportedRole(m, l) != "leader" {
 							return false
 						}
 					}
@@ -300,17 +300,17 @@ func TestBootstrap_SurplusServersFormOneCluster(t *testing.T) {
 
 func TestJoin_EmptyDiskGetsNewID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(3 * time.Second)
-		lost := others(c, leader)[0]
+		lost := otherMembers(c, leader)[0]
 		old := lost.Node().Status().NodeID
 		c.Crash(lost)
 		lost.Disk = clustertest.NewDisk()
 		time.Sleep(5 * time.Second)
 		require.NoError(t, c.TryStart(lost, 3, c.Seeds()), "bootstrap-expect is still in its unit file")
-		c.Wait("it votes again", 60*time.Second, func() bool { return memberStatus(lost, leader) == "voter" })
+		c.Wait("it votes again", 60*time.Second, func() bool { return reportedRole(lost, leader) == "voter" })
 		require.NotEqual(t, old, lost.Node().Status().NodeID)
 		c.WaitQuiet()
 		for _, m := range leader.Node().Status().Members {
@@ -325,7 +325,7 @@ func TestJoin_UsesSavedSeedsAfterRestart(t *testing.T) {
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(5 * time.Second)
-		m := others(c, leader)[0]
+		m := otherMembers(c, leader)[0]
 		c.Stop(m)
 		c.Move(m) // the others cannot find it, so it must contact them
 		require.NoError(t, c.TryStart(m, 0, nil))
@@ -341,8 +341,8 @@ func TestJoin_UsesSavedSeedsAfterRestart(t *testing.T) {
 	})
 }
 
-// health returns the health of each member as reported by member by, keyed by name.
-func health(by *clustertest.Member) map[string]string {
+// reportedHealth returns the health of each member as reported by member by, keyed by name.
+func reportedHealth(by *clustertest.Member) map[string]string {
 	message := map[string]string{}
 	for _, m := range by.Node().Status().Members {
 		message[m.Name] = m.Health
@@ -354,15 +354,15 @@ func TestStatus_ReportsDeadMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
-		rest := others(c, leader)
+		rest := otherMembers(c, leader)
 		c.Crash(rest[0])
 		for _, m := range []*clustertest.Member{leader, rest[1]} {
-			c.Wait("the news", 20*time.Second, func() bool { return health(m)[rest[0].Name] == "dead" })
-			require.Equal(t, "alive", health(m)[m.Name])
+			c.Wait("the news", 20*time.Second, func() bool { return reportedHealth(m)[rest[0].Name] == "dead" })
+			require.Equal(t, "alive", reportedHealth(m)[m.Name])
 		}
 		c.Restart(rest[0])
 		for _, m := range c.Members() {
-			c.Wait("its return", 20*time.Second, func() bool { return health(m)[rest[0].Name] == "alive" })
+			c.Wait("its return", 20*time.Second, func() bool { return reportedHealth(m)[rest[0].Name] == "alive" })
 		}
 	})
 }
@@ -375,13 +375,13 @@ func TestGossip_ReconnectsAfterPartition(t *testing.T) {
 		all := c.Members()
 		c.Network.Partition(c.Names(), c.Names()[:2], c.Names()[2:])
 		c.Wait("both sides to give the other up", time.Minute, func() bool {
-			return health(all[0])[all[4].Name] == "dead" && health(all[4])[all[0].Name] == "dead"
+			return reportedHealth(all[0])[all[4].Name] == "dead" && reportedHealth(all[4])[all[0].Name] == "dead"
 		})
 		time.Sleep(time.Minute) // let the pending broadcasts drain
 		c.Network.Heal()
 		for _, m := range all {
 			for _, other := range all {
-				c.Wait("the other side to be seen", 30*time.Second, func() bool { return health(m)[other.Name] == "alive" })
+				c.Wait("the other side to be seen", 30*time.Second, func() bool { return reportedHealth(m)[other.Name] == "alive" })
 			}
 		}
 	})
@@ -392,8 +392,8 @@ func TestMembership_ReplacesServerOfSameName(t *testing.T) {
 	for name, up := range map[string]bool{"the old one is gone": false, "both are up": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk(), PromoteAfter: 5 * time.Second})
-				old := others(c, c.WaitLeader())[0]
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), PromoteAfter: 5 * time.Second})
+				old := otherMembers(c, c.WaitLeader())[0]
 				id := old.Node().Status().NodeID
 				time.Sleep(5 * time.Second)
 				if !up {
@@ -403,8 +403,8 @@ func TestMembership_ReplacesServerOfSameName(t *testing.T) {
 				m := c.Add()
 				m.Name = old.Name
 				require.NoError(t, c.TryStart(m, 0, c.Seeds()))
-				c.Wait("it votes", 30*time.Second, func() bool { return slices.Contains(servers(c.WaitLeader(), true), m.Node().Status().NodeID) })
-				voters := servers(c.WaitLeader(), true)
+				c.Wait("it votes", 30*time.Second, func() bool { return slices.Contains(knownServerIDs(c.WaitLeader(), true), m.Node().Status().NodeID) })
+				voters := knownServerIDs(c.WaitLeader(), true)
 				require.Equal(t, up, slices.Contains(voters, id))
 				require.Equal(t, map[bool]int{false: 3, true: 4}[up], len(voters))
 			})
@@ -414,28 +414,28 @@ func TestMembership_ReplacesServerOfSameName(t *testing.T) {
 
 func TestFindServer_DisambiguatesDuplicateNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk(), Nodes: 4, PromoteAfter: time.Hour})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), Nodes: 4, PromoteAfter: time.Hour})
 		leader := c.WaitLeader()
-		old := others(c, leader)[0]
+		old := otherMembers(c, leader)[0]
 		id := old.Node().Status().NodeID
 		time.Sleep(5 * time.Second)
 		m := c.Add()
 		m.Name = old.Name
 		require.NoError(t, c.TryStart(m, 0, c.Seeds()))
-		c.Wait("it is in", 10*time.Second, func() bool { return len(servers(leader, false)) == 5 })
+		c.Wait("it is in", 10*time.Second, func() bool { return len(knownServerIDs(leader, false)) == 5 })
 		time.Sleep(5 * time.Second)
 		require.ErrorContains(t, leader.Node().Remove(t.Context(), old.Name, false), "2 servers are named")
 		c.Crash(old)
 		time.Sleep(5 * time.Second)
 		require.NoError(t, leader.Node().Remove(t.Context(), old.Name, false))
-		require.NotContains(t, servers(leader, false), id)
-		require.Len(t, servers(leader, false), 4)
+		require.NotContains(t, knownServerIDs(leader, false), id)
+		require.Len(t, knownServerIDs(leader, false), 4)
 	})
 }
 
 func TestWaiting_DescribesMissingServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk(), Nodes: 2, Expect: 3})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), Nodes: 2, Expect: 3})
 		third := c.Add()
 		c.Stop(c.Member(1))
 		require.NoError(t, c.TryStart(c.Member(1), 3, c.Seeds()))
@@ -452,12 +452,12 @@ func TestWaiting_DescribesMissingServers(t *testing.T) {
 }
 
 // Right after a server dies, the status must not claim that another failure can be tolerated.
-func TestLook_DetectsDeadServerImmediately(t *testing.T) {
+func TestPollServers_DetectsDeadServerImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		time.Sleep(5 * time.Second)
-		rest := others(c, leader)
+		rest := otherMembers(c, leader)
 		for _, requested := range []*clustertest.Member{leader, rest[1]} {
 			requested.Node().PollServers()
 			require.Equal(t, 1, requested.Node().Status().CanLose)

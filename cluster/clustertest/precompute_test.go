@@ -13,23 +13,23 @@ import (
 	"github.com/hoistflags/hoist/fsm"
 )
 
-const stagedKeys = 1200
+const stagedKeyCount = 1200
 
-// stagedSegment returns the proposals of a segment write that is large enough to be precomputed. The last one commits it.
-func stagedSegment(t *testing.T, key string) (proposals []*fsm.Proposal) {
+// stagedSegmentProposals returns the proposals of a segment write that is large enough to be precomputed. The last one commits it.
+func stagedSegmentProposals(t *testing.T, key string) (proposals []*fsm.Proposal) {
 	segment := &evaluator.Segment{Key: key}
-	for i := range stagedKeys {
+	for i := range stagedKeyCount {
 		segment.Include = append(segment.Include, fmt.Sprintf("%0400d", i))
 	}
 	parts, err := fsm.Split(fsm.PutSegment{Scope: dev, Segment: segment}, key)
 	require.NoError(t, err)
 	for _, part := range parts {
-		proposals = append(proposals, proposal(t, part))
+		proposals = append(proposals, newProposal(t, part))
 	}
 	return proposals
 }
 
-func servedKeys(m *clustertest.Member, key string) int {
+func servedSegmentSize(m *clustertest.Member, key string) int {
 	env, _ := m.State().Environment(dev.Tenant, dev.Environment)
 	if segment, _, ok := env.Snapshot().Segment(key); ok {
 		return segment.Included()
@@ -37,13 +37,13 @@ func servedKeys(m *clustertest.Member, key string) int {
 	return 0
 }
 
-// startStaged starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that commits the segment.
-func startStaged(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
-	c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+// startWithStagedSegment starts a cluster with the flag "checkout" and a staged segment "staff", and returns the proposal that commits the segment.
+func startWithStagedSegment(t *testing.T) (*clustertest.Cluster, *fsm.Proposal) {
+	c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 	leader := c.WaitLeader()
 	leader.Node().PollServers() // the leader learns that the others precompute
-	parts := stagedSegment(t, "staff")
-	for _, p := range append([]*fsm.Proposal{put(t, "checkout")}, parts[:len(parts)-1]...) {
+	parts := stagedSegmentProposals(t, "staff")
+	for _, p := range append([]*fsm.Proposal{putFlagProposal(t, "checkout")}, parts[:len(parts)-1]...) {
 		_, err := leader.Node().Propose(t.Context(), p)
 		require.NoError(t, err)
 	}
@@ -63,7 +63,7 @@ func proposeInBackground(t *testing.T, m *clustertest.Member, p *fsm.Proposal) <
 func requireConverged(t *testing.T, c *clustertest.Cluster, keys int) {
 	c.WaitQuiet()
 	for _, m := range c.Members() {
-		require.Equal(t, keys, servedKeys(m, "staff"), m.Name)
+		require.Equal(t, keys, servedSegmentSize(m, "staff"), m.Name)
 		require.Equal(t, c.Member(0).State().FullHash(), m.State().FullHash(), m.Name)
 	}
 }
@@ -71,21 +71,21 @@ func requireConverged(t *testing.T, c *clustertest.Cluster, keys int) {
 // A frozen follower keeps the write in its preparation. A kill overtakes it, and another segment write does not.
 func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, commit := startStaged(t)
+		c, commit := startWithStagedSegment(t)
 		leader := c.Leader()
-		frozen := others(c, leader)[0]
+		frozen := otherMembers(c, leader)[0]
 		c.Network.Pause(frozen.Name)
 		start := time.Now()
 		committed := proposeInBackground(t, leader, commit)
-		edited := proposeInBackground(t, leader, proposal(t, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
-		_, err := leader.Node().Propose(t.Context(), proposal(t, fsm.Kill{Scope: dev, Key: "checkout", Reason: "test"}))
+		edited := proposeInBackground(t, leader, newProposal(t, fsm.EditMembers{Scope: dev, Key: "staff", Add: []string{"ann"}}))
+		_, err := leader.Node().Propose(t.Context(), newProposal(t, fsm.Kill{Scope: dev, Key: "checkout", Reason: "test"}))
 		require.NoError(t, err)
-		require.Zero(t, servedKeys(leader, "staff"))
+		require.Zero(t, servedSegmentSize(leader, "staff"))
 		require.NoError(t, <-committed)
 		require.NoError(t, <-edited)
 		require.Less(t, time.Since(start), time.Second, "virtual time")
 		c.Network.Resume(frozen.Name)
-		requireConverged(t, c, stagedKeys+1)
+		requireConverged(t, c, stagedKeyCount+1)
 	})
 }
 
@@ -93,7 +93,7 @@ func TestPrecompute_DelaysOnlySegmentWrites(t *testing.T) {
 func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const flags = 16_500
-		c, _ := startStaged(t)
+		c, _ := startWithStagedSegment(t)
 		leader, batch := c.Leader(), fsm.Batch{Scope: dev}
 		for i := range flags {
 			batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: dev, Flag: &evaluator.Flag{Key: fmt.Sprint("limit-", i),
@@ -102,17 +102,17 @@ func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
 		parts, err := fsm.Split(batch, "flags")
 		require.NoError(t, err)
 		for _, part := range parts[:len(parts)-1] {
-			_, err := leader.Node().Propose(t.Context(), proposal(t, part))
+			_, err := leader.Node().Propose(t.Context(), newProposal(t, part))
 			require.NoError(t, err)
 		}
 		served := func(m *clustertest.Member) int {
 			env, _ := m.State().Environment(dev.Tenant, dev.Environment)
 			return env.Snapshot().Len()
 		}
-		frozen := others(c, leader)[0]
+		frozen := otherMembers(c, leader)[0]
 		c.Network.Pause(frozen.Name)
-		committed := proposeInBackground(t, leader, proposal(t, parts[len(parts)-1]))
-		_, err = leader.Node().Propose(t.Context(), proposal(t, fsm.Kill{Scope: dev, Key: "checkout", Reason: "test"}))
+		committed := proposeInBackground(t, leader, newProposal(t, parts[len(parts)-1]))
+		_, err = leader.Node().Propose(t.Context(), newProposal(t, fsm.Kill{Scope: dev, Key: "checkout", Reason: "test"}))
 		require.NoError(t, err)
 		require.Equal(t, 1, served(leader))
 		require.NoError(t, <-committed)
@@ -124,24 +124,24 @@ func TestPrecompute_KillOvertakesLargeCommit(t *testing.T) {
 
 func TestPrecompute_SurvivesLeaderCrash(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, commit := startStaged(t)
+		c, commit := startWithStagedSegment(t)
 		leader := c.Leader()
-		frozen, origin := others(c, leader)[0], others(c, leader)[1]
+		frozen, origin := otherMembers(c, leader)[0], otherMembers(c, leader)[1]
 		c.Network.Pause(frozen.Name)
 		committed := proposeInBackground(t, origin, commit)
 		time.Sleep(100 * time.Millisecond) // virtual time: the leader now waits for the frozen follower
-		require.Zero(t, servedKeys(leader, "staff"))
+		require.Zero(t, servedSegmentSize(leader, "staff"))
 		c.Crash(leader)
 		c.Network.Resume(frozen.Name)
 		require.NoError(t, <-committed)
 		c.Restart(leader)
-		requireConverged(t, c, stagedKeys)
+		requireConverged(t, c, stagedKeyCount)
 	})
 }
 
 func TestPrecompute_SurvivesRestartOfAllServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, commit := startStaged(t)
+		c, commit := startWithStagedSegment(t)
 		for _, m := range c.Members() {
 			c.Crash(m)
 		}
@@ -150,6 +150,6 @@ func TestPrecompute_SurvivesRestartOfAllServers(t *testing.T) {
 		}
 		_, err := c.WaitLeader().Node().Propose(t.Context(), commit)
 		require.NoError(t, err)
-		requireConverged(t, c, stagedKeys)
+		requireConverged(t, c, stagedKeyCount)
 	})
 }

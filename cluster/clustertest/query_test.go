@@ -15,9 +15,9 @@ import (
 
 func TestQueryServers_NamesMissingServers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
-		near, far := others(c, leader)[0], others(c, leader)[1]
+		near, far := otherMembers(c, leader)[0], otherMembers(c, leader)[1]
 		name := func(m *clustertest.Member) string { return m.Node().Status().NodeName }
 		farName, farID := name(far), far.Node().Status().NodeID
 		long := func(name string) []byte { return bytes.Repeat([]byte("to "+name), 2_500_000/(3+len(name))) } // three peer messages

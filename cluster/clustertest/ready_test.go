@@ -28,16 +28,16 @@ func TestReadiness_CatchesUpBeforeServing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 				leader := c.WaitLeader()
-				away := others(c, leader)[0]
-				_, err := leader.Node().Propose(t.Context(), put(t, "first"))
+				away := otherMembers(c, leader)[0]
+				_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, "first"))
 				require.NoError(t, err)
 				time.Sleep(5 * time.Second)
 				require.False(t, away.Node().Behind())
 				c.Crash(away)
 				for i := range 300 {
-					_, err := leader.Node().Propose(t.Context(), put(t, fmt.Sprint("k", i)))
+					_, err := leader.Node().Propose(t.Context(), putFlagProposal(t, fmt.Sprint("k", i)))
 					require.NoError(t, err)
 				}
 				had := leader.State().Index()

@@ -22,18 +22,18 @@ func TestRestart_MemberAcceptsWritesImmediately(t *testing.T) {
 				c := clustertest.Start(t, clustertest.Options{})
 				leader := c.WaitLeader()
 				c.WaitQuiet()
-				member := others(c, leader)[0]
+				member := otherMembers(c, leader)[0]
 				c.Stop(member)
 				for i := range 10 {
-					_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, fmt.Sprint("f", i)))
+					_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, fmt.Sprint("f", i)))
 					require.NoError(t, err)
 					time.Sleep(away / 10)
 				}
 				c.Restart(member)
 				back := time.Now()
-				_, err := member.Node().Propose(within(t, 10*time.Second), put(t, "back"))
+				_, err := member.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "back"))
 				require.NoError(t, err)
-				require.True(t, has(member.State(), "f9"))
+				require.True(t, hasFlag(member.State(), "f9"))
 				t.Logf("the first write through it took %v", time.Since(back))
 				require.Less(t, time.Since(back), 50*time.Millisecond)
 			})
@@ -48,25 +48,25 @@ func TestRestart_LaggingMemberRejectsWrites(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
-		member := others(c, leader)[0]
+		member := otherMembers(c, leader)[0]
 		c.Stop(member)
 		for i := range 100 {
-			_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, fmt.Sprint("f", i)))
+			_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, fmt.Sprint("f", i)))
 			require.NoError(t, err)
 		}
 		member.Disk.Slow(time.Second) // it loads its data quickly but catches up slowly
 		c.Restart(member)
-		p := put(t, "back")
+		p := putFlagProposal(t, "back")
 		back := time.Now()
-		_, err := member.Node().Propose(within(t, 10*time.Second), p)
-		require.Equal(t, model.KindNotLeader, kind(err), "%v", err)
+		_, err := member.Node().Propose(contextWithTimeout(t, 10*time.Second), p)
+		require.Equal(t, model.KindNotLeader, errorKind(err), "%v", err)
 		require.Less(t, time.Since(back), 100*time.Millisecond)
-		receipt, err := leader.Node().Propose(within(t, 10*time.Second), p)
+		receipt, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), p)
 		require.NoError(t, err)
 		require.False(t, receipt.Replayed, "it was not written before")
 		member.Disk.Slow(0)
 		c.WaitQuiet()
-		_, err = member.Node().Propose(within(t, 10*time.Second), put(t, "again"))
+		_, err = member.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "again"))
 		require.NoError(t, err)
 	})
 }
@@ -83,9 +83,9 @@ func TestClose_CompletesInFlightWrites(t *testing.T) {
 			leader.Disk.Slow(5 * time.Millisecond) // so that some writes are in the log while others are queued
 			done := make(chan error, 40)
 			for i := range cap(done) {
-				p := put(t, fmt.Sprint("f", round, "-", i))
+				p := putFlagProposal(t, fmt.Sprint("f", round, "-", i))
 				go func() {
-					_, err := node.Propose(within(t, 5*time.Second), p)
+					_, err := node.Propose(contextWithTimeout(t, 5*time.Second), p)
 					done <- err
 				}()
 			}
@@ -94,8 +94,8 @@ func TestClose_CompletesInFlightWrites(t *testing.T) {
 			for range cap(done) {
 				require.NoError(t, <-done)
 			}
-			_, err := node.Propose(within(t, 5*time.Second), put(t, "late"))
-			require.Equal(t, model.KindNotLeader, kind(err), "%v", err)
+			_, err := node.Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, "late"))
+			require.Equal(t, model.KindNotLeader, errorKind(err), "%v", err)
 			leader.Disk.Slow(0)
 			c.Restart(leader)
 		}
@@ -107,7 +107,7 @@ func TestClose_CompletesInFlightWrites(t *testing.T) {
 func TestClose_DoesNotWaitForUnresponsiveSeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.Start(t, clustertest.Options{})
-		m := others(c, c.WaitLeader())[0]
+		m := otherMembers(c, c.WaitLeader())[0]
 		c.WaitQuiet()
 		c.Stop(m)
 		c.Isolate(m)
@@ -128,7 +128,7 @@ func TestClose_DoesNotWaitForPendingJoin(t *testing.T) {
 		c.WaitLeader()
 		silent, m := c.Member(0), c.Member(1)
 		c.Isolate(silent)
-		require.ErrorIs(t, m.Node().Join(within(t, 100*time.Millisecond), c.Seeds()[:1]), context.DeadlineExceeded)
+		require.ErrorIs(t, m.Node().Join(contextWithTimeout(t, 100*time.Millisecond), c.Seeds()[:1]), context.DeadlineExceeded)
 		began := time.Now()
 		c.Stop(m)
 		require.Less(t, time.Since(began), 3*time.Second)
@@ -138,10 +138,10 @@ func TestClose_DoesNotWaitForPendingJoin(t *testing.T) {
 // Raft's shutdown waits for its RPCs, and one to a partitioned member lasts until the transport times out.
 func TestClose_DoesNotWaitForPartitionedMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Streams: true, Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Streams: true, Logger: testLogger()})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
-		c.Isolate(others(c, leader)[0])
+		c.Isolate(otherMembers(c, leader)[0])
 		time.Sleep(3 * time.Second)
 		began := time.Now()
 		c.Stop(leader)

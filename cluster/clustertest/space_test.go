@@ -12,19 +12,19 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const almostFull = clustertest.DiskSize / 100 * 3
+const almostFullFreeBytes = clustertest.DiskSize / 100 * 3
 
 func TestDiskFull_LeaderTransfersLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(5 * time.Second)
 		require.NotZero(t, leader.Disk.Ballast(), "made while there is space")
-		leader.Disk.SetFree(almostFull)
+		leader.Disk.SetFree(almostFullFreeBytes)
 		start := time.Now()
 		c.Wait("another leader", 3*time.Second, func() bool { l := c.Leader(); return l != nil && l != leader })
-		_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, "a"))
+		_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err, "through the full node too: the leader has space")
 		require.Less(t, time.Since(start), 3*time.Second)
 		time.Sleep(20 * time.Second)
@@ -33,21 +33,21 @@ func TestDiskFull_LeaderTransfersLeadership(t *testing.T) {
 
 		leader.Disk.SetFree(clustertest.DiskSize / 2)
 		time.Sleep(3 * time.Second)
-		require.NoError(t, c.Leader().Node().Transfer(within(t, 10*time.Second), leader.Name))
+		require.NoError(t, c.Leader().Node().Transfer(contextWithTimeout(t, 10*time.Second), leader.Name))
 		c.Wait("it leads again", 5*time.Second, func() bool { return c.Leader() == leader })
-		_, err = leader.Node().Propose(within(t, 10*time.Second), put(t, "b"))
+		_, err = leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "b"))
 		require.NoError(t, err)
 	})
 }
 
 func TestDiskFull_CompactsLog(t *testing.T) {
-	for name, free := range map[string]uint64{"it sees that": almostFull, "a write finds no space": 0} {
+	for name, free := range map[string]uint64{"it sees that": almostFullFreeBytes, "a write finds no space": 0} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk(), SnapshotThreshold: 10_000, TrailingLogs: 10_000})
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), SnapshotThreshold: 10_000, TrailingLogs: 10_000})
 				leader := c.WaitLeader()
 				write := func(key string) {
-					_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, key))
+					_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, key))
 					require.NoError(t, err)
 				}
 				for i := range 600 {
@@ -59,7 +59,7 @@ func TestDiskFull_CompactsLog(t *testing.T) {
 					require.NoError(t, err)
 					return entries
 				}
-				full, spared := others(c, leader)[0], others(c, leader)[1]
+				full, spared := otherMembers(c, leader)[0], otherMembers(c, leader)[1]
 				require.Greater(t, length(full), uint64(600))
 				time.Sleep(100 * time.Millisecond) // between two disk checks
 				full.Disk.SetFree(free)
@@ -74,17 +74,17 @@ func TestDiskFull_CompactsLog(t *testing.T) {
 
 func TestDiskFull_RejectsWritesWhenAllVotersAreFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 		c.WaitLeader()
 		c.WaitQuiet()
 		for _, m := range c.Members() {
-			m.Disk.SetFree(almostFull)
+			m.Disk.SetFree(almostFullFreeBytes)
 		}
 		time.Sleep(5 * time.Second)
 		before := c.WaitLeader().State()
 		for _, m := range c.Members() {
-			_, err := m.Node().Propose(within(t, 10*time.Second), put(t, "a"))
-			require.Equal(t, model.KindReadOnlyDisk, kind(err), "%v", err)
+			_, err := m.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
+			require.Equal(t, model.KindReadOnlyDisk, errorKind(err), "%v", err)
 			require.ErrorContains(t, err, "evaluations keep working")
 		}
 		require.Equal(t, before.DomainHash(), c.Leader().State().DomainHash())
@@ -92,7 +92,7 @@ func TestDiskFull_RejectsWritesWhenAllVotersAreFull(t *testing.T) {
 			m.Disk.SetFree(clustertest.DiskSize / 2)
 		}
 		time.Sleep(3 * time.Second)
-		_, err := c.Member(0).Node().Propose(within(t, 10*time.Second), put(t, "a"))
+		_, err := c.Member(0).Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 		require.NoError(t, err, "no restart is needed")
 	})
 }
@@ -102,10 +102,10 @@ func TestDiskFull_WaitsForSpaceToWriteVote(t *testing.T) {
 	for name, victims := range map[string]int{"one node": 1, "all nodes": 3} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := clustertest.Start(t, clustertest.Options{Logger: talk()})
+				c := clustertest.Start(t, clustertest.Options{Logger: testLogger()})
 				leader := c.WaitLeader()
 				c.WaitQuiet()
-				full := append([]*clustertest.Member{leader}, others(c, leader)...)[:victims]
+				full := append([]*clustertest.Member{leader}, otherMembers(c, leader)...)[:victims]
 				time.Sleep(5 * time.Second)
 				stop := make(chan struct{})
 				go func() {
@@ -121,11 +121,11 @@ func TestDiskFull_WaitsForSpaceToWriteVote(t *testing.T) {
 					}
 				}()
 				for i := range 3 { // deleting the ballast frees space briefly
-					_, _ = full[0].Node().Propose(within(t, 5*time.Second), put(t, fmt.Sprint("first", i)))
+					_, _ = full[0].Node().Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, fmt.Sprint("first", i)))
 					time.Sleep(time.Second)
 				}
 				for i := range 5 {
-					_, err := others(c, leader)[i%2].Node().Propose(within(t, 5*time.Second), put(t, fmt.Sprint("k", i)))
+					_, err := otherMembers(c, leader)[i%2].Node().Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, fmt.Sprint("k", i)))
 					if victims == 1 {
 						require.NoError(t, err, "the others have space")
 					} else {
@@ -150,7 +150,7 @@ func TestDiskFull_WaitsForSpaceToWriteVote(t *testing.T) {
 					m.Disk.SetFree(clustertest.DiskSize / 2)
 				}
 				c.Wait("writes continue", 10*time.Second, func() bool {
-					_, err := full[0].Node().Propose(within(t, 5*time.Second), put(t, "again"))
+					_, err := full[0].Node().Propose(contextWithTimeout(t, 5*time.Second), putFlagProposal(t, "again"))
 					return err == nil
 				})
 				c.WaitQuiet()

@@ -17,12 +17,12 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// whenApplied starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just before it announces
+// startWithApplyHook starts a cluster, makes the leader write, and calls do as soon as the leader has applied the write, just before it announces
 // the commit to its followers.
-func whenApplied(t *testing.T, nodes int, do func(c *clustertest.Cluster, leader *clustertest.Member)) (*clustertest.Cluster, *clustertest.Member) {
+func startWithApplyHook(t *testing.T, nodes int, do func(c *clustertest.Cluster, leader *clustertest.Member)) (*clustertest.Cluster, *clustertest.Member) {
 	var c *clustertest.Cluster
 	var armed atomic.Pointer[clustertest.Member]
-	c = clustertest.Start(t, clustertest.Options{Nodes: nodes, Logger: talk(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+	c = clustertest.Start(t, clustertest.Options{Nodes: nodes, Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
 		if p == clustertest.HasApplied && l.Type == raft.LogCommand && armed.CompareAndSwap(m, nil) {
 			do(c, m)
 		}
@@ -31,21 +31,21 @@ func whenApplied(t *testing.T, nodes int, do func(c *clustertest.Cluster, leader
 	c.WaitQuiet()
 	time.Sleep(5 * time.Second)
 	armed.Store(leader)
-	_, err := leader.Node().Propose(within(t, 10*time.Second), put(t, "a"))
+	_, err := leader.Node().Propose(contextWithTimeout(t, 10*time.Second), putFlagProposal(t, "a"))
 	require.NoError(t, err)
 	return c, leader
 }
 
-func leads(m *clustertest.Member) bool {
+func isLeader(m *clustertest.Member) bool {
 	_, ok := m.Node().Leading()
 	return ok
 }
 
 func TestLeader_StepsDownSoonAfterPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, leader := whenApplied(t, 3, (*clustertest.Cluster).Isolate)
+		c, leader := startWithApplyHook(t, 3, (*clustertest.Cluster).Isolate)
 		start := time.Now()
-		c.Wait("the end of its term", 10*time.Second, func() bool { return !leads(leader) })
+		c.Wait("the end of its term", 10*time.Second, func() bool { return !isLeader(leader) })
 		require.Less(t, time.Since(start), 300*time.Millisecond)
 	})
 }
@@ -55,11 +55,11 @@ func TestLeader_EstablishesTermWhileMemberIsPartitioned(t *testing.T) {
 	for round := range 4 {
 		t.Run(fmt.Sprint(round), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, leader := whenApplied(t, 3, func(c *clustertest.Cluster, leader *clustertest.Member) { c.Isolate(others(c, leader)[round%2]) })
+				c, leader := startWithApplyHook(t, 3, func(c *clustertest.Cluster, leader *clustertest.Member) { c.Isolate(otherMembers(c, leader)[round%2]) })
 				start := time.Now()
-				for _, next := range []*clustertest.Member{others(c, leader)[1-round%2], leader} {
-					require.NoError(t, c.Leader().Node().Transfer(within(t, 10*time.Second), next.Name))
-					_, err := next.Node().ReadIndex(within(t, 10*time.Second))
+				for _, next := range []*clustertest.Member{otherMembers(c, leader)[1-round%2], leader} {
+					require.NoError(t, c.Leader().Node().Transfer(contextWithTimeout(t, 10*time.Second), next.Name))
+					_, err := next.Node().ReadIndex(contextWithTimeout(t, 10*time.Second))
 					require.NoError(t, err)
 				}
 				require.Less(t, time.Since(start), 300*time.Millisecond)
@@ -71,21 +71,21 @@ func TestLeader_EstablishesTermWhileMemberIsPartitioned(t *testing.T) {
 // A leader that is about to be deposed still reports the configuration that it could not commit.
 func TestRemove_UncommittedRemovalKeepsServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, leader := whenApplied(t, 5, func(c *clustertest.Cluster, leader *clustertest.Member) {
+		c, leader := startWithApplyHook(t, 5, func(c *clustertest.Cluster, leader *clustertest.Member) {
 			var majority []string
-			for _, m := range others(c, leader)[1:] {
+			for _, m := range otherMembers(c, leader)[1:] {
 				majority = append(majority, m.Name)
 			}
-			c.Network.Partition(c.Names(), majority, []string{leader.Name, others(c, leader)[0].Name})
+			c.Network.Partition(c.Names(), majority, []string{leader.Name, otherMembers(c, leader)[0].Name})
 		})
-		kept := others(c, leader)[0]
-		require.ErrorIs(t, leader.Node().Remove(within(t, 10*time.Second), kept.Name, true), raft.ErrLeadershipLost)
+		kept := otherMembers(c, leader)[0]
+		require.ErrorIs(t, leader.Node().Remove(contextWithTimeout(t, 10*time.Second), kept.Name, true), raft.ErrLeadershipLost)
 		time.Sleep(10 * time.Second)
 		require.Empty(t, kept.Node().Fatal())
 		c.Network.Heal()
 		time.Sleep(10 * time.Second)
 		require.Empty(t, kept.Node().Fatal())
-		require.Equal(t, "voter", memberStatus(kept, c.WaitLeader()))
+		require.Equal(t, "voter", reportedRole(kept, c.WaitLeader()))
 	})
 }
 
@@ -96,15 +96,15 @@ func TestPropose_RejectedRetryReportsUnknownOutcome(t *testing.T) {
 	for name, reject := range map[string]func(t *testing.T, rest []*clustertest.Member) *fsm.Proposal{
 		"for want of space": func(t *testing.T, rest []*clustertest.Member) *fsm.Proposal {
 			for _, m := range rest {
-				m.Disk.SetFree(almostFull)
+				m.Disk.SetFree(almostFullFreeBytes)
 			}
 			time.Sleep(2 * time.Second)
-			return put(t, "b")
+			return putFlagProposal(t, "b")
 		},
 		"for want of the right that it gave up": func(t *testing.T, rest []*clustertest.Member) *fsm.Proposal {
-			_, err := rest[0].Node().Propose(within(t, 10*time.Second), proposal(t, token))
+			_, err := rest[0].Node().Propose(contextWithTimeout(t, 10*time.Second), newProposal(t, token))
 			require.NoError(t, err)
-			p := proposal(t, fsm.RevokeToken{Tenant: dev.Tenant, ID: token.ID})
+			p := newProposal(t, fsm.RevokeToken{Tenant: dev.Tenant, ID: token.ID})
 			made, _ := rest[0].State().Token(token.ID)
 			p.Actor = made.Actor("", "")
 			return p
@@ -114,19 +114,19 @@ func TestPropose_RejectedRetryReportsUnknownOutcome(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var c *clustertest.Cluster
 				var armed atomic.Pointer[clustertest.Member]
-				c = clustertest.Start(t, clustertest.Options{Logger: talk(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+				c = clustertest.Start(t, clustertest.Options{Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
 					if p == clustertest.HasApplied && l.Type == raft.LogCommand && armed.CompareAndSwap(m, nil) {
 						c.Crash(m)
 					}
 				}})
 				leader := c.WaitLeader()
 				c.WaitQuiet()
-				rest := others(c, leader)
+				rest := otherMembers(c, leader)
 				p := reject(t, rest)
 				require.Equal(t, leader, c.Leader())
 				armed.Store(leader)
-				_, err := rest[0].Node().Propose(within(t, 10*time.Second), p)
-				require.Equal(t, model.KindUnknownOutcome, kind(err), "%v", err)
+				_, err := rest[0].Node().Propose(contextWithTimeout(t, 10*time.Second), p)
+				require.Equal(t, model.KindUnknownOutcome, errorKind(err), "%v", err)
 			})
 		})
 	}
@@ -135,18 +135,18 @@ func TestPropose_RejectedRetryReportsUnknownOutcome(t *testing.T) {
 // A leader with a slow disk does not notice that its term has ended, and delayed responses make it appear to have a quorum.
 func TestReadIndex_IgnoresDelayedResponses(t *testing.T) {
 	for range 20 { // elections take a random time
-		if readByLateResponses(t) {
+		if readWithDelayedResponses(t) {
 			return
 		}
 	}
 	t.Fatal("no election was quick enough: the scenario proves nothing")
 }
 
-// readByLateResponses reads on a deposed leader that still holds its lease, and reports whether that overlap occurred.
-func readByLateResponses(t *testing.T) (overlapped bool) {
+// readWithDelayedResponses reads on a deposed leader that still holds its lease, and reports whether that overlap occurred.
+func readWithDelayedResponses(t *testing.T) (overlapped bool) {
 	synctest.Test(t, func(t *testing.T) {
 		var armed atomic.Pointer[clustertest.Member]
-		c := clustertest.Start(t, clustertest.Options{Logger: talk(), Around: func(m *clustertest.Member, p clustertest.Point, _ *raft.Log) {
+		c := clustertest.Start(t, clustertest.Options{Logger: testLogger(), Around: func(m *clustertest.Member, p clustertest.Point, _ *raft.Log) {
 			if p == clustertest.Appending && armed.CompareAndSwap(m, nil) {
 				time.Sleep(920 * time.Millisecond)
 			}
@@ -154,7 +154,7 @@ func readByLateResponses(t *testing.T) (overlapped bool) {
 		leader := c.WaitLeader()
 		c.WaitQuiet()
 		time.Sleep(3 * time.Second)
-		rest := others(c, leader)
+		rest := otherMembers(c, leader)
 		for i, late := range []time.Duration{time.Second, 900 * time.Millisecond} { // the second delay preserves its lease; the first delivers the stale confirmation
 			c.Network.Set(rest[i].Name, leader.Name, clustertest.Fault{Delay: late})
 		}
@@ -164,17 +164,17 @@ func readByLateResponses(t *testing.T) (overlapped bool) {
 		}
 		armed.Store(leader)
 		var client sync.WaitGroup
-		client.Go(func() { _, _ = leader.Node().Propose(within(t, time.Second), put(t, "lost")) })
+		client.Go(func() { _, _ = leader.Node().Propose(contextWithTimeout(t, time.Second), putFlagProposal(t, "lost")) })
 		time.Sleep(860 * time.Millisecond)
 		defer client.Wait()
 		if overlapped = c.Leader() != leader; !overlapped {
 			return
 		}
-		_, err := c.Leader().Node().Propose(within(t, 50*time.Millisecond), put(t, "new"))
+		_, err := c.Leader().Node().Propose(contextWithTimeout(t, 50*time.Millisecond), putFlagProposal(t, "new"))
 		require.NoError(t, err)
 		time.Sleep(70 * time.Millisecond)
-		if _, err = leader.Node().ReadIndex(within(t, 500*time.Millisecond)); err == nil {
-			require.True(t, has(leader.State(), "new"))
+		if _, err = leader.Node().ReadIndex(contextWithTimeout(t, 500*time.Millisecond)); err == nil {
+			require.True(t, hasFlag(leader.State(), "new"))
 		}
 	})
 	return overlapped
@@ -183,20 +183,20 @@ func readByLateResponses(t *testing.T) (overlapped bool) {
 // Raft's VerifyLeader counts non-voters, and would succeed immediately for as long as the lease lasts.
 func TestReadIndex_IgnoresNonVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{PromoteAfter: time.Hour, Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{PromoteAfter: time.Hour, Logger: testLogger()})
 		leader := c.WaitLeader()
 		m := c.Join()
-		c.Wait("the newcomer listens", 10*time.Second, func() bool { return memberStatus(m, leader) == "non-voter" })
+		c.Wait("the newcomer listens", 10*time.Second, func() bool { return reportedRole(m, leader) == "non-voter" })
 		c.WaitQuiet()
 		c.Network.Partition(c.Names(), []string{leader.Name, m.Name})
-		_, err := leader.Node().ReadIndex(within(t, 5*time.Second))
-		require.Equal(t, model.KindNoQuorum, kind(err), "%v", err)
+		_, err := leader.Node().ReadIndex(contextWithTimeout(t, 5*time.Second))
+		require.Equal(t, model.KindNoQuorum, errorKind(err), "%v", err)
 	})
 }
 
 func TestTransfer_SkipsPartitionedMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.Start(t, clustertest.Options{Nodes: 5, Logger: talk()})
+		c := clustertest.Start(t, clustertest.Options{Nodes: 5, Logger: testLogger()})
 		c.WaitLeader()
 		for _, away := range c.Members() {
 			leader := c.WaitLeader()
@@ -206,7 +206,7 @@ func TestTransfer_SkipsPartitionedMember(t *testing.T) {
 			c.Isolate(away)
 			time.Sleep(10 * time.Second)
 			start := time.Now()
-			require.NoError(t, leader.Node().Transfer(within(t, 10*time.Second), ""))
+			require.NoError(t, leader.Node().Transfer(contextWithTimeout(t, 10*time.Second), ""))
 			c.Wait("the next leader", 10*time.Second, func() bool { return c.Leader() != leader && c.Leader() != nil })
 			require.Less(t, time.Since(start), 100*time.Millisecond)
 			c.Network.Heal()

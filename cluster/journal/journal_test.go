@@ -20,30 +20,30 @@ import (
 	"github.com/hoistflags/hoist/cluster/journal"
 )
 
-// servers is a set of journals that are connected in memory.
-type servers struct {
+// journalCluster is a set of journals that are connected in memory.
+type journalCluster struct {
 	t    *testing.T
 	dirs map[string]string
 
-	mu   sync.Mutex
-	open map[string]*journal.Journal
-	got  map[string][]string // records that each journal received from its peers
+	mu       sync.Mutex
+	journals map[string]*journal.Journal
+	received map[string][]string // records that each journal received from its peers
 }
 
-func newServers(t *testing.T, names ...string) *servers {
-	s := &servers{t: t, dirs: map[string]string{}, open: map[string]*journal.Journal{}, got: map[string][]string{}}
+func newJournalCluster(t *testing.T, names ...string) *journalCluster {
+	s := &journalCluster{t: t, dirs: map[string]string{}, journals: map[string]*journal.Journal{}, received: map[string][]string{}}
 	for _, name := range names {
 		s.dirs[name] = filepath.Join(t.TempDir(), "events")
 	}
 	t.Cleanup(func() {
-		for _, name := range slices.Collect(maps.Keys(s.open)) {
+		for _, name := range slices.Collect(maps.Keys(s.journals)) {
 			s.stop(name)
 		}
 	})
 	return s
 }
 
-func (s *servers) start(name string) *journal.Journal {
+func (s *journalCluster) start(name string) *journal.Journal {
 	j, err := journal.Open(journal.Config{
 		Dir: s.dirs[name], Server: name, Log: slog.New(slog.DiscardHandler), Every: time.Millisecond,
 		Peers: func() []string {
@@ -51,7 +51,7 @@ func (s *servers) start(name string) *journal.Journal {
 		},
 		Ask: func(_ context.Context, server string, question []byte) ([]byte, error) {
 			s.mu.Lock()
-			other := s.open[server]
+			other := s.journals[server]
 			s.mu.Unlock()
 			if other == nil {
 				return nil, errors.New("it is down")
@@ -61,25 +61,25 @@ func (s *servers) start(name string) *journal.Journal {
 		Received: func(records []byte) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			s.got[name] = append(s.got[name], string(records))
+			s.received[name] = append(s.received[name], string(records))
 		},
 	})
 	require.NoError(s.t, err)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open[name] = j
+	s.journals[name] = j
 	return j
 }
 
-func (s *servers) stop(name string) {
+func (s *journalCluster) stop(name string) {
 	s.mu.Lock()
-	j := s.open[name]
-	delete(s.open, name)
+	j := s.journals[name]
+	delete(s.journals, name)
 	s.mu.Unlock()
 	require.NoError(s.t, j.Close())
 }
 
-func all(t *testing.T, j *journal.Journal) (text string) {
+func sortedRecords(t *testing.T, j *journal.Journal) (text string) {
 	var pieces []string
 	require.NoError(t, j.Read(func(b []byte) { pieces = append(pieces, string(b)) }))
 	slices.Sort(pieces)
@@ -89,38 +89,38 @@ func all(t *testing.T, j *journal.Journal) (text string) {
 	return text
 }
 
-func requireHas(t *testing.T, j *journal.Journal, want string) {
+func waitForRecords(t *testing.T, j *journal.Journal, want string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return all(t, j) == want }, time.Minute, time.Millisecond, "%q", want)
+	require.Eventually(t, func() bool { return sortedRecords(t, j) == want }, time.Minute, time.Millisecond, "%q", want)
 }
 
 func TestJournal_ReplicatesToAllServers(t *testing.T) {
-	s := newServers(t, "a", "b", "c")
+	s := newJournalCluster(t, "a", "b", "c")
 	a, b := s.start("a"), s.start("b")
 	require.NoError(t, a.Append([]byte("1")))
 	require.NoError(t, b.Append([]byte("2")))
-	requireHas(t, a, "12")
-	requireHas(t, b, "12")
+	waitForRecords(t, a, "12")
+	waitForRecords(t, b, "12")
 
 	s.stop("a") // c never contacts a, and gets a's records from b
 	c := s.start("c")
-	requireHas(t, c, "12")
+	waitForRecords(t, c, "12")
 	<-c.Copied()
 	a = s.start("a")
 	require.NoError(t, a.Append([]byte("3")))
-	requireHas(t, c, "123")
+	waitForRecords(t, c, "123")
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	require.ElementsMatch(t, []string{"1", "2", "3"}, s.got["c"], "each once")
+	require.ElementsMatch(t, []string{"1", "2", "3"}, s.received["c"], "each once")
 }
 
 func TestJournal_RecoversLostTailFromPeers(t *testing.T) {
-	s := newServers(t, "a", "b")
+	s := newJournalCluster(t, "a", "b")
 	a, b := s.start("a"), s.start("b")
 	require.NoError(t, a.Append([]byte("first ")))
-	requireHas(t, b, "first ")
+	waitForRecords(t, b, "first ")
 	require.NoError(t, a.Append([]byte("second")))
-	requireHas(t, b, "first second")
+	waitForRecords(t, b, "first second")
 	s.stop("a")
 	files, err := filepath.Glob(filepath.Join(s.dirs["a"], "*.events"))
 	require.NoError(t, err)
@@ -129,13 +129,13 @@ func TestJournal_RecoversLostTailFromPeers(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.Truncate(files[0], info.Size()-3)) // as after a power failure
 	s.stop("b")
-	require.Equal(t, "first ", all(t, s.start("a")))
+	require.Equal(t, "first ", sortedRecords(t, s.start("a")))
 	s.start("b")
-	requireHas(t, s.open["a"], "first second")
+	waitForRecords(t, s.journals["a"], "first second")
 }
 
 func TestJournal_CopiesLargeFilesInChunks(t *testing.T) {
-	s := newServers(t, "a", "b")
+	s := newJournalCluster(t, "a", "b")
 	a := s.start("a")
 	want := ""
 	for i := range 40 {
@@ -144,22 +144,22 @@ func TestJournal_CopiesLargeFilesInChunks(t *testing.T) {
 		require.NoError(t, a.Append([]byte(record)))
 	}
 	b := s.start("b")
-	require.Eventually(t, func() bool { return len(all(t, b)) == len(want) }, time.Minute, 10*time.Millisecond)
-	require.Equal(t, want, all(t, b))
+	require.Eventually(t, func() bool { return len(sortedRecords(t, b)) == len(want) }, time.Minute, 10*time.Millisecond)
+	require.Equal(t, want, sortedRecords(t, b))
 }
 
 func TestForget_DeletesOldFilesWithoutRecopying(t *testing.T) {
-	s := newServers(t, "a", "b")
+	s := newJournalCluster(t, "a", "b")
 	a, b := s.start("a"), s.start("b")
 	require.NoError(t, a.Append([]byte("old")))
-	requireHas(t, b, "old")
+	waitForRecords(t, b, "old")
 	s.stop("a")
 	a = s.start("a") // the file now belongs to an earlier process
 	a.Forget(time.Now().Add(48 * time.Hour))
-	require.Empty(t, all(t, a))
+	require.Empty(t, sortedRecords(t, a))
 	require.NoError(t, a.Append([]byte("new")))
-	requireHas(t, b, "newold")
-	require.Equal(t, "new", all(t, a), "it is not copied back")
+	waitForRecords(t, b, "newold")
+	require.Equal(t, "new", sortedRecords(t, a), "it is not copied back")
 }
 
 func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
@@ -169,7 +169,7 @@ func TestJournal_WarnsOnceWhenNearlyFull(t *testing.T) {
 	defer func() { require.NoError(t, j.Close()) }()
 	for _, step := range []struct{ bytes, warnings int }{{700, 0}, {150, 1}, {50, 1}} {
 		require.NoError(t, j.Append(make([]byte, step.bytes)))
-		all(t, j) // flushes the buffer
+		sortedRecords(t, j) // flushes the buffer
 		require.Equal(t, step.warnings, strings.Count(log.String(), "near their size limit"), j.Size())
 	}
 }

@@ -10,30 +10,30 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// beating is a transport through which the test delivers heartbeats on a separate goroutine, as a network transport does.
-type beating struct {
+// heartbeatTransport is a transport through which the test delivers heartbeats on a separate goroutine, as a network transport does.
+type heartbeatTransport struct {
 	*raft.InmemTransport
 	handler func(raft.RPC)
 }
 
-func (b *beating) SetHeartbeatHandler(f func(raft.RPC)) { b.handler = f }
+func (b *heartbeatTransport) SetHeartbeatHandler(f func(raft.RPC)) { b.handler = f }
 
-type nothing struct{}
+type noopFSM struct{}
 
-func (nothing) Apply(*raft.Log) any                 { return nil }
-func (nothing) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
-func (nothing) Restore(io.ReadCloser) error         { return nil }
+func (noopFSM) Apply(*raft.Log) any                 { return nil }
+func (noopFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, io.EOF }
+func (noopFSM) Restore(io.ReadCloser) error         { return nil }
 
 // A leader that was frozen during an election has a write queued when it learns of the new leader. That entry must not get the new term, or
 // two different entries would share an index and a term.
 func TestHeartbeat_FrozenLeaderNeverAppendsInNewTerm(t *testing.T) {
 	_, inner := raft.NewInmemTransport("here")
-	b := &beating{InmemTransport: inner}
+	b := &heartbeatTransport{InmemTransport: inner}
 	trans := NewTransport(b, func(*raft.AppendEntriesRequest) {})
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger = "here", hclog.NewNullLogger()
 	store := raft.NewInmemStore()
-	r, err := raft.NewRaft(c, nothing{}, store, store, raft.NewInmemSnapshotStore(), trans)
+	r, err := raft.NewRaft(c, noopFSM{}, store, store, raft.NewInmemSnapshotStore(), trans)
 	require.NoError(t, err)
 	trans.Raft.Store(r)
 	defer func() {

@@ -20,12 +20,12 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-const testSegment = 8 << 10
+const testSegmentSize = 8 << 10
 
 // logFiles holds the contents of the files in a data directory, by name.
 type logFiles map[string][]byte
 
-func readFiles(t require.TestingT, dir string) logFiles {
+func readLogFiles(t require.TestingT, dir string) logFiles {
 	files := logFiles{}
 	list, err := os.ReadDir(filepath.Join(dir, segmentsDir))
 	require.NoError(t, err)
@@ -36,7 +36,7 @@ func readFiles(t require.TestingT, dir string) logFiles {
 	return files
 }
 
-func (l logFiles) write(t require.TestingT, dir string) {
+func (l logFiles) writeTo(t require.TestingT, dir string) {
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, segmentsDir)))
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, segmentsDir), 0o700))
 	for name, content := range l {
@@ -44,9 +44,9 @@ func (l logFiles) write(t require.TestingT, dir string) {
 	}
 }
 
-// torn simulates a power failure during a write: it returns l with random sectors of the segments taken from after. The segment table stays
+// withTornWrite simulates a power failure during a write: it returns l with random sectors of the segments taken from after. The segment table stays
 // the old one, because it changes only after the append completes.
-func (l logFiles) torn(after logFiles, random *rand.Rand) logFiles {
+func (l logFiles) withTornWrite(after logFiles, random *rand.Rand) logFiles {
 	const sector = 512
 	out := maps.Clone(l)
 	for _, name := range slices.Sorted(maps.Keys(l)) {
@@ -75,7 +75,7 @@ type logModel struct {
 
 func (m *logModel) open() {
 	var err error
-	m.log, err = openWAL(m.dir, testSegment, hclog.NewNullLogger())
+	m.log, err = openWAL(m.dir, testSegmentSize, hclog.NewNullLogger())
 	require.NoError(m.t, err)
 }
 
@@ -84,8 +84,8 @@ func (m *logModel) reopen() {
 	m.open()
 }
 
-// batch generates entries that often have equal lengths, so that the remains of a torn append align with later frames.
-func (m *logModel) batch() (logs []*raft.Log, datas [][]byte) {
+// randomBatch generates entries that often have equal lengths, so that the remains of a torn append align with later frames.
+func (m *logModel) randomBatch() (logs []*raft.Log, datas [][]byte) {
 	next := m.first + uint64(len(m.entries))
 	for i := range uint64(1 + m.random.IntN(12)) {
 		data := make([]byte, []int{8, 100, 100, 100, 700}[m.random.IntN(5)])
@@ -98,21 +98,21 @@ func (m *logModel) batch() (logs []*raft.Log, datas [][]byte) {
 	return logs, datas
 }
 
-func (m *logModel) append() {
-	logs, datas := m.batch()
+func (m *logModel) appendBatch() {
+	logs, datas := m.randomBatch()
 	require.NoError(m.t, m.log.StoreLogs(logs))
 	m.entries = append(m.entries, datas...)
 }
 
-// crash simulates a power failure during an unacknowledged append.
-func (m *logModel) crash() {
+// crashDuringAppend simulates a power failure during an unacknowledged append.
+func (m *logModel) crashDuringAppend() {
 	m.reopen() // wait until no file change is in progress
-	before := readFiles(m.t, m.dir)
-	logs, datas := m.batch()
+	before := readLogFiles(m.t, m.dir)
+	logs, datas := m.randomBatch()
 	require.NoError(m.t, m.log.StoreLogs(logs))
-	after := readFiles(m.t, m.dir)
+	after := readLogFiles(m.t, m.dir)
 	require.NoError(m.t, m.log.Close())
-	before.torn(after, m.random).write(m.t, m.dir)
+	before.withTornWrite(after, m.random).writeTo(m.t, m.dir)
 	m.open()
 	last, err := m.log.LastIndex()
 	require.NoError(m.t, err)
@@ -121,7 +121,7 @@ func (m *logModel) crash() {
 	}
 }
 
-func (m *logModel) cutTail() {
+func (m *logModel) truncateTail() {
 	if n := len(m.entries); n > 2 {
 		keep := 1 + m.random.IntN(n-1)
 		require.NoError(m.t, m.log.DeleteRange(m.first+uint64(keep), m.first+uint64(n)-1))
@@ -129,7 +129,7 @@ func (m *logModel) cutTail() {
 	}
 }
 
-func (m *logModel) cutHead() {
+func (m *logModel) truncateHead() {
 	if n := len(m.entries); n > 2 {
 		drop := m.random.IntN(n - 1)
 		if drop > 0 {
@@ -139,16 +139,16 @@ func (m *logModel) cutHead() {
 	}
 }
 
-// snapshot empties the log, as Raft does when it installs a snapshot, and continues at a higher index.
-func (m *logModel) snapshot() {
+// installSnapshot empties the log, as Raft does when it installs a snapshot, and continues at a higher index.
+func (m *logModel) installSnapshot() {
 	if n := len(m.entries); n > 0 {
 		require.NoError(m.t, m.log.DeleteRange(m.first, m.first+uint64(n)-1))
 		m.first, m.entries = m.first+uint64(n+m.random.IntN(3)*100), nil
-		m.append()
+		m.appendBatch()
 	}
 }
 
-func (m *logModel) check() {
+func (m *logModel) requireLogMatches() {
 	first, err := m.log.FirstIndex()
 	require.NoError(m.t, err)
 	last, err := m.log.LastIndex()
@@ -176,11 +176,11 @@ func TestWAL_AcknowledgedEntriesSurviveTornAppends(t *testing.T) {
 		m := &logModel{t: t, dir: dir, first: 1, random: rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))}
 		m.open()
 		defer func() { require.NoError(t, m.log.Close()) }()
-		actions := map[string]func(){"append": m.append, "crash": m.crash, "reopen": m.reopen, "cut tail": m.cutTail, "cut head": m.cutHead, "snapshot": m.snapshot}
+		actions := map[string]func(){"append": m.appendBatch, "crash": m.crashDuringAppend, "reopen": m.reopen, "cut tail": m.truncateTail, "cut head": m.truncateHead, "snapshot": m.installSnapshot}
 		names := []string{"append", "append", "append", "crash", "crash", "reopen", "cut tail", "cut head", "snapshot"}
 		for range rapid.IntRange(1, 15).Draw(t, "steps") {
 			actions[rapid.SampledFrom(names).Draw(t, "action")]()
-			m.check()
+			m.requireLogMatches()
 		}
 	})
 }
@@ -188,12 +188,12 @@ func TestWAL_AcknowledgedEntriesSurviveTornAppends(t *testing.T) {
 func TestWAL_WritableAfterCrashAtSegmentRotation(t *testing.T) {
 	dir := t.TempDir()
 	open := func() *walStore {
-		log, err := openWAL(dir, testSegment, hclog.NewNullLogger())
+		log, err := openWAL(dir, testSegmentSize, hclog.NewNullLogger())
 		require.NoError(t, err)
 		return log
 	}
 	log := open()
-	table := readFiles(t, dir)["wal-meta.db"]
+	table := readLogFiles(t, dir)["wal-meta.db"]
 	entry := func(index uint64) *raft.Log {
 		return &raft.Log{Index: index, Data: []byte(fmt.Sprint(index, strings.Repeat("x", 900)))}
 	}
@@ -201,16 +201,16 @@ func TestWAL_WritableAfterCrashAtSegmentRotation(t *testing.T) {
 	for full := false; !full; { // the file is full when the next one appears
 		last++
 		require.NoError(t, log.StoreLog(entry(last)))
-		files := readFiles(t, dir)
+		files := readLogFiles(t, dir)
 		full = len(files) > 2 || bytes.Contains(files["00000000000000000001-0000000000000000.wal"], []byte{kindIndex, 0, 0, 0, byte(4 * last), 0, 0, 0, fileHeader, 0, 0, 0})
 	}
 	require.NoError(t, log.Close())
-	crashed := readFiles(t, dir)
+	crashed := readLogFiles(t, dir)
 	maps.DeleteFunc(crashed, func(name string, _ []byte) bool {
 		return name > "00000000000000000001-0000000000000000.wal" && name != "wal-meta.db"
 	})
 	crashed["wal-meta.db"] = table // the process crashed before the table listed the next segment
-	crashed.write(t, dir)
+	crashed.writeTo(t, dir)
 
 	for range 3 {
 		log = open()

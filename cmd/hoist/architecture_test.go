@@ -16,7 +16,7 @@ import (
 
 const (
 	thisModule = "github.com/hoistflags/hoist"
-	cli        = "cmd/hoist/internal/cli/"
+	cliFolder  = "cmd/hoist/internal/cli/"
 )
 
 // layers lists the folders of the module from the bottom up. An entry covers its subfolders, except those that have their own entry.
@@ -32,7 +32,7 @@ var layers = [][]string{
 	{"fsm/manifest", "internal/admission"},                      // what builds or prepares a write before it is proposed
 	{"cluster", "rollout", "transport"},
 	{"cmd/hoist/internal", "chaos", "sdk", "transport/kube/kubetest"},
-	{cli + "flagcmd", cli + "rolloutcmd", cli + "changecmd", cli + "filecmd", cli + "envcmd", cli + "accesscmd", cli + "clustercmd"},
+	{cliFolder + "flagcmd", cliFolder + "rolloutcmd", cliFolder + "changecmd", cliFolder + "filecmd", cliFolder + "envcmd", cliFolder + "accesscmd", cliFolder + "clustercmd"},
 	{"cmd/hoist/internal/program"},
 	{"cmd", "cmd/hoist/internal/dist"},
 }
@@ -46,12 +46,12 @@ type restriction struct {
 }
 
 const (
-	semver     = "github.com/Masterminds/semver/v3"
-	strictJSON = "github.com/go-json-experiment/json"
+	semverModule     = "github.com/Masterminds/semver/v3"
+	strictJSONModule = "github.com/go-json-experiment/json"
 )
 
 var (
-	none = []string{}
+	noImports = []string{}
 
 	// The packages that an application compiles when it imports the Go SDK, and their third-party dependencies.
 	sdkPackages = []string{"evaluator", "transport/api", "transport/certificate", "transport/client", "transport/sealed", "transport/wire",
@@ -62,32 +62,32 @@ var (
 
 var restrictions = []restriction{
 	// Evaluation, the state machine and the statistics give the same result on every server.
-	{folder: "internal/duration", imports: none, modules: none, pure: true},
-	{folder: "internal/unicode15", imports: none, modules: none, pure: true},
+	{folder: "internal/duration", imports: noImports, modules: noImports, pure: true},
+	{folder: "internal/unicode15", imports: noImports, modules: noImports, pure: true},
 	{folder: "internal/message", imports: []string{"internal/unicode15"}, pure: true},
-	{folder: "internal/pattern", imports: []string{"internal/unicode15"}, modules: none, pure: true},
+	{folder: "internal/pattern", imports: []string{"internal/unicode15"}, modules: noImports, pure: true},
 	{folder: "evaluator", imports: []string{"evaluator", "internal/message", "internal/pattern", "internal/unicode15"},
-		modules: []string{semver, strictJSON, "github.com/twmb/murmur3"}, pure: true},
-	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: none, pure: true},
+		modules: []string{semverModule, strictJSONModule, "github.com/twmb/murmur3"}, pure: true},
+	{folder: "internal/cleanup", imports: []string{"evaluator", "fsm/model", "internal/message"}, modules: noImports, pure: true},
 	{folder: "fsm", imports: []string{"evaluator", "fsm/model", "fsm/internal", "internal/cleanup", "internal/duration", "internal/message",
-		"internal/pattern"}, modules: []string{semver, strictJSON, "github.com/klauspost/compress"}, pure: true},
-	{folder: "fsm/zone", imports: none, modules: none},
+		"internal/pattern"}, modules: []string{semverModule, strictJSONModule, "github.com/klauspost/compress"}, pure: true},
+	{folder: "fsm/zone", imports: noImports, modules: noImports},
 	{folder: "fsm/manifest"},
-	{folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/pattern"}, modules: []string{strictJSON}, pure: true},
-	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: none, pure: true},
-	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: none, pure: true},
+	{folder: "fsm/manifest/importer", imports: []string{"evaluator", "fsm", "internal/pattern"}, modules: []string{strictJSONModule}, pure: true},
+	{folder: "rollout/outcomes", imports: []string{"fsm/model"}, modules: noImports, pure: true},
+	{folder: "rollout/internal/sequential", imports: []string{"fsm", "rollout/statistics"}, modules: noImports, pure: true},
 
 	// Formats and sentences describe definitions and need no state.
-	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message", "internal/rolloutrule"}, modules: none},
+	{folder: "internal/sentence", imports: []string{"evaluator", "fsm/model", "internal/message", "internal/rolloutrule"}, modules: noImports},
 	{folder: "internal/format", imports: []string{"internal", "evaluator", "fsm/model"}},
 
 	// The Go SDK and its test support add few dependencies to an application.
-	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSON}, pure: true},
-	{folder: "internal/atomicfile", imports: none, modules: none},
-	{folder: "internal/sdkfile", imports: none, modules: none},
+	{folder: "internal/format/shortform", imports: sdkPackages, modules: []string{strictJSONModule}, pure: true},
+	{folder: "internal/atomicfile", imports: noImports, modules: noImports},
+	{folder: "internal/sdkfile", imports: noImports, modules: noImports},
 	{folder: "sdk", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/api", imports: sdkPackages, modules: sdkModules},
-	{folder: "transport/certificate", imports: none, modules: sdkModules},
+	{folder: "transport/certificate", imports: noImports, modules: sdkModules},
 	{folder: "transport/client", imports: sdkPackages, modules: sdkModules},
 	{folder: "transport/client/hoisttest", imports: append([]string{"internal/format/shortform"}, sdkPackages...), modules: sdkModules},
 	{folder: "transport/internal/counter", imports: sdkPackages, modules: sdkModules},
@@ -97,8 +97,8 @@ var restrictions = []restriction{
 	{folder: "transport/wire", imports: append([]string{"fsm", "internal/sentence"}, sdkPackages...), modules: sdkModules},
 }
 
-// listed is a package as "go list" reports it.
-type listed struct {
+// listedPackage is a package as "go list" reports it.
+type listedPackage struct {
 	ImportPath string
 	Dir        string
 	GoFiles    []string
@@ -135,7 +135,7 @@ func TestArchitecture_AllowsEveryImport(t *testing.T) {
 	}
 }
 
-func TestArchitecture_RejectsImportsAgainstTheOrder(t *testing.T) {
+func TestArchitecture_RejectsImportsOfHigherLayers(t *testing.T) {
 	for _, c := range []struct{ folder, imported string }{
 		{"internal/outbound", "evaluator"},
 		{"internal/outbound", "internal/format/schema"},
@@ -145,14 +145,14 @@ func TestArchitecture_RejectsImportsAgainstTheOrder(t *testing.T) {
 		{"fsm", "internal/format/valueschema"},
 		{"rollout", "transport/client"},
 		{"transport/client", "fsm"},
-		{cli + "flagcmd", cli + "rolloutcmd"},
+		{cliFolder + "flagcmd", cliFolder + "rolloutcmd"},
 	} {
 		require.NotEmpty(t, importViolation(c.folder, thisModule+"/"+c.imported, thisModule), "%s imports %s", c.folder, c.imported)
 	}
 }
 
-// isWithin reports whether folder is parent or one of its subfolders.
-func isWithin(folder, parent string) bool {
+// isInFolder reports whether folder is parent or one of its subfolders.
+func isInFolder(folder, parent string) bool {
 	return folder == parent || strings.HasPrefix(folder, parent+"/")
 }
 
@@ -160,7 +160,7 @@ func isWithin(folder, parent string) bool {
 func layerOf(folder string) (entry string, level int) {
 	for i, layer := range layers {
 		for _, candidate := range layer {
-			if isWithin(folder, candidate) && len(candidate) > len(entry) {
+			if isInFolder(folder, candidate) && len(candidate) > len(entry) {
 				entry, level = candidate, i
 			}
 		}
@@ -172,7 +172,7 @@ func layerOf(folder string) (entry string, level int) {
 func restrictionOf(folder string) restriction {
 	var nearest restriction
 	for _, r := range restrictions {
-		if isWithin(folder, r.folder) && len(r.folder) > len(nearest.folder) {
+		if isInFolder(folder, r.folder) && len(r.folder) > len(nearest.folder) {
 			nearest = r
 		}
 	}
@@ -195,17 +195,17 @@ func importViolation(folder, imported, module string) string {
 	if targetEntry, targetLevel := layerOf(target); targetEntry != entry && targetLevel >= level {
 		return fmt.Sprintf("%s imports %s, but %s is not in a layer below %s. %s", folder, target, targetEntry, entry, remedy)
 	}
-	if r.imports != nil && !slices.ContainsFunc(r.imports, func(permitted string) bool { return isWithin(target, permitted) }) {
+	if r.imports != nil && !slices.ContainsFunc(r.imports, func(permitted string) bool { return isInFolder(target, permitted) }) {
 		return fmt.Sprintf("%s imports %s, but %s may only import [%s] of this module. %s", folder, target, r.folder, strings.Join(r.imports, ", "), remedy)
 	}
 	return ""
 }
 
 // cachedPackages is the result of listPackages, whose callers do not run in parallel.
-var cachedPackages []listed
+var cachedPackages []listedPackage
 
 // listPackages lists the packages of this module and their dependencies.
-func listPackages(t *testing.T) []listed {
+func listPackages(t *testing.T) []listedPackage {
 	t.Helper()
 	if cachedPackages != nil {
 		return cachedPackages
@@ -218,9 +218,9 @@ func listPackages(t *testing.T) []listed {
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	require.NoError(t, err, stderr.String())
-	var packages []listed
+	var packages []listedPackage
 	for decoder := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p listed
+		var p listedPackage
 		err := decoder.Decode(&p)
 		if errors.Is(err, io.EOF) {
 			cachedPackages = packages

@@ -4,8 +4,8 @@ import "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 
 // Short names for the hoisttest helpers.
 var (
-	isolate = hoisttest.Isolate
-	dev     = hoisttest.Dev
-	mustRun = hoisttest.MustRun
-	runEdge = hoisttest.RunEdge
+	isolateConfig  = hoisttest.IsolateConfig
+	startDevServer = hoisttest.StartDevServer
+	mustRun        = hoisttest.MustRun
+	startEdge      = hoisttest.StartEdge
 )

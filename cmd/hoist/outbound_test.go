@@ -55,7 +55,7 @@ func TestOutbound_NoClientBypassesIt(t *testing.T) {
 			continue
 		}
 		for _, name := range p.GoFiles {
-			for _, bypass := range findBypasses(t, filepath.Join(p.Dir, name), nil) {
+			for _, bypass := range findUnconfiguredClients(t, filepath.Join(p.Dir, name), nil) {
 				exempt := path.Join(folder, name)
 				if outboundExemptions[exempt] == "" {
 					exempt = folder
@@ -78,12 +78,12 @@ func TestOutbound_DetectsBypasses(t *testing.T) {
 		`&web.Client{Transport: outbound.NewTransport(&web.Transport{})}`: 0, `func(c *web.Client) {}`: 0,
 	} {
 		source := `package p; import (web "net/http"; "github.com/minio/minio-go/v7"); var _ = ` + expression
-		require.Len(t, findBypasses(t, "p.go", source), want, expression)
+		require.Len(t, findUnconfiguredClients(t, "p.go", source), want, expression)
 	}
 }
 
-// findBypasses returns the positions at which a Go file creates a client without the shared configuration. A nil source reads the file.
-func findBypasses(t *testing.T, filename string, source any) (found []string) {
+// findUnconfiguredClients returns the positions at which a Go file creates a client without the shared configuration. A nil source reads the file.
+func findUnconfiguredClients(t *testing.T, filename string, source any) (found []string) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, filename, source, parser.SkipObjectResolution)
 	require.NoError(t, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// impure lists the packages that a pure folder must not import. fmt imports os, so only direct imports count.
-var impure = []string{"os", "net", "log", "math/rand"}
+// impurePackages lists the packages that a pure folder must not import. fmt imports os, so only direct imports count.
+var impurePackages = []string{"os", "net", "log", "math/rand"}
 
 // Every server applies the same log and must reach the same state.
 func TestArchitecture_PureFoldersHaveNoClockOrIO(t *testing.T) {
@@ -27,15 +27,15 @@ func TestArchitecture_PureFoldersHaveNoClockOrIO(t *testing.T) {
 			continue
 		}
 		for _, name := range p.GoFiles {
-			for _, why := range impurities(t, filepath.Join(p.Dir, name)) {
+			for _, why := range findImpureUses(t, filepath.Join(p.Dir, name)) {
 				t.Errorf("%s/%s %s, but %[1]s is pure: take times, ids and random values from the proposal", folder, name, why)
 			}
 		}
 	}
 }
 
-// impurities lists forbidden imports and calls of time.Now in one file.
-func impurities(t *testing.T, path string) []string {
+// findImpureUses lists forbidden imports and calls of time.Now in one file.
+func findImpureUses(t *testing.T, path string) []string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
 	require.NoError(t, err)
@@ -50,7 +50,7 @@ func impurities(t *testing.T, path string) []string {
 				clock = spec.Name.Name
 			}
 		}
-		for _, bad := range impure {
+		for _, bad := range impurePackages {
 			if imported == bad || strings.HasPrefix(imported, bad+"/") && imported != "net/netip" {
 				found = append(found, "imports "+imported)
 			}

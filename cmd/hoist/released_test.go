@@ -23,8 +23,8 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// unpackReleased returns a copy of a directory that a release wrote.
-func unpackReleased(t *testing.T, released, name string) string {
+// unpackReleasedDir returns a copy of a directory that a release wrote.
+func unpackReleasedDir(t *testing.T, released, name string) string {
 	t.Helper()
 	file, err := os.Open(filepath.Join(released, name+".tgz"))
 	require.NoError(t, err)
@@ -102,16 +102,16 @@ func TestStoredData_EveryReleaseOpensCompletely(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, scripts)
 	for _, script := range scripts {
-		t.Run(filepath.Base(filepath.Dir(script)), func(t *testing.T) { checkReleasedData(t, filepath.Dir(script)) })
+		t.Run(filepath.Base(filepath.Dir(script)), func(t *testing.T) { requireReleasedDataOpens(t, filepath.Dir(script)) })
 	}
 }
 
-func checkReleasedData(t *testing.T, released string) {
+func requireReleasedDataOpens(t *testing.T, released string) {
 	var state *fsm.State
 	for _, store := range []string{"bolt", "wal"} {
 		t.Run("data directory "+store, func(t *testing.T) {
 			backup := filepath.Join(released, store+".backup")
-			i, err := cluster.Inspect(unpackReleased(t, released, store))
+			i, err := cluster.Inspect(unpackReleasedDir(t, released, store))
 			require.NoError(t, err)
 			for _, f := range i.Findings {
 				require.NotEqual(t, cluster.SeverityProblem, f.Severity, f.What)
@@ -120,7 +120,7 @@ func checkReleasedData(t *testing.T, released string) {
 			require.Equal(t, readBackupManifest(t, backup).DomainHash, i.State.DomainHash())
 			state = i.State
 
-			dev(t, "--data-dir", unpackReleased(t, released, store), "--insecure-no-auth")
+			startDevServer(t, "--data-dir", unpackReleasedDir(t, released, store), "--insecure-no-auth")
 			again := filepath.Join(t.TempDir(), "again")
 			mustRun(t, "cluster", "backup", again)
 			require.Equal(t, backupFingerprint(t, backup), backupFingerprint(t, again), "a server serves all of it")
@@ -138,7 +138,7 @@ func checkReleasedData(t *testing.T, released string) {
 	defer nobody.Close()
 
 	for name, file := range map[string]string{
-		"file of an edge":    filepath.Join(unpackReleased(t, released, "edge"), "default.dev.flags"),
+		"file of an edge":    filepath.Join(unpackReleasedDir(t, released, "edge"), "default.dev.flags"),
 		"file of the Go SDK": filepath.Join(released, "sdk.flags"),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -157,12 +157,12 @@ func checkReleasedData(t *testing.T, released string) {
 		})
 	}
 	t.Run("export of the audit log", func(t *testing.T) {
-		isolate(t)
+		isolateConfig(t)
 		mustRun(t, "audit", "verify", "--file", filepath.Join(released, "audit.jsonl"))
 	})
 	t.Run("directory of an edge", func(t *testing.T) {
-		isolate(t)
-		edge, log, _ := runEdge(t, "--upstream", nobody.URL, "--data-dir", unpackReleased(t, released, "edge"))
+		isolateConfig(t)
+		edge, log, _ := startEdge(t, "--upstream", nobody.URL, "--data-dir", unpackReleasedDir(t, released, "edge"))
 		mustRun(t, "health", "--addr", edge) // the edge has loaded flags and tokens
 		require.NotRegexp(t, "cannot (be )?read|requires a newer release", log.String())
 	})

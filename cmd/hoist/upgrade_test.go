@@ -28,20 +28,20 @@ func TestUpgrade_DowngradeWindowEnds(t *testing.T) {
 				mustRun(t, "cluster", "backup", path)
 				return readBackupManifest(t, path).ClusterVersion
 			}
-			dir := unpackReleased(t, released, "bolt")
+			dir := unpackReleasedDir(t, released, "bolt")
 			t.Run("waits", func(t *testing.T) {
-				hoisttest.RunServer(t, "--data-dir", dir, "--insecure-no-auth")
+				hoisttest.StartServer(t, "--data-dir", dir, "--insecure-no-auth")
 				mustRun(t, "health", "--current", "--wait")
 				require.Contains(t, mustRun(t, "cluster", "status"), "you can downgrade to a release of cluster version")
 				require.Equal(t, old, version())
 			})
 			t.Run("ends by itself, over a restart", func(t *testing.T) {
-				hoisttest.RunServer(t, "--data-dir", dir, "--insecure-no-auth", "--downgrade-window", "1ms")
-				hoisttest.Eventually(t, "the new version is in force", func() bool { return version() > old })
+				hoisttest.StartServer(t, "--data-dir", dir, "--insecure-no-auth", "--downgrade-window", "1ms")
+				hoisttest.WaitFor(t, "the new version is in force", func() bool { return version() > old })
 				require.Contains(t, mustRun(t, "cluster", "status"), "complete: servers need a release that supports")
 			})
 			t.Run("ends on request", func(t *testing.T) {
-				hoisttest.RunServer(t, "--data-dir", unpackReleased(t, released, "bolt"), "--insecure-no-auth")
+				hoisttest.StartServer(t, "--data-dir", unpackReleasedDir(t, released, "bolt"), "--insecure-no-auth")
 				mustRun(t, "health", "--current", "--wait")
 				require.Contains(t, mustRun(t, "cluster", "finalize"), "is active")
 				require.Greater(t, version(), old)
@@ -53,14 +53,14 @@ func TestUpgrade_DowngradeWindowEnds(t *testing.T) {
 
 // Servers may be replaced by new ones with empty disks instead of being upgraded in place.
 func TestUpgrade_ReplacedServersCanDowngrade(t *testing.T) {
-	dir := unpackReleased(t, "testdata/17a7bf1", "bolt")
+	dir := unpackReleasedDir(t, "testdata/17a7bf1", "bolt")
 	gossip, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	hoisttest.RunServer(t, "--data-dir", dir, "--insecure-no-auth", "--gossip", gossip[0])
+	hoisttest.StartServer(t, "--data-dir", dir, "--insecure-no-auth", "--gossip", gossip[0])
 	mustRun(t, "health", "--current", "--wait")
 	fresh := t.TempDir()
-	hoisttest.RunServer(t, "--data-dir", fresh, "--insecure-no-auth", "--join", gossip[0])
-	hoisttest.Eventually(t, "the new server knows that its cluster is of an older release", func() bool {
+	hoisttest.StartServer(t, "--data-dir", fresh, "--insecure-no-auth", "--join", gossip[0])
+	hoisttest.WaitFor(t, "the new server knows that its cluster is of an older release", func() bool {
 		var noted storage.Progress
 		data, err := os.ReadFile(filepath.Join(fresh, "applied.json"))
 		return err == nil && json.Unmarshal(data, &noted) == nil && noted.Upgraded > 0

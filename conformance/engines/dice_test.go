@@ -5,14 +5,14 @@ import (
 	"math/rand/v2"
 )
 
-// dice makes the random choices of a generator.
-type dice struct {
+// generator makes the random choices of a generator.
+type generator struct {
 	*rand.Rand
 	dialect string
 }
 
-// pools has few values per attribute, so that conditions often match, and includes edge cases.
-var pools = map[string]list{
+// valuesByAttribute has few values per attribute, so that conditions often match, and includes edge cases.
+var valuesByAttribute = map[string]list{
 	"text":    {"pro", "Pro", "free", "ann@shop.example", "an", "example", "", "true", "Zoë"},
 	"number":  {0, 1, 5, -4, 2.5, 18, 100},
 	"digits":  {"5", "05", "2.5", "-4", "1e2", "18", " 5", "0", "5a"},
@@ -23,12 +23,12 @@ var pools = map[string]list{
 
 var attributes = []string{"text", "number", "digits", "version", "time", "truth"}
 
-func pick[T any](d dice, among ...T) T { return among[d.IntN(len(among))] }
+func pick[T any](d generator, among ...T) T { return among[d.IntN(len(among))] }
 
-func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+func (d generator) oneIn(n int) bool { return d.IntN(n) == 0 }
 
-// several returns between least and most elements.
-func several[T any](d dice, least, most int, one func() T) []T {
+// randomSlice returns between least and most elements.
+func randomSlice[T any](d generator, least, most int, one func() T) []T {
 	all := make([]T, least+d.IntN(most-least+1))
 	for i := range all {
 		all[i] = one()
@@ -36,28 +36,30 @@ func several[T any](d dice, least, most int, one func() T) []T {
 	return all
 }
 
-// usual returns a value of the attribute's own type.
-func (d dice) usual(attribute string) any { return pick(d, pools[attribute]...) }
+// typedValue returns a value of the attribute's own type.
+func (d generator) typedValue(attribute string) any { return pick(d, valuesByAttribute[attribute]...) }
 
 // value occasionally returns a value of another type.
-func (d dice) value(attribute string) any {
+func (d generator) value(attribute string) any {
 	if d.oneIn(4) {
 		attribute = pick(d, attributes...)
 	}
-	return d.usual(attribute)
+	return d.typedValue(attribute)
 }
 
-func (d dice) values(attribute string) list {
-	return several(d, 0, 4, func() any { return d.value(attribute) })
+func (d generator) values(attribute string) list {
+	return randomSlice(d, 0, 4, func() any { return d.value(attribute) })
 }
 
-func (d dice) pattern() string { return pick(d, "^p", "o$", `\d+`, "^[A-Z]", "n.*@", "ee|ul", "rue") }
+func (d generator) pattern() string {
+	return pick(d, "^p", "o$", `\d+`, "^[A-Z]", "n.*@", "ee|ul", "rue")
+}
 
-// user returns one of the few keys that flags list, or a random key.
-func (d dice) user() string { return fmt.Sprint("user-", d.IntN(pick(d, 4, 1_000_000))) }
+// userKey returns one of the few keys that flags list, or a random key.
+func (d generator) userKey() string { return fmt.Sprint("user-", d.IntN(pick(d, 4, 1_000_000))) }
 
-// traits omits some attributes.
-func (d dice) traits(value func(attribute string) any) object {
+// attributeValues omits some attributes.
+func (d generator) attributeValues(value func(attribute string) any) object {
 	traits := object{}
 	for _, name := range attributes {
 		if !d.oneIn(5) {
@@ -67,8 +69,8 @@ func (d dice) traits(value func(attribute string) any) object {
 	return traits
 }
 
-// maybe adds a field with probability one half.
-func (d dice) maybe(to object, name string, value any) {
+// maybeSet adds a field with probability one half.
+func (d generator) maybeSet(to object, name string, value any) {
 	if d.oneIn(2) {
 		to[name] = value
 	}
@@ -76,7 +78,9 @@ func (d dice) maybe(to object, name string, value any) {
 
 func flagKey(i int) string { return fmt.Sprint("f", i) }
 
-// earlier returns the key of a flag before the i-th, or of a missing flag.
-func (d dice) earlier(i int) string { return flagKey(d.IntN(i+1) - 1) }
+// earlierFlagKey returns the key of a flag before the i-th, or of a missing flag.
+func (d generator) earlierFlagKey(i int) string { return flagKey(d.IntN(i+1) - 1) }
 
-func (d dice) contexts(one func() object) []object { return several(d, *contexts, *contexts, one) }
+func (d generator) contexts(one func() object) []object {
+	return randomSlice(d, *contextCount, *contextCount, one)
+}

@@ -20,11 +20,11 @@ import (
 // protocols lists the systems whose clients hoist serves.
 var protocols = map[*importer.System]bridge.Protocol{fromflagd.System: flagd.Protocol, fromunleash.System: unleash.Protocol}
 
-// mostForFlagd limits the number of flags for flagd's engines, whose schema validation is slow.
-const mostForFlagd = 100
+// maxFlagdFlags limits the number of flags for flagd's engines, whose schema validation is slow.
+const maxFlagdFlags = 100
 
-// wayBack feeds an engine the imported flags as hoist serves them. No flag may be omitted, and each must give its original results.
-func wayBack(t *testing.T, p bridge.Protocol, imported *importer.Result, ask engine, q question, before []map[string]answer) {
+// requireRoundTripResults feeds an engine the imported flags as hoist serves them. No flag may be omitted, and each must give its original results.
+func requireRoundTripResults(t *testing.T, p bridge.Protocol, imported *importer.Result, ask engine, q engineInput, before []map[string]flagResult) {
 	snapshot, err := importer.Snapshot(imported.Content)
 	require.NoError(t, err)
 	texts, open := map[string]json.RawMessage{}, map[string]bool{}
@@ -32,14 +32,14 @@ func wayBack(t *testing.T, p bridge.Protocol, imported *importer.Result, ask eng
 		form, err := p.Flag(snapshot, flag)
 		if open[flag.Key()] = err == nil; err != nil {
 			t.Errorf("seed %d, flag %s is left out: %v\n%s", *seed, flag.Key(), err, flag.Record())
-		} else if p.Name == "flagd" && i >= mostForFlagd {
+		} else if p.Name == "flagd" && i >= maxFlagdFlags {
 			open[flag.Key()] = false
 		} else if form != nil {
-			texts[flag.Key()] = encode(t, form)
+			texts[flag.Key()] = encodeJSON(t, form)
 		}
 	}
 	document := p.Document(texts, map[string]string{})
-	for i, after := range ask(t, question{convert[object](t, document), q.Contexts}) {
+	for i, after := range ask(t, engineInput{convertViaJSON[object](t, document), q.Contexts}) {
 		for key, want := range before[i] {
 			got, responded := after[key]
 			if !open[key] || !responded && want.Variant == "disabled" { // a feature that cannot serve a variant is exported without variants
@@ -47,7 +47,7 @@ func wayBack(t *testing.T, p bridge.Protocol, imported *importer.Result, ask eng
 			}
 			if !want.Value.Equal(got.Value) || want.Variant != got.Variant {
 				open[key] = false
-				t.Errorf("seed %d, flag %s, context %s: %s became %s\n%s", *seed, key, encode(t, q.Contexts[i]), encode(t, want), encode(t, got), texts[key])
+				t.Errorf("seed %d, flag %s, context %s: %s became %s\n%s", *seed, key, encodeJSON(t, q.Contexts[i]), encodeJSON(t, want), encodeJSON(t, got), texts[key])
 			}
 		}
 	}
@@ -67,20 +67,20 @@ func TestFlagdExport_MatchesGoEngine(t *testing.T) {
 	}
 	content, findings := manifest.Parse(manifest.Source{Name: "flags.yaml", Data: []byte(text)})
 	require.Zero(t, findings.Errors(), findings.String())
-	content.Flags = content.Flags[:min(n, *flags)]
+	content.Flags = content.Flags[:min(n, *flagCount)]
 	snapshot, err := importer.Snapshot(content)
 	require.NoError(t, err)
-	var q question
-	var want []map[string]answer
+	var q engineInput
+	var want []map[string]flagResult
 	for _, x := range (list{nil, "", "pro", "über", "5", "5x", "true", 0, 1, 5, 7, -1, 2.5, true, false, object{"n": 2}, list{}, list{0, "pro"}, list{nil, true, list{}}}) {
 		var context evaluator.Context
-		require.NoError(t, evaluator.ParseContext(encode(t, object{"x": x}), &context))
-		responses := map[string]answer{}
+		require.NoError(t, evaluator.ParseContext(encodeJSON(t, object{"x": x}), &context))
+		responses := map[string]flagResult{}
 		for _, f := range content.Flags {
 			r := snapshot.Evaluate(f.Key, &context)
-			responses[f.Key] = answer{r.Value, r.Variant}
+			responses[f.Key] = flagResult{r.Value, r.Variant}
 		}
 		q.Contexts, want = append(q.Contexts, object{"x": x}), append(want, responses)
 	}
-	wayBack(t, flagd.Protocol, &importer.Result{Content: content}, flagdEngine, q, want)
+	requireRoundTripResults(t, flagd.Protocol, &importer.Result{Content: content}, flagdEngine, q, want)
 }

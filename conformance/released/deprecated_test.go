@@ -16,9 +16,9 @@ import (
 
 const (
 	deprecatedFile = "deprecated.go"
-	// pinnedName marks a line that must keep an alias: an embedded field of a released struct, whose type is also its name, or code in a
+	// pinnedNameMarker marks a line that must keep an alias: an embedded field of a released struct, whose type is also its name, or code in a
 	// module that requires a release.
-	pinnedName = "released name"
+	pinnedNameMarker = "released name"
 )
 
 // exemptFolder matches the folders with generated or foreign code, and with programs that were written against a release.
@@ -49,7 +49,7 @@ func TestGoAPI_DeprecatedNamesAreUnused(t *testing.T) {
 		for _, group := range file.Comments {
 			for _, comment := range group.List {
 				at := compiled.files.Position(comment.Pos())
-				pinned[token.Position{Filename: path, Line: at.Line}] = strings.Contains(comment.Text, pinnedName)
+				pinned[token.Position{Filename: path, Line: at.Line}] = strings.Contains(comment.Text, pinnedNameMarker)
 				if strings.HasPrefix(comment.Text, "// Deprecated:") && entry.Name() != deprecatedFile {
 					t.Errorf("%s: move the deprecated declaration to %s", at, deprecatedFile)
 				}
@@ -65,7 +65,7 @@ func TestGoAPI_DeprecatedNamesAreUnused(t *testing.T) {
 		info := types.Info{Uses: map[*ast.Ident]types.Object{}}
 		pkg, _ := config.Check(key, compiled.files, files, &info)
 		for use, object := range info.Uses {
-			ours := object.Pkg() == pkg || object.Pkg() != nil && strings.HasPrefix(object.Pkg().Path(), module)
+			ours := object.Pkg() == pkg || object.Pkg() != nil && strings.HasPrefix(object.Pkg().Path(), modulePrefix)
 			if !ours || filepath.Base(compiled.files.Position(object.Pos()).Filename) != deprecatedFile {
 				continue
 			}

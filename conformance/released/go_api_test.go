@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	module    = "github.com/hoistflags/hoist/"
-	goAPIFile = "go-api.txt"
+	modulePrefix = "github.com/hoistflags/hoist/"
+	goAPIFile    = "go-api.txt"
 )
 
 // versionConstants identify the release, so their values may change.
@@ -156,7 +156,7 @@ func loadGoAPI(t *testing.T, checkout string) goAPI {
 	}
 	api := goAPI{}
 	for _, object := range exported {
-		api[strings.TrimPrefix(object.Pkg().Path(), module)+" "+object.Name()] = objectFeatures(object)
+		api[strings.TrimPrefix(object.Pkg().Path(), modulePrefix)+" "+object.Name()] = objectFeatures(object)
 	}
 	return api
 }
@@ -255,7 +255,7 @@ func formatType(t types.Type) string {
 		case pkg == nil:
 		case !t.Obj().Exported():
 			name = "_"
-		case !strings.HasPrefix(pkg.Path(), module):
+		case !strings.HasPrefix(pkg.Path(), modulePrefix):
 			name = pkg.Name() + "." + name
 		case formerNames[t.String()] != nil:
 			name = "«" + name + "¦" + strings.Join(formerNames[t.String()], "¦") + "»"

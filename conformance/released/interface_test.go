@@ -27,8 +27,8 @@ import (
 
 var update = flag.Bool("update", false, "add to interface.txt what this hoist offers; only for a release")
 
-// binary is the hoist under test: HOIST_BINARY, or one built from this checkout.
-var binary = sync.OnceValues(func() (string, error) {
+// hoistBinary is the hoist under test: HOIST_BINARY, or one built from this checkout.
+var hoistBinary = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("HOIST_BINARY"); path != "" {
 		return path, nil
 	}
@@ -41,19 +41,19 @@ var binary = sync.OnceValues(func() (string, error) {
 func TestMain(m *testing.M) {
 	flag.Parse()
 	code := m.Run()
-	if path, err := binary(); err == nil && os.Getenv("HOIST_BINARY") == "" {
+	if path, err := hoistBinary(); err == nil && os.Getenv("HOIST_BINARY") == "" {
 		_ = os.Remove(path) // a leftover temporary file is harmless
 	}
 	os.Exit(code)
 }
 
-// hoist runs a command without the developer's own settings, and returns its combined output.
-func hoist(t *testing.T, args ...string) (output string, code int) {
+// runCLI runs a command without the developer's own settings, and returns its combined output.
+func runCLI(t *testing.T, args ...string) (output string, code int) {
 	t.Helper()
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
 	command := exec.Command(path, args...)
-	command.Env = environment(t)
+	command.Env = isolatedEnv(t)
 	out, err := command.CombinedOutput()
 	if command.ProcessState == nil {
 		require.NoError(t, err)
@@ -61,7 +61,7 @@ func hoist(t *testing.T, args ...string) (output string, code int) {
 	return string(out), command.ProcessState.ExitCode()
 }
 
-func environment(t *testing.T) []string {
+func isolatedEnv(t *testing.T) []string {
 	home := t.TempDir()
 	return append(slices.DeleteFunc(os.Environ(), func(pair string) bool { return strings.HasPrefix(pair, "HOIST_") }),
 		"HOME="+home, "XDG_CONFIG_HOME="+home)
@@ -75,9 +75,9 @@ func TestInterface_KeepsReleasedItems(t *testing.T) {
 
 	offered := map[string]bool{}
 	offer := func(format string, args ...any) { offered[fmt.Sprintf(format, args...)] = true }
-	commands(t, offer)
-	settings(t, offer)
-	servers(t, offer, func() bool {
+	collectCommands(t, offer)
+	collectSettings(t, offer)
+	collectServerItems(t, offer, func() bool {
 		return !slices.ContainsFunc(released, func(line string) bool { return strings.HasPrefix(line, "metric ") && !offered[line] })
 	})
 	if *update {
@@ -94,44 +94,44 @@ func TestInterface_KeepsReleasedItems(t *testing.T) {
 	}
 	require.NotEmpty(t, released)
 	for _, line := range released {
-		if !offered[line] && !hidden(t, line) {
+		if !offered[line] && !hiddenItemWorks(t, line) {
 			t.Errorf("gone since a release: %s", line)
 		}
 	}
 }
 
 var (
-	subcommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`)
-	aliases    = regexp.MustCompile(`(?m)^Aliases:\n  (.*)$`)
-	option     = regexp.MustCompile(`(?m)^ +(?:(-\w), +)?(--[a-z][a-z0-9-]*)`)
-	variable   = regexp.MustCompile(`\bHOIST_[A-Z]+(_[A-Z]+)*\b`) // the variables of settings contain __ and are derived from the settings
+	subcommandPattern = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +[A-Z]`)
+	aliasesPattern    = regexp.MustCompile(`(?m)^Aliases:\n  (.*)$`)
+	optionPattern     = regexp.MustCompile(`(?m)^ +(?:(-\w), +)?(--[a-z][a-z0-9-]*)`)
+	envVarPattern     = regexp.MustCompile(`\bHOIST_[A-Z]+(_[A-Z]+)*\b`) // the variables of settings contain __ and are derived from the settings
 )
 
-// commands collects the commands, options and variables that the help lists.
-func commands(t *testing.T, offer func(string, ...any)) {
+// collectCommands collects the commands, options and variables that the help lists.
+func collectCommands(t *testing.T, offer func(string, ...any)) {
 	var visit func(path ...string)
 	visit = func(path ...string) {
-		help, code := hoist(t, append(path, "--help")...)
+		help, code := runCLI(t, append(path, "--help")...)
 		require.Zero(t, code, help)
 		name := strings.Join(append([]string{"hoist"}, path...), " ")
 		offer("command %s", name)
-		for _, o := range option.FindAllStringSubmatch(help, -1) {
+		for _, o := range optionPattern.FindAllStringSubmatch(help, -1) {
 			offer("option %s %s", name, o[2])
 			if o[1] != "" {
 				offer("option %s %s", name, o[1])
 			}
 		}
-		for _, v := range variable.FindAllString(help, -1) {
+		for _, v := range envVarPattern.FindAllString(help, -1) {
 			offer("variable %s", v)
 		}
-		if a := aliases.FindStringSubmatch(help); a != nil {
+		if a := aliasesPattern.FindStringSubmatch(help); a != nil {
 			for _, alias := range strings.Split(a[1], ", ") {
 				offer("command %s", strings.Join(append([]string{"hoist"}, append(path[:len(path)-1:len(path)-1], alias)...), " "))
 			}
 		}
 		_, list, _ := strings.Cut(help, "\n  "+name+" [command]\n") // present only if the command has subcommands
 		list, _, _ = strings.Cut(list, "\nFlags:\n")
-		for _, c := range subcommand.FindAllStringSubmatch(list, -1) {
+		for _, c := range subcommandPattern.FindAllStringSubmatch(list, -1) {
 			if c[1] != "help" {
 				visit(append(slices.Clone(path), c[1])...)
 			}
@@ -140,9 +140,9 @@ func commands(t *testing.T, offer func(string, ...any)) {
 	visit()
 }
 
-// settings collects the keys of a server's settings file.
-func settings(t *testing.T, offer func(string, ...any)) {
-	out, code := hoist(t, "config", "check", "-o", "json")
+// collectSettings collects the keys of a server's settings file.
+func collectSettings(t *testing.T, offer func(string, ...any)) {
+	out, code := runCLI(t, "config", "check", "-o", "json")
 	require.Zero(t, code, out)
 	var all map[string]any
 	require.NoError(t, json.Unmarshal([]byte(out), &all))
@@ -151,9 +151,9 @@ func settings(t *testing.T, offer func(string, ...any)) {
 	}
 }
 
-// hidden reports whether an item that no help lists still works, which is the case if hoist responds to it differently than to an unknown
+// hiddenItemWorks reports whether an item that no help lists still works, which is the case if hoist responds to it differently than to an unknown
 // word.
-func hidden(t *testing.T, line string) bool {
+func hiddenItemWorks(t *testing.T, line string) bool {
 	const unknown = "never-heard-of"
 	kind, rest, _ := strings.Cut(line, " ")
 	words := strings.Fields(rest)
@@ -167,10 +167,10 @@ func hidden(t *testing.T, line string) bool {
 		case "setting":
 			file := filepath.Join(t.TempDir(), "hoist.yaml")
 			require.NoError(t, os.WriteFile(file, []byte(word+": 1\n"), 0o600))
-			out, _ := hoist(t, "config", "check", "--config", file)
+			out, _ := runCLI(t, "config", "check", "--config", file)
 			return strings.ReplaceAll(strings.ReplaceAll(out, file, "file"), word, "WORD")
 		}
-		out, _ := hoist(t, append(args[1:], "--help")...)
+		out, _ := runCLI(t, append(args[1:], "--help")...)
 		return strings.ReplaceAll(out, word, "WORD")
 	}
 	switch {
@@ -181,7 +181,7 @@ func hidden(t *testing.T, line string) bool {
 	case kind == "option":
 		return !strings.Contains(ask(last), "unknown shorthand")
 	case kind == "variable":
-		path, err := binary()
+		path, err := hoistBinary()
 		require.NoError(t, err)
 		content, err := os.ReadFile(path)
 		require.NoError(t, err)
@@ -198,23 +198,23 @@ func TestInterface_DetectsHiddenItems(t *testing.T) {
 		"setting data_dir": true, "setting nope": false,
 		"variable HOIST_TOKEN": true, "variable HOIST_NOPE": false,
 	} {
-		require.Equal(t, there, hidden(t, line), line)
+		require.Equal(t, there, hiddenItemWorks(t, line), line)
 	}
 }
 
-// process runs hoist until the test ends, and returns what it prints. Its arguments begin with the command.
-func process(t *testing.T, args ...string) io.Reader {
+// startHoist runs hoist until the test ends, and returns what it prints. Its arguments begin with the command.
+func startHoist(t *testing.T, args ...string) io.Reader {
 	t.Helper()
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
-	return processOf(t, path, args...)
+	return startBinary(t, path, args...)
 }
 
-// processOf is process for the binary at path.
-func processOf(t *testing.T, path string, args ...string) io.Reader {
+// startBinary is process for the binary at path.
+func startBinary(t *testing.T, path string, args ...string) io.Reader {
 	t.Helper()
 	command := exec.Command(path, append(args, "--stop-with-stdin")...)
-	command.Env = environment(t)
+	command.Env = isolatedEnv(t)
 	var log strings.Builder
 	command.Stderr = &log
 	stdin, err := command.StdinPipe()
@@ -231,20 +231,20 @@ func processOf(t *testing.T, path string, args ...string) io.Reader {
 	return output
 }
 
-// address returns a free loopback address.
-func address(t *testing.T) string {
+// freeAddress returns a free loopback address.
+func freeAddress(t *testing.T) string {
 	t.Helper()
 	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
 	return free[0]
 }
 
-const plan = `{name: measured, flag: new-checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1h}], notify: [webhook:releases],
+const rolloutPlan = `{name: measured, flag: new-checkout, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: 1h}], notify: [webhook:releases],
   analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 1s, successCondition: result < 1, consecutiveErrorLimit: -1,
     web: {url: "%s/{{args.cohort}}", jsonPath: "{$.value}"}}]}}}`
 
-// servers collects the routes, JSON fields and metrics of two servers and an edge, exercising them until complete returns true.
-func servers(t *testing.T, offer func(string, ...any), complete func() bool) {
+// collectServerItems collects the routes, JSON fields and metrics of two servers and an edge, exercising them until complete returns true.
+func collectServerItems(t *testing.T, offer func(string, ...any), complete func() bool) {
 	outside := httptest.NewServer(http.NotFoundHandler()) // a metric provider and a webhook receiver that both fail
 	t.Cleanup(outside.Close)
 	dir := t.TempDir()
@@ -254,33 +254,33 @@ func servers(t *testing.T, offer func(string, ...any), complete func() bool) {
 		return path
 	}
 	receivers := write("webhooks.yaml", fmt.Sprintf("releases: {url: %q, secret_env: HOME}\n", outside.URL))
-	https, gossip := []string{address(t), address(t)}, []string{address(t), address(t)}
+	https, gossip := []string{freeAddress(t), freeAddress(t)}, []string{freeAddress(t), freeAddress(t)}
 	for i, own := range https {
-		process(t, "server", "--http", own, "--peer", address(t), "--gossip", gossip[i], "--node-name", fmt.Sprint("server-", i), "--data-dir", t.TempDir(),
+		startHoist(t, "server", "--http", own, "--peer", freeAddress(t), "--gossip", gossip[i], "--node-name", fmt.Sprint("server-", i), "--data-dir", t.TempDir(),
 			"--join", strings.Join(gossip, ","), "--bootstrap-expect", "2", "--disk-ballast", "0", "--insecure-no-auth", "--webhooks-file", receivers)
 	}
 	does := func(args ...string) {
 		t.Helper()
-		out, code := hoist(t, append(args, "--addr", https[0])...)
+		out, code := runCLI(t, append(args, "--addr", https[0])...)
 		require.Zero(t, code, "hoist %s: %s", strings.Join(args, " "), out)
 	}
 	does("health", "--current", "--wait", "--timeout", "30s")
 	does("apply", "-f", filepath.Join("..", "..", "examples", "shop"), "-e", "dev")
 	does("flag", "enable", "new-checkout")
-	does("rollout", "start", "-f", write("plan.yaml", fmt.Sprintf(plan, outside.URL)))
-	edge := address(t)
-	process(t, "edge", "--upstream", https[0], "--env", "dev", "--http", edge, "--data-dir", t.TempDir(), "--insecure-no-auth")
-	out, code := hoist(t, "health", "--wait", "--timeout", "30s", "--addr", edge)
+	does("rollout", "start", "-f", write("plan.yaml", fmt.Sprintf(rolloutPlan, outside.URL)))
+	edge := freeAddress(t)
+	startHoist(t, "edge", "--upstream", https[0], "--env", "dev", "--http", edge, "--data-dir", t.TempDir(), "--insecure-no-auth")
+	out, code := runCLI(t, "health", "--wait", "--timeout", "30s", "--addr", edge)
 	require.Zero(t, code, out)
 
 	response, err := http.Post("http://"+https[0]+"/ofrep/v1/evaluate/flags/new-checkout", "application/json", strings.NewReader(`{"context":{"targetingKey":"u"}}`))
 	require.NoError(t, err)
 	require.NoError(t, response.Body.Close())
 
-	routes(t, get(t, https[0], "/api/v1/openapi.json"), offer)
+	collectRoutes(t, httpGet(t, https[0], "/api/v1/openapi.json"), offer)
 	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		for _, at := range append(https, edge) {
-			metrics(string(get(t, at, "/metrics")), offer)
+			collectMetrics(string(httpGet(t, at, "/metrics")), offer)
 		}
 		if complete() && !*update {
 			return
@@ -288,7 +288,7 @@ func servers(t *testing.T, offer func(string, ...any), complete func() bool) {
 	}
 }
 
-func get(t *testing.T, address, path string) []byte {
+func httpGet(t *testing.T, address, path string) []byte {
 	t.Helper()
 	r, err := http.Get("http://" + address + path)
 	require.NoError(t, err)
@@ -300,14 +300,14 @@ func get(t *testing.T, address, path string) []byte {
 }
 
 var (
-	sample = regexp.MustCompile(`(?m)^(hoist_\w+?)(?:_bucket|_sum|_count)?(?:\{(.*)\})? `)
-	label  = regexp.MustCompile(`(\w+)="`)
+	metricSamplePattern = regexp.MustCompile(`(?m)^(hoist_\w+?)(?:_bucket|_sum|_count)?(?:\{(.*)\})? `)
+	metricLabelPattern  = regexp.MustCompile(`(\w+)="`)
 )
 
-func metrics(text string, offer func(string, ...any)) {
-	for _, s := range sample.FindAllStringSubmatch(text, -1) {
+func collectMetrics(text string, offer func(string, ...any)) {
+	for _, s := range metricSamplePattern.FindAllStringSubmatch(text, -1) {
 		offer("metric %s", s[1])
-		for _, l := range label.FindAllStringSubmatch(s[2], -1) {
+		for _, l := range metricLabelPattern.FindAllStringSubmatch(s[2], -1) {
 			if l[1] != "le" {
 				offer("metric %s %s", s[1], l[1])
 			}
@@ -315,24 +315,24 @@ func metrics(text string, offer func(string, ...any)) {
 	}
 }
 
-// schema is the part of an OpenAPI schema that this test reads.
-type schema struct {
+// openAPISchema is the part of an OpenAPI schema that this test reads.
+type openAPISchema struct {
 	Ref                  string `json:"$ref"`
-	AnyOf, OneOf, AllOf  []schema
-	Properties           map[string]schema
-	Items                *schema
+	AnyOf, OneOf, AllOf  []openAPISchema
+	Properties           map[string]openAPISchema
+	Items                *openAPISchema
 	AdditionalProperties any
 	Enum                 []any
 }
 
-type body struct {
-	Content map[string]struct{ Schema schema }
+type openAPIBody struct {
+	Content map[string]struct{ Schema openAPISchema }
 }
 
-var name = regexp.MustCompile(`\{[^}]*\}`)
+var pathParameterPattern = regexp.MustCompile(`\{[^}]*\}`)
 
-// routes collects each operation of an OpenAPI document, with its query parameters and its request and response fields.
-func routes(t *testing.T, document []byte, offer func(string, ...any)) {
+// collectRoutes collects each operation of an OpenAPI document, with its query parameters and its request and response fields.
+func collectRoutes(t *testing.T, document []byte, offer func(string, ...any)) {
 	type parameter struct {
 		Ref      string `json:"$ref"`
 		In, Name string
@@ -340,17 +340,17 @@ func routes(t *testing.T, document []byte, offer func(string, ...any)) {
 	var all struct {
 		Paths map[string]map[string]struct {
 			Parameters  []parameter
-			RequestBody body
-			Responses   map[string]body
+			RequestBody openAPIBody
+			Responses   map[string]openAPIBody
 		}
 		Components struct {
-			Schemas    map[string]schema
+			Schemas    map[string]openAPISchema
 			Parameters map[string]parameter
 		}
 	}
 	require.NoError(t, json.Unmarshal(document, &all))
-	var members func(of string, s schema, within ...string)
-	members = func(of string, s schema, within ...string) {
+	var members func(of string, s openAPISchema, within ...string)
+	members = func(of string, s openAPISchema, within ...string) {
 		if reference := strings.TrimPrefix(s.Ref, "#/components/schemas/"); reference != "" {
 			if !slices.Contains(within, reference) {
 				members(of, all.Components.Schemas[reference], append(slices.Clone(within), reference)...)
@@ -370,7 +370,7 @@ func routes(t *testing.T, document []byte, offer func(string, ...any)) {
 		if more, ok := s.AdditionalProperties.(map[string]any); ok {
 			data, err := json.Marshal(more)
 			require.NoError(t, err)
-			var s schema
+			var s openAPISchema
 			require.NoError(t, json.Unmarshal(data, &s))
 			members(of+".*", s, within...)
 		}
@@ -383,7 +383,7 @@ func routes(t *testing.T, document []byte, offer func(string, ...any)) {
 	}
 	for path, operations := range all.Paths {
 		for method, o := range operations {
-			route := strings.ToUpper(method) + " " + name.ReplaceAllString(path, "{}")
+			route := strings.ToUpper(method) + " " + pathParameterPattern.ReplaceAllString(path, "{}")
 			offer("route %s", route)
 			for _, p := range o.Parameters {
 				p = cmp.Or(all.Components.Parameters[strings.TrimPrefix(p.Ref, "#/components/parameters/")], p)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const application = `package app
+const applicationSource = `package app
 
 import (
 	"github.com/open-feature/go-sdk/openfeature"
@@ -30,17 +30,17 @@ const (
 	providerModule = rootModule + "/transport/openfeature"
 )
 
-// clone is a temporary repository with the current files of the checkout. Its commands get the project's git URL from it.
-type clone struct {
+// repoClone is a temporary repository with the current files of the checkout. Its commands get the project's git URL from it.
+type repoClone struct {
 	*testing.T
 	dir         string
 	environment []string
 }
 
-func newClone(t *testing.T) *clone {
+func newRepoClone(t *testing.T) *repoClone {
 	top, err := filepath.Abs(filepath.Join("..", ".."))
 	require.NoError(t, err)
-	c := &clone{T: t, dir: t.TempDir(), environment: os.Environ()}
+	c := &repoClone{T: t, dir: t.TempDir(), environment: os.Environ()}
 	c.run(top, "git", "clone", "-q", "--shared", "--no-checkout", ".", c.dir)
 	scratch := t.TempDir()
 	config := filepath.Join(scratch, "gitconfig")
@@ -50,11 +50,11 @@ func newClone(t *testing.T) *clone {
 	c.environment = append(c.environment, "GIT_CONFIG_GLOBAL="+config, "GOPRIVATE=github.com/hoistflags", "GOSUMDB=off",
 		"GOFLAGS=-trimpath -modcacherw", "GOWORK=off", "GOMODCACHE="+filepath.Join(scratch, "modules"), "GOPROXY="+proxy)
 	c.run(top, "git", "--git-dir", filepath.Join(c.dir, ".git"), "--work-tree", top, "add", "-A")
-	c.shell("git commit -q --allow-empty -m 'current files' && git reset -q --hard")
+	c.runShell("git commit -q --allow-empty -m 'current files' && git reset -q --hard")
 	return c
 }
 
-func (c *clone) run(dir, name string, args ...string) string {
+func (c *repoClone) run(dir, name string, args ...string) string {
 	c.Helper()
 	command := exec.Command(name, args...)
 	var stderr strings.Builder
@@ -64,51 +64,51 @@ func (c *clone) run(dir, name string, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-func (c *clone) shell(script string) string {
+func (c *repoClone) runShell(script string) string {
 	c.Helper()
 	return c.run(c.dir, "sh", "-ec", script)
 }
 
 // newApplication runs a go get command in a new module, and returns the module's directory.
-func (c *clone) newApplication(goGet string) string {
+func (c *repoClone) newApplication(goGet string) string {
 	c.Helper()
 	dir := c.TempDir()
-	require.NoError(c, os.WriteFile(filepath.Join(dir, "app.go"), []byte(application), 0o600))
+	require.NoError(c, os.WriteFile(filepath.Join(dir, "app.go"), []byte(applicationSource), 0o600))
 	c.run(dir, "sh", "-ec", "go mod init example.com/app; "+goGet)
 	return dir
 }
 
-func (c *clone) moduleVersion(application, module string) string {
+func (c *repoClone) moduleVersion(application, module string) string {
 	c.Helper()
 	return c.run(application, "go", "list", "-m", "-f", "{{.Version}}", module)
 }
 
 // An empty module can `go get` the SDK and the OpenFeature provider from the current files.
 func TestGoGet_ResolvesSDKAndProvider(t *testing.T) {
-	c := newClone(t)
-	required := regexp.MustCompile(rootModule + ` (?:v0\.0\.0-\d{14}-)?(\S+)\n`).FindStringSubmatch(c.shell("cat transport/openfeature/go.mod"))
+	c := newRepoClone(t)
+	required := regexp.MustCompile(rootModule + ` (?:v0\.0\.0-\d{14}-)?(\S+)\n`).FindStringSubmatch(c.runShell("cat transport/openfeature/go.mod"))
 	require.NotNil(t, required, "the provider must require a release of hoist")
 	if exec.Command("git", "-C", c.dir, "cat-file", "-e", required[1]+"^{commit}").Run() != nil {
 		t.Skip("the release that the provider requires is not in this checkout; fetch it with: git fetch --unshallow --tags")
 	}
 
-	app := c.newApplication(c.shell("grep -m 1 '^go get .*openfeature' docs/guides/sdk-go.md"))
+	app := c.newApplication(c.runShell("grep -m 1 '^go get .*openfeature' docs/guides/sdk-go.md"))
 	require.Equal(t, c.moduleVersion(app, rootModule+"@latest"), c.moduleVersion(app, rootModule), "the guide installs the newest client")
 	c.run(c.newApplication("go get "+providerModule+"@latest"), "go", "build", ".") // with the client that the provider requires
 }
 
 // The test follows docs/development/releasing.md in a clone, and checks the versions at each step.
 func TestGoGet_ResolvesTaggedRelease(t *testing.T) {
-	c := newClone(t)
+	c := newRepoClone(t)
 	const versions = "tools/version.sh; tools/version.sh maven"
-	c.shell("echo 1.999.0 >VERSION && git commit -qam 'next version'")
-	require.Regexp(t, `^v1\.999\.0-dev\.\d{14}\.g\w+\n1\.999\.0-SNAPSHOT$`, c.shell(versions))
-	c.shell("git tag -a v1.999.0 -m release")
-	require.Equal(t, "v1.999.0\n1.999.0", c.shell(versions))
-	c.shell("tools/require-client.sh v1.999.0")
-	require.Regexp(t, `^v1\.999\.0-dev\..*\.dirty\n1\.999\.0-SNAPSHOT$`, c.shell(versions))
-	c.shell("git commit -qam 'record the release' && git tag -a transport/openfeature/v1.999.0 -m release")
-	require.Contains(t, c.shell(versions), "-dev.")
+	c.runShell("echo 1.999.0 >VERSION && git commit -qam 'next version'")
+	require.Regexp(t, `^v1\.999\.0-dev\.\d{14}\.g\w+\n1\.999\.0-SNAPSHOT$`, c.runShell(versions))
+	c.runShell("git tag -a v1.999.0 -m release")
+	require.Equal(t, "v1.999.0\n1.999.0", c.runShell(versions))
+	c.runShell("tools/require-client.sh v1.999.0")
+	require.Regexp(t, `^v1\.999\.0-dev\..*\.dirty\n1\.999\.0-SNAPSHOT$`, c.runShell(versions))
+	c.runShell("git commit -qam 'record the release' && git tag -a transport/openfeature/v1.999.0 -m release")
+	require.Contains(t, c.runShell(versions), "-dev.")
 
 	app := c.newApplication("go get " + providerModule + "@latest")
 	require.Equal(t, "v1.999.0", c.moduleVersion(app, providerModule))
@@ -118,10 +118,10 @@ func TestGoGet_ResolvesTaggedRelease(t *testing.T) {
 // The command of the installation page builds a working hoist from the git URL. A replace directive in go.mod, or an embedded file that Go
 // modules omit, would break it.
 func TestGoInstall_BuildsWorkingBinary(t *testing.T) {
-	c, bin := newClone(t), t.TempDir()
-	c.shell("git tag -a v1.999.0 -m release")
+	c, bin := newRepoClone(t), t.TempDir()
+	c.runShell("git tag -a v1.999.0 -m release")
 	c.environment = append(c.environment, "GOBIN="+bin)
-	c.run(t.TempDir(), "sh", "-ec", c.shell("grep -m 1 '^go install ' docs/operations/install.md"))
+	c.run(t.TempDir(), "sh", "-ec", c.runShell("grep -m 1 '^go install ' docs/operations/install.md"))
 
 	hoist := filepath.Join(bin, "hoist")
 	require.Contains(t, c.run(bin, hoist, "version"), "v1.999.0")

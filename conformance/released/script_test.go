@@ -9,16 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestScript_OfFirstReleaseStillRuns(t *testing.T) {
+func TestCLI_RunsScriptOfFirstRelease(t *testing.T) {
 	var server, token string
-	_, err := fmt.Fscan(process(t, "dev", "--http", "127.0.0.1:0", "--data-dir", t.TempDir()), &server, &token)
+	_, err := fmt.Fscan(startHoist(t, "dev", "--http", "127.0.0.1:0", "--data-dir", t.TempDir()), &server, &token)
 	require.NoError(t, err)
-	path, err := binary()
+	path, err := hoistBinary()
 	require.NoError(t, err)
 	path, err = filepath.Abs(path)
 	require.NoError(t, err)
 	script := exec.Command("script/run.sh")
-	script.Env = append(environment(t), "HOIST="+path, "HOIST_ADDR="+server, "HOIST_TOKEN="+token, "NOBODY="+address(t))
+	script.Env = append(isolatedEnv(t), "HOIST="+path, "HOIST_ADDR="+server, "HOIST_TOKEN="+token, "NOBODY="+freeAddress(t))
 	out, err := script.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 }

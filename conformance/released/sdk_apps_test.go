@@ -18,9 +18,9 @@ import (
 // sdkApp runs the same small application on one SDK. The application prints the values of the flags button and audience for all users as
 // one line of JSON, and tracks a purchase for each user. Once the gate flag is false, it prints the values again and closes its client.
 // Warnings of the SDK go to stderr.
-type sdkApp func(ctx context.Context, call sdkCall, stdout, stderr io.Writer) error
+type sdkApp func(ctx context.Context, call sdkAppArgs, stdout, stderr io.Writer) error
 
-type sdkCall struct {
+type sdkAppArgs struct {
 	address, token, gate string
 	users                []string
 }
@@ -34,7 +34,7 @@ var sdkApps = map[string]sdkApp{
 func sdkPath(path string) string { return filepath.Join("..", "..", "transport", "client", path) }
 
 func externalApp(interpreter, script string) sdkApp {
-	return func(ctx context.Context, call sdkCall, stdout, stderr io.Writer) error {
+	return func(ctx context.Context, call sdkAppArgs, stdout, stderr io.Writer) error {
 		command := exec.CommandContext(ctx, interpreter, append([]string{script, call.address, call.token, call.gate}, call.users...)...)
 		command.Env = append(os.Environ(), "PYTHONPATH="+sdkPath("python/src"), "NODE_NO_WARNINGS=1")
 		command.Stdout, command.Stderr = stdout, stderr
@@ -42,7 +42,7 @@ func externalApp(interpreter, script string) sdkApp {
 	}
 }
 
-func runGoApp(ctx context.Context, call sdkCall, stdout, stderr io.Writer) (err error) {
+func runGoApp(ctx context.Context, call sdkAppArgs, stdout, stderr io.Writer) (err error) {
 	logger := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	flags, err := client.Open(ctx, client.Config{Addr: call.address, Token: call.token, Logger: logger})
 	if err != nil {

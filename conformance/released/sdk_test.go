@@ -22,14 +22,14 @@ import (
 // releasesWithoutEvents have no EventService.
 var releasesWithoutEvents = []string{"17a7bf1", "5c27a67"}
 
-const sdkUsers = 50
+const sdkUserCount = 50
 
 // Each SDK of this checkout follows, sends events to and reports usage to every released server and edge.
 func TestSDKs_WorkWithEveryRelease(t *testing.T) {
 	if os.Getenv("HOIST_PYTHON") == "" {
 		t.Skip("needs the Node and Python SDKs and builds every release; run it with: make sdk-releases")
 	}
-	current, err := binary()
+	current, err := hoistBinary()
 	require.NoError(t, err)
 	records, err := filepath.Glob("*/api.binpb")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestSDKs_WorkWithEveryRelease(t *testing.T) {
 				t.Run(name, func(t *testing.T) {
 					d.start(t)
 					for _, sdk := range slices.Sorted(maps.Keys(sdkApps)) {
-						t.Run(sdk, func(t *testing.T) { d.checkSDK(t, sdk, events) })
+						t.Run(sdk, func(t *testing.T) { d.requireSDKWorks(t, sdk, events) })
 					}
 				})
 			}
@@ -71,11 +71,11 @@ type deployment struct {
 	serverBinary, edgeBinary string
 	experiments              bool // the server runs an experiment on the flag button
 
-	server, entry           string // URLs: the server's, and the one that SDKs use
+	serverURL, sdkURL       string // URLs: the server's, and the one that SDKs use
 	adminToken, serverToken string
 }
 
-const sdkFlags = `
+const sdkManifest = `
 flags:
   - key: button
     type: string
@@ -93,9 +93,9 @@ segments: [{key: members, include: [%s]}]
 `
 
 func (d *deployment) start(t *testing.T) {
-	_, err := fmt.Fscan(processOf(t, d.serverBinary, "dev", "--http", "127.0.0.1:0"), &d.server, &d.adminToken, &d.serverToken)
+	_, err := fmt.Fscan(startBinary(t, d.serverBinary, "dev", "--http", "127.0.0.1:0"), &d.serverURL, &d.adminToken, &d.serverToken)
 	require.NoError(t, err)
-	d.entry = d.server
+	d.sdkURL = d.serverURL
 
 	button, gates, members := "{split: {weights: [{variant: red, weight: 50000}, {variant: blue, weight: 50000}]}}", "", ""
 	if d.experiments {
@@ -108,40 +108,40 @@ func (d *deployment) start(t *testing.T) {
 		members += fmt.Sprintf("member-%d, ", i)
 	}
 	file := filepath.Join(t.TempDir(), "flags.yaml")
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, sdkFlags, button, gates, members), 0o600))
-	d.run(t, "apply", "-f", file, "-e", "dev")
+	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, sdkManifest, button, gates, members), 0o600))
+	d.runCLI(t, "apply", "-f", file, "-e", "dev")
 	if d.experiments {
-		d.run(t, "metric", "put", "sales", "--event", "purchase")
-		d.run(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
-		d.run(t, "experiment", "start", "colour")
+		d.runCLI(t, "metric", "put", "sales", "--event", "purchase")
+		d.runCLI(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
+		d.runCLI(t, "experiment", "start", "colour")
 	}
 	if d.edgeBinary == "" {
 		return
 	}
-	token := d.run(t, "token", "create", "--kind", "edg", "-e", "dev")
-	_, err = fmt.Fscan(processOf(t, d.edgeBinary, "edge", "--upstream", d.server, "--token", token, "--env", "dev", "--http", "127.0.0.1:0", "--data-dir", t.TempDir()), &d.entry)
+	token := d.runCLI(t, "token", "create", "--kind", "edg", "-e", "dev")
+	_, err = fmt.Fscan(startBinary(t, d.edgeBinary, "edge", "--upstream", d.serverURL, "--token", token, "--env", "dev", "--http", "127.0.0.1:0", "--data-dir", t.TempDir()), &d.sdkURL)
 	require.NoError(t, err)
-	d.run(t, "health", "--wait", "--timeout", "60s", "--addr", d.entry)
+	d.runCLI(t, "health", "--wait", "--timeout", "60s", "--addr", d.sdkURL)
 }
 
-// run executes a command of the server's own release and returns its output.
-func (d *deployment) run(t *testing.T, args ...string) string {
+// runCLI executes a command of the server's own release and returns its output.
+func (d *deployment) runCLI(t *testing.T, args ...string) string {
 	t.Helper()
 	command := exec.Command(d.serverBinary, args...)
 	var stderr strings.Builder
-	command.Env, command.Stderr = append(environment(t), "HOIST_ADDR="+d.server, "HOIST_TOKEN="+d.adminToken), &stderr
+	command.Env, command.Stderr = append(isolatedEnv(t), "HOIST_ADDR="+d.serverURL, "HOIST_TOKEN="+d.adminToken), &stderr
 	out, err := command.Output()
 	require.NoError(t, err, "hoist %s: %s", strings.Join(args, " "), &stderr)
 	return strings.TrimSpace(string(out))
 }
 
-func (d *deployment) checkSDK(t *testing.T, sdk string, takesEvents bool) {
-	call := sdkCall{address: d.entry, token: d.serverToken, gate: "gate-" + sdk}
-	for i := range sdkUsers {
+func (d *deployment) requireSDKWorks(t *testing.T, sdk string, takesEvents bool) {
+	call := sdkAppArgs{address: d.sdkURL, token: d.serverToken, gate: "gate-" + sdk}
+	for i := range sdkUserCount {
 		call.users = append(call.users, fmt.Sprintf("%s-üser-%d", sdk, i))
 	}
-	counted := func() int { return d.counter(t, d.server, "hoist_events_total", `result="counted"`) }
-	reports := func() int { return d.counter(t, d.entry, "hoist_rpc_requests_total", `/ReportUse"`, `code="ok"`) }
+	counted := func() int { return d.sumMetric(t, d.serverURL, "hoist_events_total", `result="counted"`) }
+	reports := func() int { return d.sumMetric(t, d.sdkURL, "hoist_rpc_requests_total", `/ReportUse"`, `code="ok"`) }
 	countedBefore, reportsBefore := counted(), reports()
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -159,30 +159,30 @@ func (d *deployment) checkSDK(t *testing.T, sdk string, takesEvents bool) {
 
 	var values map[string][]string
 	require.NoError(t, lines.Decode(&values))
-	require.Equal(t, d.values(t, call.users), values, "from the snapshot")
+	require.Equal(t, d.evaluateAllFlags(t, call.users), values, "from the snapshot")
 	if takesEvents {
-		require.Eventually(t, func() bool { return counted() >= countedBefore+2*sdkUsers }, time.Minute, 20*time.Millisecond,
+		require.Eventually(t, func() bool { return counted() >= countedBefore+2*sdkUserCount }, time.Minute, 20*time.Millisecond,
 			"an exposure and an outcome of each user are counted")
 	}
 
-	d.run(t, "segment", "add", "members", call.users[0])
-	d.run(t, "flag", "kill", call.gate)
+	d.runCLI(t, "segment", "add", "members", call.users[0])
+	d.runCLI(t, "flag", "kill", call.gate)
 	require.NoError(t, lines.Decode(&values), "the kill arrives")
-	require.Equal(t, d.values(t, call.users), values, "after a segment edit")
+	require.Equal(t, d.evaluateAllFlags(t, call.users), values, "after a segment edit")
 	require.Equal(t, "member", values[call.users[0]][1])
 	require.ErrorIs(t, lines.Decode(&values), io.EOF)
 
 	require.Eventually(t, func() bool { return reports() > reportsBefore }, time.Minute, 20*time.Millisecond, "usage is reported at the end")
 	if takesEvents {
-		require.Equal(t, countedBefore+2*sdkUsers, counted())
+		require.Equal(t, countedBefore+2*sdkUserCount, counted())
 		require.Empty(t, warnings.String())
 	} else {
 		require.Regexp(t, `^[^\n]*(events of experiments|experiment events)[^\n]*unimplemented[^\n]*\n$`, warnings.String(), "one warning, about the events")
 	}
 }
 
-// values returns the server's own results. It requests all flags at once, which counts no exposures.
-func (d *deployment) values(t *testing.T, users []string) map[string][]string {
+// evaluateAllFlags returns the server's own results. It requests all flags at once, which counts no exposures.
+func (d *deployment) evaluateAllFlags(t *testing.T, users []string) map[string][]string {
 	all := map[string][]string{}
 	for _, user := range users {
 		var bulk struct {
@@ -191,7 +191,7 @@ func (d *deployment) values(t *testing.T, users []string) map[string][]string {
 				Value any
 			}
 		}
-		body := request(t, http.MethodPost, d.server+"/ofrep/v1/evaluate/flags", d.serverToken, fmt.Sprintf(`{"context":{"targetingKey":%q}}`, user))
+		body := sendRequest(t, http.MethodPost, d.serverURL+"/ofrep/v1/evaluate/flags", d.serverToken, fmt.Sprintf(`{"context":{"targetingKey":%q}}`, user))
 		require.NoError(t, json.Unmarshal(body, &bulk))
 		byKey := map[string]string{}
 		for _, flag := range bulk.Flags {
@@ -202,9 +202,9 @@ func (d *deployment) values(t *testing.T, users []string) map[string][]string {
 	return all
 }
 
-// counter returns the sum of a metric's series that contain all labels.
-func (d *deployment) counter(t *testing.T, url, name string, labels ...string) (sum int) {
-	for line := range strings.Lines(string(request(t, http.MethodGet, url+"/metrics", d.adminToken, ""))) {
+// sumMetric returns the sum of a metric's series that contain all labels.
+func (d *deployment) sumMetric(t *testing.T, url, name string, labels ...string) (sum int) {
+	for line := range strings.Lines(string(sendRequest(t, http.MethodGet, url+"/metrics", d.adminToken, ""))) {
 		if strings.HasPrefix(line, name+"{") && !slices.ContainsFunc(labels, func(label string) bool { return !strings.Contains(line, label) }) {
 			n, err := strconv.Atoi(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]))
 			require.NoError(t, err)
@@ -214,7 +214,7 @@ func (d *deployment) counter(t *testing.T, url, name string, labels ...string) (
 	return sum
 }
 
-func request(t *testing.T, method, url, token, body string) []byte {
+func sendRequest(t *testing.T, method, url, token, body string) []byte {
 	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	require.NoError(t, err)
 	r.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}

@@ -12,10 +12,10 @@ type weightTarget struct {
 	URL     string `yaml:"url"`
 	Retries int    `yaml:"retries"`
 	Only    []string
-	Signed  *signature `yaml:"signed"`
+	Signed  *signatureSettings `yaml:"signed"`
 }
 
-type signature struct {
+type signatureSettings struct {
 	File string `yaml:"file"`
 	Env  string `yaml:"env"`
 }
@@ -40,7 +40,7 @@ func TestDecode_ErrorsUseFileTerms(t *testing.T) {
 	require.Len(t, into, 1)
 }
 
-func TestMembers_ReportLines(t *testing.T) {
+func TestFields_ReportLines(t *testing.T) {
 	got, err := manifest.Fields([]byte("\xef\xbb\xbf# settings\nhttp: 127.0.0.1:1\n\njoin: [a, b]\n"))
 	require.NoError(t, err)
 	require.Equal(t, []manifest.Field{{Name: "http", Value: "127.0.0.1:1", Line: 2}, {Name: "join", Value: []any{"a", "b"}, Line: 4}}, got)

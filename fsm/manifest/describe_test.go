@@ -13,11 +13,11 @@ import (
 
 func TestDescribe_ListsChanges(t *testing.T) {
 	read := func(text string) fsm.Content {
-		content, findings := manifest.Parse(source(text))
+		content, findings := manifest.Parse(yamlSource(text))
 		require.False(t, findings.Failed(), findings.String())
 		return content
 	}
-	from := read(example)
+	from := read(manualExample)
 	to := read(strings.NewReplacer(
 		"weight: 25000", "weight: 50000", "weight: 75000", "weight: 50000",
 		"    enabled: true\n", "",
@@ -27,7 +27,7 @@ func TestDescribe_ListsChanges(t *testing.T) {
 		"value: 180s", "value: 90s",
 		"include: [user-7]", "include: [user-8, user-9]",
 		"{key: payments-v2,", "{key: payments-v2, owner: core,",
-	).Replace(example))
+	).Replace(manualExample))
 	require.Equal(t, []string{
 		"flag checkout: enabled true → false",
 		"flag checkout: variant third added, \"x\"",

@@ -17,14 +17,14 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var updateGolden = flag.Bool("update", false, "write the golden files anew")
 
 func TestExport_ProducesReadableYAML(t *testing.T) {
-	content, _ := manifest.Parse(source(example))
+	content, _ := manifest.Parse(yamlSource(manualExample))
 	got, err := manifest.Export(content)
 	require.NoError(t, err)
 	path := filepath.Join("testdata", "example.yaml")
-	if *update {
+	if *updateGolden {
 		require.NoError(t, os.MkdirAll("testdata", 0o755))
 		require.NoError(t, os.WriteFile(path, got, 0o644))
 	}
@@ -45,7 +45,7 @@ func TestExport_RoundTripIsStable(t *testing.T) {
 		content := fsm.Content{Flags: []*evaluator.Flag{
 			{Key: "text", Type: evaluator.TypeString, Kind: evaluator.KindConfig, Value: &value},
 			{Key: "object", Type: evaluator.TypeObject, Kind: evaluator.KindConfig, Value: &object},
-			{Key: "1", Type: evaluator.TypeBoolean, Kind: evaluator.KindConfig, Value: pointer(evaluator.Bool(true))},
+			{Key: "1", Type: evaluator.TypeBoolean, Kind: evaluator.KindConfig, Value: valuePointer(evaluator.Bool(true))},
 		}, Segments: []*evaluator.Segment{{Key: "no", Include: []string{nasty.Draw(rt, "member") + "x"}}}}
 		first, err := manifest.Export(content)
 		require.NoError(rt, err)
@@ -64,13 +64,13 @@ func TestExport_RoundTripIsStable(t *testing.T) {
 		second, err := manifest.Export(again)
 		require.NoError(rt, err)
 		require.Equal(rt, string(first), string(second))
-		require.Equal(rt, string(byKey(again.Flags, "text").Canonical()), string(content.Flags[0].Canonical()))
+		require.Equal(rt, string(flagByKey(again.Flags, "text").Canonical()), string(content.Flags[0].Canonical()))
 	})
 }
 
-func pointer(v evaluator.Value) *evaluator.Value { return &v }
+func valuePointer(v evaluator.Value) *evaluator.Value { return &v }
 
-func byKey(list []*evaluator.Flag, key string) *evaluator.Flag {
+func flagByKey(list []*evaluator.Flag, key string) *evaluator.Flag {
 	for _, f := range list {
 		if f.Key == key {
 			return f
@@ -79,26 +79,26 @@ func byKey(list []*evaluator.Flag, key string) *evaluator.Flag {
 	return nil
 }
 
-func split(on int) *evaluator.Flag {
+func flagWithSplit(on int) *evaluator.Flag {
 	return &evaluator.Flag{Key: "checkout", Type: evaluator.TypeBoolean, Enabled: true,
-		Variants: []evaluator.Variant{{Key: "on", Value: pointer(evaluator.Bool(true))}, {Key: "off", Value: pointer(evaluator.Bool(false))}, {Key: "third"}},
+		Variants: []evaluator.Variant{{Key: "on", Value: valuePointer(evaluator.Bool(true))}, {Key: "off", Value: valuePointer(evaluator.Bool(false))}, {Key: "third"}},
 		Default: &evaluator.Serve{Split: &evaluator.Split{Weights: []evaluator.Weight{
 			{Variant: "on", Weight: on}, {Variant: "off", Weight: 60_000 - on}, {Variant: "third", Weight: 40_000}}}}}
 }
 
 // Default ranges are omitted, so that authors edit only weights. Ranges that result from earlier edits are kept.
 func TestExport_KeepsNonDefaultRanges(t *testing.T) {
-	fresh := split(20_000).WithRanges(nil)
+	fresh := flagWithSplit(20_000).WithRanges(nil)
 	out, err := manifest.Export(fsm.Content{Flags: []*evaluator.Flag{fresh}})
 	require.NoError(t, err)
 	require.NotContains(t, string(out), "ranges")
 	require.NotContains(t, string(out), "salt")
 
-	moved := split(30_000).WithRanges(fresh)
+	moved := flagWithSplit(30_000).WithRanges(fresh)
 	out, err = manifest.Export(fsm.Content{Flags: []*evaluator.Flag{moved}})
 	require.NoError(t, err)
 	require.Contains(t, string(out), "ranges")
-	content, findings := manifest.Parse(source(string(out)))
+	content, findings := manifest.Parse(yamlSource(string(out)))
 	require.Empty(t, findings)
 	require.Equal(t, moved.Default.Split.Ranges, content.Flags[0].Default.Split.Ranges)
 }
@@ -106,7 +106,7 @@ func TestExport_KeepsNonDefaultRanges(t *testing.T) {
 func TestExport_EmptyContentIsValidManifest(t *testing.T) {
 	out, err := manifest.Export(fsm.Content{})
 	require.NoError(t, err)
-	content, findings := manifest.Parse(source(string(out)))
+	content, findings := manifest.Parse(yamlSource(string(out)))
 	require.Empty(t, findings)
 	require.Empty(t, content)
 }
@@ -149,13 +149,13 @@ schedules:
 func TestExport_BatchesFormOneList(t *testing.T) {
 	var content fsm.Content
 	for i := range 100 {
-		content.Flags = append(content.Flags, &evaluator.Flag{Key: fmt.Sprintf("f%03d", i), Type: evaluator.TypeBoolean, Kind: evaluator.KindConfig, Value: pointer(evaluator.Bool(true))})
+		content.Flags = append(content.Flags, &evaluator.Flag{Key: fmt.Sprintf("f%03d", i), Type: evaluator.TypeBoolean, Kind: evaluator.KindConfig, Value: valuePointer(evaluator.Bool(true))})
 		content.Segments = append(content.Segments, &evaluator.Segment{Key: fmt.Sprintf("s%03d", i), Include: []string{"flags:\n"}})
 	}
 	out, err := manifest.Export(content)
 	require.NoError(t, err)
 	require.Equal(t, 2, strings.Count("\n"+string(out), "s:\n- "), "flags and segments")
-	again, findings := manifest.Parse(source(string(out)))
+	again, findings := manifest.Parse(yamlSource(string(out)))
 	require.False(t, findings.Failed(), findings.String())
 	require.Len(t, again.Flags, 100)
 	require.Len(t, again.Segments, 100)

@@ -11,8 +11,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest"
 )
 
-// example is the manual's example.
-const example = `flags:
+// manualExample is the manual's example.
+const manualExample = `flags:
   - key: checkout
     type: string
     owner: payments
@@ -39,12 +39,12 @@ segments:
     rules: [{if: [{attribute: plan, operator: in, values: [pro, team]}]}]
 `
 
-func source(text string) manifest.Source {
+func yamlSource(text string) manifest.Source {
 	return manifest.Source{Name: "flags.yaml", Data: []byte(text)}
 }
 
 func TestParse_ExampleHasOneWarning(t *testing.T) {
-	content, findings := manifest.Parse(source(example))
+	content, findings := manifest.Parse(yamlSource(manualExample))
 	require.Equal(t, `flags.yaml:7:76: warning lint.unserved: flag checkout: /variants/2: variant "in-code" is never served`, findings.String())
 	require.Len(t, content.Flags, 3)
 	require.Len(t, content.Segments, 1)
@@ -90,7 +90,7 @@ func TestParse_FindingsHaveLines(t *testing.T) {
 		"flag is a word":      {"flags:\n  - checkout\n" + good, "decode.type", 2},
 	} {
 		t.Run(name, func(t *testing.T) {
-			content, findings := manifest.Parse(source(c.text))
+			content, findings := manifest.Parse(yamlSource(c.text))
 			require.NotEmpty(t, findings)
 			require.True(t, findings.Failed())
 			require.Equal(t, c.code, findings[0].Rule, findings.String())
@@ -103,7 +103,7 @@ func TestParse_FindingsHaveLines(t *testing.T) {
 
 func TestParse_SyntaxErrorIsOneFinding(t *testing.T) {
 	for _, text := range []string{"flags: [", "a: b: c", "\x00", "flags:\n\t- x", "just words"} {
-		content, findings := manifest.Parse(source(text))
+		content, findings := manifest.Parse(yamlSource(text))
 		require.Len(t, findings, 1, "%q", text)
 		require.True(t, findings.Failed())
 		require.Empty(t, content.Flags)
@@ -111,7 +111,7 @@ func TestParse_SyntaxErrorIsOneFinding(t *testing.T) {
 }
 
 func TestParse_LimitsAliasExpansion(t *testing.T) {
-	content, findings := manifest.Parse(source(`flags:
+	content, findings := manifest.Parse(yamlSource(`flags:
   - {key: a, type: boolean, variants: &both [{key: "on", value: true}, {key: "off", value: false}], default: {variant: "on"}}
   - {key: b, type: boolean, variants: *both, default: {variant: "off"}}
 `))
@@ -125,20 +125,20 @@ func TestParse_LimitsAliasExpansion(t *testing.T) {
 			bomb = strings.Replace(bomb, "x%d", fmt.Sprintf("x%d", j), 1)
 		}
 	}
-	_, findings = manifest.Parse(source(bomb))
+	_, findings = manifest.Parse(yamlSource(bomb))
 	require.True(t, findings.Failed())
 	require.Less(t, len(findings), 20)
 
-	_, findings = manifest.Parse(source("flags:\n  - &loop\n    key: a\n    value: *loop\n"))
+	_, findings = manifest.Parse(yamlSource("flags:\n  - &loop\n    key: a\n    value: *loop\n"))
 	require.True(t, findings.Failed())
-	_, findings = manifest.Parse(source("flags:\n  - {key: a, value: " + strings.Repeat("[", 60) + strings.Repeat("]", 60) + "}\n"))
+	_, findings = manifest.Parse(yamlSource("flags:\n  - {key: a, value: " + strings.Repeat("[", 60) + strings.Repeat("]", 60) + "}\n"))
 	require.True(t, findings.Failed())
 }
 
 // Objects in a cycle are reported and excluded. Other objects are kept.
 func TestParse_ExcludesCycles(t *testing.T) {
 	flag := "  - {key: %s, type: string, variants: [{key: \"on\", value: yes}], default: {variant: \"on\"}, prerequisites: [{flag: %s, variants: [\"on\"]}]}\n"
-	content, findings := manifest.Parse(source("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
+	content, findings := manifest.Parse(yamlSource("flags:\n" + fmt.Sprintf(flag, "above", "b") + fmt.Sprintf(flag, "a", "b") + fmt.Sprintf(flag, "b", "c") +
 		fmt.Sprintf(flag, "c", "a") +
 		"segments:\n  - {key: s, rules: [{if: [{operator: segment, values: [s]}]}]}\n"))
 	require.Equal(t, `flags.yaml:3:5: error reference.cycle: flag a: the references form a cycle: flag a -> flag b -> flag c -> flag a
@@ -150,7 +150,7 @@ flags.yaml:7:5: error reference.cycle: segment s: the references form a cycle: s
 }
 
 func TestParse_WarnsAboutUnusedSegment(t *testing.T) {
-	content, findings := manifest.Parse(source("segments:\n  - {key: beta, include: [a]}\n"))
+	content, findings := manifest.Parse(yamlSource("segments:\n  - {key: beta, include: [a]}\n"))
 	require.Len(t, content.Segments, 1)
 	require.Equal(t, "flags.yaml:2:5: warning segment.unused: segment beta: nothing in these files refers to this segment", findings.String())
 	require.False(t, findings.Failed())
@@ -177,10 +177,10 @@ func TestFiles_ReadsInLexicalOrder(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	f.Add(example)
+	f.Add(manualExample)
 	f.Add("flags: [{key: a}]")
 	f.Fuzz(func(t *testing.T, text string) {
-		content, _ := manifest.Parse(source(text))
+		content, _ := manifest.Parse(yamlSource(text))
 		first, err := manifest.Export(content)
 		require.NoError(t, err)
 		again, findings := manifest.Parse(manifest.Source{Name: "again", Data: first})

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const plainFile = `# a comment
+const simpleYAMLFile = `# a comment
 flags: # another
   - key: checkout
     type: boolean
@@ -54,16 +54,16 @@ const jsonFile = `{
 `
 
 // Tokens with a meaning in JSON, to insert at random positions.
-var jsonSigns = []string{" ", "\n", "\r\n", "\t", ",", ":", `"`, "0", ".0", "e2", "e999", "-", "null", "[]", "{}", `\n`, `\ud83d`, `\u0000`, "#",
+var jsonTokens = []string{" ", "\n", "\r\n", "\t", ",", ":", `"`, "0", ".0", "e2", "e999", "-", "null", "[]", "{}", `\n`, `\ud83d`, `\u0000`, "#",
 	`"key":"b",`, `"if":null,`, `"description":"x",`, `"flags":[],`, `"other":[],`, `{},`, `null,`, "00000000000000000000", strings.Repeat("k", 1100)}
 
 // Tokens with a meaning in YAML, to insert at random positions.
-var yamlSigns = []string{" ", "  ", "\n", "\r\n", "\r", "\t", "#", " #", ":", ": ", "-", "- ", ",", "[", "]", "{", "}", `"`, "'", `\`, "? ", "&a ",
+var yamlTokens = []string{" ", "  ", "\n", "\r\n", "\r", "\t", "#", " #", ":", ": ", "-", "- ", ",", "[", "]", "{", "}", `"`, "'", `\`, "? ", "&a ",
 	"*a", "!!str ", "|\n      ", ">+\n        ", "~", "null", "True", "0", "1e3", ".", "_", "0x", "<<: ", "%", "@", "---\n", "...\n", "\u0085", "\u2028",
 	"\ufeff", "\xff", "\x00", "\u00a0", "\nschedules:\n", "\nflags:\n", "\n      most: 1", "\n- key: beta\n", "\n  - ", "\n- "}
 
-// bothWays checks that the fast path and the library yield the same content and findings.
-func bothWays(t *testing.T, text string) {
+// requireFastPathMatchesLibrary checks that the fast path and the library yield the same content and findings.
+func requireFastPathMatchesLibrary(t *testing.T, text string) {
 	var said [2]string
 	for i, nodes := range []bool{true, false} {
 		p := readSources([]Source{{Name: "a.yaml", Data: []byte(text)}}, nodes)
@@ -85,15 +85,15 @@ func FuzzPlain(f *testing.F) {
 	shop, err := os.ReadFile("../../examples/shop/flags.yaml")
 	require.NoError(f, err)
 	f.Add(string(shop))
-	f.Add(plainFile)
+	f.Add(simpleYAMLFile)
 	f.Add(jsonFile)
 	f.Add("segments:\n- key: a\n  include: &all [x]\n- key: b\n  include: *all\n")
 	f.Add("segments:\n- key: a\n  name: \"x\n- key: b\"\n")
 	f.Add("segments:\n- key: a\n  description: |+\n    x\n\n# y\n- key: a\nschedules:\n")
-	f.Fuzz(bothWays)
+	f.Fuzz(requireFastPathMatchesLibrary)
 }
 
-func TestPlain_MatchesLibraryOnMutatedFiles(t *testing.T) {
+func TestFastPath_MatchesLibraryOnMutatedFiles(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	mutate := func(text string, signs []string) string {
 		for range 1 + random.IntN(2) {
@@ -103,16 +103,16 @@ func TestPlain_MatchesLibraryOnMutatedFiles(t *testing.T) {
 		return text
 	}
 	for range 4000 {
-		bothWays(t, mutate(plainFile, yamlSigns))
+		requireFastPathMatchesLibrary(t, mutate(simpleYAMLFile, yamlTokens))
 	}
 	for range 1000 {
-		bothWays(t, mutate(jsonFile, jsonSigns))
+		requireFastPathMatchesLibrary(t, mutate(jsonFile, jsonTokens))
 	}
 }
 
-func TestPlain_JSONNeedsNoNodes(t *testing.T) {
+func TestFastPath_JSONNeedsNoNodes(t *testing.T) {
 	for _, text := range []string{jsonFile, "\ufeff\n" + strings.ReplaceAll(jsonFile, "\n", "\r\n"), strings.ReplaceAll(jsonFile, "\n", "")} {
-		bothWays(t, text)
+		requireFastPathMatchesLibrary(t, text)
 		p := readSources([]Source{{Data: []byte(text)}}, false)
 		require.Empty(t, p.findings)
 		require.Len(t, p.objects, 3)
@@ -122,12 +122,12 @@ func TestPlain_JSONNeedsNoNodes(t *testing.T) {
 	}
 }
 
-func TestPlain_SimpleFilesNeedNoNodes(t *testing.T) {
-	content, _ := Parse(Source{Data: []byte(plainFile)})
+func TestFastPath_SimpleFilesNeedNoNodes(t *testing.T) {
+	content, _ := Parse(Source{Data: []byte(simpleYAMLFile)})
 	exported, err := Export(content)
 	require.NoError(t, err)
-	for _, text := range []string{plainFile, "---\n" + plainFile, "\ufeff" + strings.ReplaceAll(plainFile, "\n", "\r\n"), string(exported)} {
-		bothWays(t, text)
+	for _, text := range []string{simpleYAMLFile, "---\n" + simpleYAMLFile, "\ufeff" + strings.ReplaceAll(simpleYAMLFile, "\n", "\r\n"), string(exported)} {
+		requireFastPathMatchesLibrary(t, text)
 		p := readSources([]Source{{Data: []byte(text)}}, false)
 		require.Len(t, p.objects, 4)
 		for _, o := range p.objects {

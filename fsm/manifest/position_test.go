@@ -18,7 +18,7 @@ func requireFindingAt(t *testing.T, name, text, rule string) (Finding, int) {
 	require.Len(t, findings, 1, "%q", text)
 	require.Equal(t, rule, findings[0].Rule, "%q", text)
 	require.Equal(t, want, [2]int{findings[0].Line, findings[0].Column}, "%q: %s", text, findings)
-	bothWays(t, before+after)
+	requireFastPathMatchesLibrary(t, before+after)
 	return findings[0], len(content.Flags)
 }
 

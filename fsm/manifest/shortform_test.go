@@ -36,7 +36,7 @@ func TestParse_ShortFormEqualsLongForm(t *testing.T) {
 				content, findings := Parse(Source{Data: []byte(text)})
 				require.False(t, findings.Failed(), findings.String())
 				records = append(records, string(content.Flags[0].Canonical()))
-				bothWays(t, text)
+				requireFastPathMatchesLibrary(t, text)
 			}
 			require.Equal(t, []string{records[0], records[0], records[0]}, records)
 		})

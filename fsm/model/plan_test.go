@@ -10,9 +10,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const metric = `{"name":"errors","interval":"10s","failureCondition":"result > 0.1","prometheus":{"address":"http://p:9090","query":"q{{args.cohort}}"}}`
+const errorMetricJSON = `{"name":"errors","interval":"10s","failureCondition":"result > 0.1","prometheus":{"address":"http://p:9090","query":"q{{args.cohort}}"}}`
 
-func plan(t testing.TB, body string) *model.Plan {
+func decodePlan(t testing.TB, body string) *model.Plan {
 	t.Helper()
 	p := &model.Plan{}
 	require.NoError(t, json.Unmarshal([]byte(body), p, json.RejectUnknownMembers(true)))
@@ -28,7 +28,7 @@ func TestGenerator_ExpandsSteps(t *testing.T) {
 		`"exponential":{"start":5,"factor":3}`: {"5%", "15%", "45%", "100%"},
 		`"exponential":{"start":0.5}`:          {"0.5%", "1%", "2%", "4%", "8%", "16%", "32%", "64%", "100%"},
 	} {
-		p := plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","generate":{`+rule+`,"hold":"10m"}}`)
+		p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","generate":{`+rule+`,"hold":"10m"}}`)
 		require.Empty(t, p.Check(), rule)
 		var got []string
 		for i, s := range p.ExpandedSteps() {
@@ -51,7 +51,7 @@ func TestPlanCheck_ReportsFieldPath(t *testing.T) {
 	prom := `"prometheus":{"address":"http://p","query":"x{{args.cohort}}"}`
 	for _, c := range []struct{ name, plan, field string }{
 		{"no gates", head + `"steps":[{"setWeight":10},{"hold":"1m"}]}`, "/analysis"},
-		{"none beside gates", head + `"analysis":"none","steps":[{"setWeight":10},{"analysis":{"metrics":[` + metric + `]}}]}`, "/analysis"},
+		{"none beside gates", head + `"analysis":"none","steps":[{"setWeight":10},{"analysis":{"metrics":[` + errorMetricJSON + `]}}]}`, "/analysis"},
 		{"no steps", head + `"analysis":"none"}`, "/steps"},
 		{"a metric of a step", head + `"steps":[{"setWeight":10},{"analysis":{"metrics":[{"name":"m",` + prom + `}]}}]}`, "/steps/1/analysis/metrics/0"},
 		{"two raises", head + `"analysis":"none","steps":[{"setWeight":10},{"setWeight":20},{"hold":"1m"}]}`, "/steps/1"},
@@ -66,11 +66,11 @@ func TestPlanCheck_ReportsFieldPath(t *testing.T) {
 		{"not scoped", withMetric(`{"name":"m","interval":"5s","failureCondition":"x","prometheus":{"address":"http://p","query":"up"}}`), "/analysis/background/metrics/0"},
 		{"two providers", withMetric(`{"name":"m","interval":"5s","failureCondition":"x",` + prom + `,"web":{"url":"http://x/{{args.cohort}}"}}`), "/analysis/background/metrics/0"},
 		{"an address", withMetric(`{"name":"m","interval":"5s","failureCondition":"x","web":{"url":"file:///etc/{{args.cohort}}"}}`), "/analysis/background/metrics/0/web/url"},
-		{"a dry run of nothing", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"dryRun":["x"],"background":{"metrics":[` + metric + `]}}}`, "/analysis/dryRun/0"},
-		{"a starting step", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"background":{"startingStep":2,"metrics":[` + metric + `]}}}`, "/analysis/background/startingStep"},
+		{"a dry run of nothing", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"dryRun":["x"],"background":{"metrics":[` + errorMetricJSON + `]}}}`, "/analysis/dryRun/0"},
+		{"a starting step", head + `"steps":[{"setWeight":10},{"hold":"1m"}],"analysis":{"background":{"startingStep":2,"metrics":[` + errorMetricJSON + `]}}}`, "/analysis/background/startingStep"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			problems := plan(t, c.plan).Check()
+			problems := decodePlan(t, c.plan).Check()
 			var fields []string
 			for _, p := range problems {
 				fields = append(fields, p.Field)
@@ -81,24 +81,24 @@ func TestPlanCheck_ReportsFieldPath(t *testing.T) {
 }
 
 func TestPlanCheck_ReportsMissingVariant(t *testing.T) {
-	problems := plan(t, `{"name":"p","flag":"f","steps":[{"setWeight":10},{"hold":"1m"}],"analysis":"none"}`).Check()
+	problems := decodePlan(t, `{"name":"p","flag":"f","steps":[{"setWeight":10},{"hold":"1m"}],"analysis":"none"}`).Check()
 	require.Len(t, problems, 1)
 	require.Equal(t, "/target/variant", problems[0].Field)
 	require.Contains(t, problems[0].Message, "a key is required")
 }
 
 func TestPlan_SurvivesJSONRoundTrip(t *testing.T) {
-	p := plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":{"background":{"metrics":[`+metric+`]}},
+	p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":{"background":{"metrics":[`+errorMetricJSON+`]}},
 		"steps":[{"setWeight":12.5},{"hold":{}},{"setWeight":50},{"approval":{"count":2}},{"hold":"1h30m"}]}`)
 	require.Empty(t, p.Check())
 	b, err := json.Marshal(p, json.Deterministic(true))
 	require.NoError(t, err)
-	again := plan(t, string(b))
+	again := decodePlan(t, string(b))
 	require.Equal(t, p, again)
 }
 
-func withMetric(t testing.TB, fields string) *model.Plan {
-	return plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":"1h"}],
+func planWithMetric(t testing.TB, fields string) *model.Plan {
+	return decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"steps":[{"setWeight":10},{"hold":"1h"}],
 		"analysis":{"background":{"metrics":[{"name":"errors",`+fields+`}]}}}`)
 }
 
@@ -108,7 +108,7 @@ func TestPlan_NamesInvalidFieldOfMetric(t *testing.T) {
 		"/prometheus/query":    usual + `"prometheus":{"address":"http://p:9090","query":"` + strings.Repeat("q", 8<<10) + `{{args.cohort}}"}`,
 		"/traffic/minRequests": usual + `"traffic":{"route":"shop","minRequests":-1}`,
 	} {
-		problems := withMetric(t, fields).Check()
+		problems := planWithMetric(t, fields).Check()
 		require.Len(t, problems, 1, field)
 		require.Equal(t, "/analysis/background/metrics/0"+field, problems[0].Field)
 	}
@@ -128,6 +128,6 @@ func TestWeightOutcomes_IgnoresMissingIntake(t *testing.T) {
 }
 
 func TestPlanCheck_RejectsStepsWithGenerate(t *testing.T) {
-	p := plan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1m"}],"generate":{}}`)
+	p := decodePlan(t, `{"name":"p","flag":"f","target":{"variant":"on"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1m"}],"generate":{}}`)
 	require.ErrorContains(t, p.Check(), "give steps or generate, not both")
 }

@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			panic(err)
 		}
-		if err := os.WriteFile(path, ahead(3), 0o600); err != nil {
+		if err := os.WriteFile(path, fixedOffsetZoneData(3), 0o600); err != nil {
 			panic(err)
 		}
 	}
@@ -35,8 +35,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// ahead returns a zone with a fixed offset, in the format of RFC 8536.
-func ahead(hours int32) []byte {
+// fixedOffsetZoneData returns a zone with a fixed offset, in the format of RFC 8536.
+func fixedOffsetZoneData(hours int32) []byte {
 	name := "+03\x00"
 	var part bytes.Buffer
 	part.WriteString("TZif2")

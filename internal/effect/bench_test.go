@@ -12,12 +12,12 @@ import (
 func BenchmarkDescribe_OneWrite(b *testing.B) {
 	n, batch := newNode(b), fsm.Batch{Scope: dev}
 	for i := range 10_000 {
-		batch.Commands = append(batch.Commands, flag(fmt.Sprint("flag-", i), rules(pro)+off))
+		batch.Commands = append(batch.Commands, putBooleanCommand(fmt.Sprint("flag-", i), rulesField(proPlanRule)+enabledServingOff))
 	}
-	n.do(batch)
+	n.mustApply(batch)
 	revision := n.store.State().Index() + 1
 	for i := range 33 {
-		n.do(fsm.SetEnabled{Scope: dev, Key: fmt.Sprint("flag-", i)})
+		n.mustApply(fsm.SetEnabled{Scope: dev, Key: fmt.Sprint("flag-", i)})
 	}
 	env := n.env()
 	for b.Loop() {

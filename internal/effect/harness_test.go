@@ -49,7 +49,7 @@ func (n *node) apply(c fsm.Command) error {
 	return n.applyAs(model.Actor{Kind: "user", ID: "editor"}, c)
 }
 
-func (n *node) do(commands ...fsm.Command) {
+func (n *node) mustApply(commands ...fsm.Command) {
 	n.t.Helper()
 	for _, c := range commands {
 		require.NoError(n.t, n.apply(c))
@@ -61,19 +61,19 @@ func (n *node) env() *fsm.Environment {
 	return env
 }
 
-// effectOf applies a command and returns its effect.
-func (n *node) effectOf(c fsm.Command) *Effect {
+// applyAndDescribe applies a command and returns its effect.
+func (n *node) applyAndDescribe(c fsm.Command) *Effect {
 	n.t.Helper()
-	n.do(c)
+	n.mustApply(c)
 	return Describe(n.env().EffectAt(n.store.State().Index()), Options{Now: today})
 }
 
-// flag puts a boolean flag with the variants on and off, and the given JSON fields.
-func flag(key, fields string) fsm.Command {
-	return anyFlag(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",` + fields + `}`)
+// putBooleanCommand puts a boolean flag with the variants on and off, and the given JSON fields.
+func putBooleanCommand(key, fields string) fsm.Command {
+	return putFlagCommand(`{"key":"` + key + `","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",` + fields + `}`)
 }
 
-func anyFlag(definition string) fsm.Command {
+func putFlagCommand(definition string) fsm.Command {
 	f, err := evaluator.DecodeFlag([]byte(definition))
 	if err != nil {
 		panic(err)
@@ -81,7 +81,7 @@ func anyFlag(definition string) fsm.Command {
 	return fsm.PutFlag{Scope: dev, Flag: f}
 }
 
-func segment(definition string) fsm.Command {
+func putSegmentCommand(definition string) fsm.Command {
 	s, err := evaluator.DecodeSegment([]byte(definition))
 	if err != nil {
 		panic(err)

@@ -30,19 +30,19 @@ func TestDescribe_IsNeverFalse(t *testing.T) {
 	for _, seed := range append(regressions, proptest.Seeds(t, *seeds)...) {
 		n, g := newNode(t), generator{rand.New(rand.NewPCG(seed, 0))}
 		for i := range flagCount {
-			n.do(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.flag(i)})
+			n.mustApply(fsm.PutSegment{Scope: dev, Segment: g.segment(i)}, fsm.PutFlag{Scope: dev, Flag: g.flag(i)})
 		}
 		summaries := map[uint64]string{}
 		for range 16 {
 			before, saved := n.env(), n.clone()
-			if n.apply(g.write(before)) != nil {
+			if n.apply(g.randomWrite(before)) != nil {
 				continue
 			}
 			revision := n.store.State().Index()
 			write := fsm.EffectBetween(before, n.env())
 			e := Describe(write, Options{Now: today})
 			summaries[revision] = e.Summary
-			c := checker{t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.env().Snapshot()}
+			c := claimChecker{t, fmt.Sprintf("seed %d, revision %d: %s", seed, revision, e.Summary), contexts, before.Snapshot(), n.env().Snapshot()}
 			for i := range flagCount {
 				d := (&describer{write: write}).at(moment{}).compareFlag(flagKey(i), false)
 				c.checkStatements(flagKey(i), d)
@@ -68,15 +68,15 @@ func (n *node) clone() *node {
 	return copied
 }
 
-// checker compares the claims about one write with what the evaluator returns.
-type checker struct {
+// claimChecker compares the claims about one write with what the evaluator returns.
+type claimChecker struct {
 	t             *testing.T
 	name          string
 	contexts      []*evaluator.Context
 	before, after *evaluator.Snapshot
 }
 
-func (c checker) require(holds bool, key string, user *evaluator.Context, otherwise string) {
+func (c claimChecker) requireHolds(holds bool, key string, user *evaluator.Context, otherwise string) {
 	if !holds {
 		c.t.Fatalf("%s\n%s: flag %s goes from %v to %v for %v", c.name, otherwise, key, evaluate(c.before, key, user), evaluate(c.after, key, user), user)
 	}
@@ -90,22 +90,22 @@ func evaluate(s *evaluator.Snapshot, key string, c *evaluator.Context) result {
 	return result{variant: r.Variant, value: string(r.Value.AppendJSON(nil))}
 }
 
-func (c checker) checkSentence(e *Effect, key string) {
+func (c claimChecker) checkSentence(e *Effect, key string) {
 	at := slices.IndexFunc(e.Flags, func(f Flag) bool { return f.Key == key })
 	for _, user := range c.contexts {
 		was, is := evaluate(c.before, key, user), evaluate(c.after, key, user)
 		if at < 0 || strings.HasPrefix(e.Flags[at].Sentence, "Nothing changes now.") {
-			c.require(was == is, key, user, "the result changes")
+			c.requireHolds(was == is, key, user, "the result changes")
 			continue
 		}
 		if _, after, ok := strings.Cut(e.Flags[at].Sentence, ": everyone gets "); ok {
 			require.True(c.t, strings.HasPrefix(after, is.text(false)+"."), c.name)
 		}
 		if strings.HasPrefix(e.Flags[at].Sentence, "New flag") {
-			c.require(c.before.Evaluate(key, user).ErrorCode == evaluator.ErrorFlagNotFound, key, user, "the flag existed")
+			c.requireHolds(c.before.Evaluate(key, user).ErrorCode == evaluator.ErrorFlagNotFound, key, user, "the flag existed")
 		}
 		if strings.HasPrefix(e.Flags[at].Sentence, "New flag, disabled") {
-			c.require(c.after.Evaluate(key, user).Reason == evaluator.ReasonDisabled, key, user, "the flag is enabled")
+			c.requireHolds(c.after.Evaluate(key, user).Reason == evaluator.ReasonDisabled, key, user, "the flag is enabled")
 		}
 		if before, after, ok := strings.Cut(e.Flags[at].Sentence, ". After: "); ok {
 			require.True(c.t, strings.HasPrefix(after, is.text(false)+" for everyone.") || strings.HasPrefix(after, is.text(true)+" for everyone."), c.name)
@@ -117,7 +117,7 @@ func (c checker) checkSentence(e *Effect, key string) {
 }
 
 // checkStatements requires that each statement holds for its whole audience, and that the audiences cover every changed result.
-func (c checker) checkStatements(key string, d *difference) {
+func (c claimChecker) checkStatements(key string, d *difference) {
 	probes := map[*decision][2]*evaluator.Snapshot{}
 	applies := func(after bool, one *decision, user *evaluator.Context) bool {
 		if _, ok := probes[one]; !ok {
@@ -155,18 +155,18 @@ func (c checker) checkStatements(key string, d *difference) {
 			if a.values != nil {
 				related = hasValue(user, a.attribute, a.values) && (a.exact || related)
 			}
-			if !related || slices.ContainsFunc(a.earlier, func(e *decision) bool { return applies(after, e, user) && !assigned(e.serve, user).next }) {
+			if !related || slices.ContainsFunc(a.earlier, func(e *decision) bool { return applies(after, e, user) && !assignedResult(e.serve, user).next }) {
 				continue
 			}
 			covered = true
-			gets := func(s serve, r result) bool { return assigned(s, user) == r || assigned(s, user).next }
+			gets := func(s serve, r result) bool { return assignedResult(s, user) == r || assignedResult(s, user).next }
 			keptByRule := s.byDefault && was == is && matchesRule(user)
-			c.require(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }), key, user, "another result follows")
+			c.requireHolds(keptByRule || slices.ContainsFunc(s.to, func(to serve) bool { return gets(to, is) }), key, user, "another result follows")
 			if s.from != nil && (a.values == nil || a.relation != nowMatches) {
-				c.require(gets(*s.from, was), key, user, "another result preceded")
+				c.requireHolds(gets(*s.from, was), key, user, "another result preceded")
 			}
 		}
-		c.require(covered, key, user, "no statement covers the change")
+		c.requireHolds(covered, key, user, "no statement covers the change")
 	}
 }
 
@@ -198,8 +198,8 @@ func withProbe(t *testing.T, s *evaluator.Snapshot, d *decision) *evaluator.Snap
 	return s.With(evaluator.Changes{Revision: s.Revision() + 1, Flags: []*evaluator.Compiled{compiled}})
 }
 
-// assigned returns what the bucket ranges of a serve give to a user.
-func assigned(s serve, user *evaluator.Context) result {
+// assignedResult returns what the bucket ranges of a serve give to a user.
+func assignedResult(s serve, user *evaluator.Context) result {
 	key, ok := user.Key(s.bucketing.by)
 	if !ok || s.isConstant() {
 		return s.keyless
@@ -214,20 +214,20 @@ func hasValue(user *evaluator.Context, attribute string, values []string) bool {
 }
 
 // checkFuture ends the kills and runs the schedules, with and without the write. The effect must list each flag that then differs.
-func (c checker) checkFuture(e *Effect, without, with *node) {
+func (c claimChecker) checkFuture(e *Effect, without, with *node) {
 	compare := func() {
 		for i := range flagCount {
 			if key := flagKey(i); !slices.ContainsFunc(e.Flags, func(f Flag) bool { return f.Key == key }) {
 				for _, user := range c.contexts {
-					c.require(evaluate(without.env().Snapshot(), key, user) == evaluate(with.env().Snapshot(), key, user), key, user, "the result changes later")
+					c.requireHolds(evaluate(without.env().Snapshot(), key, user) == evaluate(with.env().Snapshot(), key, user), key, user, "the result changes later")
 				}
 			}
 		}
 	}
 	for i := range flagCount {
 		if key := flagKey(i); model.Killed(without.env().Overrides(key)) && model.Killed(with.env().Overrides(key)) {
-			without.do(fsm.Unkill{Scope: dev, Key: key})
-			with.do(fsm.Unkill{Scope: dev, Key: key})
+			without.mustApply(fsm.Unkill{Scope: dev, Key: key})
+			with.mustApply(fsm.Unkill{Scope: dev, Key: key})
 		}
 	}
 	compare()
@@ -273,7 +273,7 @@ func (g generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 func (g generator) pick(from ...string) string { return from[g.IntN(len(from))] }
 
-func (g generator) some(from []string) []string {
+func (g generator) pickSome(from []string) []string {
 	order := g.Perm(len(from))[:1+g.IntN(2)]
 	slices.Sort(order)
 	var picked []string
@@ -283,7 +283,7 @@ func (g generator) some(from []string) []string {
 	return picked
 }
 
-func values(texts []string) (list []evaluator.Value) {
+func stringValues(texts []string) (list []evaluator.Value) {
 	for _, text := range texts {
 		list = append(list, evaluator.String(text))
 	}
@@ -291,14 +291,14 @@ func values(texts []string) (list []evaluator.Value) {
 }
 
 func (g generator) clause(flags, segments int) evaluator.Clause {
-	c := evaluator.Clause{Attribute: "plan", Operator: evaluator.OpIn, Values: values(g.some(plans)), Negate: g.oneIn(6)}
+	c := evaluator.Clause{Attribute: "plan", Operator: evaluator.OpIn, Values: stringValues(g.pickSome(plans)), Negate: g.oneIn(6)}
 	switch kind := g.IntN(4); {
 	case kind == 0:
-		c.Attribute, c.Values = targetingKey, values(g.some(userKeys))
+		c.Attribute, c.Values = targetingKey, stringValues(g.pickSome(userKeys))
 	case kind == 1 && segments > 0:
-		c.Attribute, c.Operator, c.Values = "", evaluator.OpSegment, values([]string{segmentKey(g.IntN(segments))})
+		c.Attribute, c.Operator, c.Values = "", evaluator.OpSegment, stringValues([]string{segmentKey(g.IntN(segments))})
 	case kind == 2 && flags > 0:
-		c.Attribute, c.Operator, c.Values = flagKey(g.IntN(flags)), evaluator.OpPrerequisite, values(g.some(variants))
+		c.Attribute, c.Operator, c.Values = flagKey(g.IntN(flags)), evaluator.OpPrerequisite, stringValues(g.pickSome(variants))
 	}
 	return c
 }
@@ -332,7 +332,7 @@ func (g generator) flag(i int) *evaluator.Flag {
 		f.Variants = append(f.Variants, evaluator.Variant{Key: key, Value: &value})
 	}
 	if i > 0 && g.oneIn(2) {
-		f.Prerequisites = []evaluator.Prerequisite{{Flag: flagKey(g.IntN(i)), Variants: g.some(variants)}}
+		f.Prerequisites = []evaluator.Prerequisite{{Flag: flagKey(g.IntN(i)), Variants: g.pickSome(variants)}}
 	}
 	for n := range g.IntN(4) {
 		f.Rules = append(f.Rules, g.rule(i, fmt.Sprint("r", n)))
@@ -343,7 +343,7 @@ func (g generator) flag(i int) *evaluator.Flag {
 func (g generator) segment(i int) *evaluator.Segment {
 	s := &evaluator.Segment{Key: segmentKey(i)}
 	if !g.oneIn(4) {
-		s.Include = g.some(userKeys[:3])
+		s.Include = g.pickSome(userKeys[:3])
 	}
 	if g.oneIn(3) {
 		s.Exclude = userKeys[3:]
@@ -354,7 +354,7 @@ func (g generator) segment(i int) *evaluator.Segment {
 	return s
 }
 
-func (g generator) write(env *fsm.Environment) fsm.Command {
+func (g generator) randomWrite(env *fsm.Environment) fsm.Command {
 	i := g.IntN(flagCount)
 	switch g.IntN(12) {
 	case 0:
@@ -365,7 +365,7 @@ func (g generator) write(env *fsm.Environment) fsm.Command {
 		s.Include, s.Exclude = other.Include, other.Exclude
 		return fsm.PutSegment{Scope: dev, Segment: s}
 	case 2:
-		return fsm.EditMembers{Scope: dev, Key: segmentKey(i), Add: g.some(userKeys[:2]), Remove: userKeys[2:3]}
+		return fsm.EditMembers{Scope: dev, Key: segmentKey(i), Add: g.pickSome(userKeys[:2]), Remove: userKeys[2:3]}
 	case 3:
 		if model.Killed(env.Overrides(flagKey(i))) || g.oneIn(2) {
 			return fsm.Unkill{Scope: dev, Key: flagKey(i)}
@@ -374,9 +374,9 @@ func (g generator) write(env *fsm.Environment) fsm.Command {
 	case 4:
 		return g.schedule(i)
 	case 5:
-		return fsm.Batch{Scope: dev, Commands: []fsm.Command{g.edit(env, i), g.edit(env, (i+1)%flagCount), fsm.PutSegment{Scope: dev, Segment: g.segment(i)}}}
+		return fsm.Batch{Scope: dev, Commands: []fsm.Command{g.randomEdit(env, i), g.randomEdit(env, (i+1)%flagCount), fsm.PutSegment{Scope: dev, Segment: g.segment(i)}}}
 	}
-	return g.edit(env, i)
+	return g.randomEdit(env, i)
 }
 
 func (g generator) schedule(i int) fsm.Command {
@@ -394,8 +394,8 @@ func (g generator) schedule(i int) fsm.Command {
 	return fsm.PutSchedule{Scope: dev, Schedule: s}
 }
 
-// edit changes one part of a flag, or rarely all of it.
-func (g generator) edit(env *fsm.Environment, i int) fsm.Command {
+// randomEdit changes one part of a flag, or rarely all of it.
+func (g generator) randomEdit(env *fsm.Environment, i int) fsm.Command {
 	record, _ := env.Flag(flagKey(i))
 	f, other := record.Flag(), g.flag(i)
 	at, kind := g.IntN(max(len(f.Rules), 1)), g.IntN(13)
@@ -426,7 +426,7 @@ func (g generator) edit(env *fsm.Environment, i int) fsm.Command {
 	default:
 		for n, c := range f.Rules[at].If {
 			if from, ok := map[string][]string{"plan": plans, targetingKey: userKeys}[c.Attribute]; ok {
-				f.Rules[at].If[n].Values = values(g.some(from))
+				f.Rules[at].If[n].Values = stringValues(g.pickSome(from))
 			}
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "add new stored text to "+storedFile)
+var updateStoredFile = flag.Bool("update", false, "add new stored text to "+storedFile)
 
 // storedFile lists every stored message, one site per line: its kind, its stored wording, and the arguments that it formats.
 const storedFile = "testdata/stored.txt"
@@ -31,7 +31,7 @@ func TestStoredText_IsFrozen(t *testing.T) {
 	}
 
 	for _, listed := range matchSites(t, lines, &sites) {
-		if at := slices.IndexFunc(sites, func(s site) bool { return s.stored() == listed.text }); at >= 0 {
+		if at := slices.IndexFunc(sites, func(s messageSite) bool { return s.storedText() == listed.text }); at >= 0 {
 			t.Errorf("%s: keep the arguments in their released order (%s), and reorder with verbs such as %%[2]s", sites[at].position, strings.Join(listed.args, ", "))
 			sites = slices.Delete(sites, at, at+1)
 		} else if listed.kind == kindLiteral {
@@ -43,14 +43,14 @@ func TestStoredText_IsFrozen(t *testing.T) {
 	for _, s := range sites {
 		switch {
 		case s.kind == kindError: // not in a released state version, so it is in no hash
-		case *update:
-			lines = append(lines, strings.Join(append([]string{s.kind, strconv.Quote(s.stored())}, s.args...), "\t")+"\n")
+		case *updateStoredFile:
+			lines = append(lines, strings.Join(append([]string{s.kind, strconv.Quote(s.storedText())}, s.args...), "\t")+"\n")
 		default:
 			t.Errorf("%s: %q is new text that the state machine may store and hash. Build the text of an error with textf. "+
 				"If it must be stored, use recordf and run go test ./internal/message -update", s.position, s.text)
 		}
 	}
-	if *update && !t.Failed() {
+	if *updateStoredFile && !t.Failed() {
 		slices.Sort(lines)
 		require.NoError(t, os.WriteFile(storedFile, []byte(strings.Join(lines, "")), 0o644))
 	}
@@ -58,21 +58,21 @@ func TestStoredText_IsFrozen(t *testing.T) {
 
 // matchSites removes from sites one match for each line of storedFile, and returns the lines that have none. Sites with identical
 // arguments are matched first, so that a renamed argument cannot take the place of another site with the same text.
-func matchSites(t *testing.T, lines []string, sites *[]site) (missing []site) {
+func matchSites(t *testing.T, lines []string, sites *[]messageSite) (missing []messageSite) {
 	for _, line := range lines {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")
 		text, err := strconv.Unquote(fields[1])
 		require.NoError(t, err, line)
-		missing = append(missing, site{kind: fields[0], text: text, args: fields[2:]})
+		missing = append(missing, messageSite{kind: fields[0], text: text, args: fields[2:]})
 	}
-	for _, matches := range []func(listed, s site) bool{
-		func(listed, s site) bool { return listed.kind == s.kind && slices.Equal(listed.args, s.args) },
-		func(listed, s site) bool {
+	for _, matches := range []func(listed, s messageSite) bool{
+		func(listed, s messageSite) bool { return listed.kind == s.kind && slices.Equal(listed.args, s.args) },
+		func(listed, s messageSite) bool {
 			return keepsOrder(listed.args[:min(len(listed.args), argumentCount(listed.text))], s.args)
 		},
 	} {
-		missing = slices.DeleteFunc(missing, func(listed site) bool {
-			at := slices.IndexFunc(*sites, func(s site) bool { return s.stored() == listed.text && matches(listed, s) })
+		missing = slices.DeleteFunc(missing, func(listed messageSite) bool {
+			at := slices.IndexFunc(*sites, func(s messageSite) bool { return s.storedText() == listed.text && matches(listed, s) })
 			if at >= 0 {
 				*sites = slices.Delete(*sites, at, at+1)
 			}
@@ -82,7 +82,7 @@ func matchSites(t *testing.T, lines []string, sites *[]site) (missing []site) {
 	return missing
 }
 
-func (s site) stored() string {
+func (s messageSite) storedText() string {
 	if s.kind == kindLiteral {
 		return s.text
 	}
@@ -99,10 +99,10 @@ func keepsOrder(listed, args []string) bool {
 	return true
 }
 
-func checkEdits(t *testing.T, sites []site, listed string) {
+func checkEdits(t *testing.T, sites []messageSite, listed string) {
 	assert.Len(t, storedFormats, len(edits), "two rows of frozen.go have the same current wording: word the messages differently")
 	for _, e := range edits {
-		assert.True(t, slices.ContainsFunc(sites, func(s site) bool { return s.kind != kindLiteral && s.text == e.current }),
+		assert.True(t, slices.ContainsFunc(sites, func(s messageSite) bool { return s.kind != kindLiteral && s.text == e.current }),
 			"frozen.go: no message reads %q; set current to the literal in the source code", e.current)
 		assert.True(t, strings.Contains(listed, "\t"+strconv.Quote(e.stored)), "frozen.go: %q was never stored; restore it, or remove the row", e.stored)
 	}

@@ -36,15 +36,15 @@ var neverStored = []string{
 // recordedErrors names functions whose errors are stored by every state version.
 var recordedErrors = []string{"fsm.policyDraft.checkFlag"} // in the history of a schedule
 
-// site is one string literal in code that fsm.apply can reach.
-type site struct {
+// messageSite is one string literal in code that fsm.apply can reach.
+type messageSite struct {
 	kind, text string
 	args       []string // source text of the arguments that it formats
 	position   string
 }
 
-// sink is a parameter that ends up as the message argument of Format, Of or Record.
-type sink struct {
+// messageSink is a parameter that ends up as the message argument of Format, Of or Record.
+type messageSink struct {
 	index int
 	kind  string
 }
@@ -58,17 +58,17 @@ type scanner struct {
 	declarations map[types.Object]ast.Node
 	names        map[types.Object]string
 	methods      map[string][]types.Object
-	sinks        map[types.Object]sink
+	sinks        map[types.Object]messageSink
 }
 
 // scanSites returns the messages in evaluator, fsm/model and fsm that can reach a hash.
-func scanSites(t *testing.T) []site {
+func scanSites(t *testing.T) []messageSite {
 	s := &scanner{files: token.NewFileSet(), packages: map[string]*types.Package{}, declarations: map[types.Object]ast.Node{},
-		names: map[types.Object]string{}, methods: map[string][]types.Object{}, sinks: map[types.Object]sink{},
+		names: map[types.Object]string{}, methods: map[string][]types.Object{}, sinks: map[types.Object]messageSink{},
 		info: &types.Info{Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}}}
 	own, _ := s.load(t, "internal/message")
 	for name, kind := range map[string]string{"Format": kindError, "Of": kindError, "Record": kindRecord} {
-		s.sinks[own.Scope().Lookup(name)] = sink{0, kind}
+		s.sinks[own.Scope().Lookup(name)] = messageSink{0, kind}
 	}
 	for _, folder := range []string{"evaluator", "fsm/model", "fsm"} {
 		_, files := s.load(t, folder)
@@ -81,7 +81,7 @@ func scanSites(t *testing.T) []site {
 	s.find(t, neverStored) // fails after a rename
 	recorded := s.reachable(s.find(t, recordedErrors))
 	roots := slices.Concat(s.find(t, []string{"fsm.apply"}), s.methods["String"], s.methods["Error"], s.methods["MarshalJSON"], s.methods["MarshalText"])
-	var sites []site
+	var sites []messageSite
 	for object := range s.reachable(roots) {
 		for _, found := range s.sitesIn(s.declarations[object]) {
 			if recorded[object] && object.Pkg().Name() == "fsm" && found.kind == kindError {
@@ -90,7 +90,7 @@ func scanSites(t *testing.T) []site {
 			sites = append(sites, found)
 		}
 	}
-	slices.SortFunc(sites, func(a, b site) int { return strings.Compare(a.position, b.position) })
+	slices.SortFunc(sites, func(a, b messageSite) int { return strings.Compare(a.position, b.position) })
 	return sites
 }
 
@@ -157,7 +157,7 @@ func (s *scanner) find(t *testing.T, patterns []string) (objects []types.Object)
 	return objects
 }
 
-func (s *scanner) use(name *ast.Ident) types.Object {
+func (s *scanner) objectOf(name *ast.Ident) types.Object {
 	if function, ok := s.info.Uses[name].(*types.Func); ok {
 		return function.Origin()
 	}
@@ -175,12 +175,12 @@ func (s *scanner) reachable(queue []types.Object) map[types.Object]bool {
 		inspectStored(s.declarations[object], func(node ast.Node) bool {
 			switch n := node.(type) {
 			case *ast.Ident:
-				queue = append(queue, s.use(n))
+				queue = append(queue, s.objectOf(n))
 			case *ast.SelectorExpr:
 				qualifier, _ := n.X.(*ast.Ident)
 				_, imported := s.info.Uses[qualifier].(*types.PkgName)
-				method, isFunction := s.use(n.Sel).(*types.Func)
-				if !imported && (s.use(n.Sel) == nil || isFunction && s.declarations[method] == nil) {
+				method, isFunction := s.objectOf(n.Sel).(*types.Func)
+				if !imported && (s.objectOf(n.Sel) == nil || isFunction && s.declarations[method] == nil) {
 					queue = append(queue, s.methods[n.Sel.Name]...)
 				}
 			}
@@ -210,12 +210,12 @@ func inspectStored(root ast.Node, visit func(ast.Node) bool) {
 	})
 }
 
-func (s *scanner) sinkOf(call *ast.CallExpr) (sink, bool) {
+func (s *scanner) sinkOf(call *ast.CallExpr) (messageSink, bool) {
 	name, _ := call.Fun.(*ast.Ident)
 	if selector, ok := call.Fun.(*ast.SelectorExpr); ok {
 		name = selector.Sel
 	}
-	found, ok := s.sinks[s.use(name)]
+	found, ok := s.sinks[s.objectOf(name)]
 	return found, ok && found.index < len(call.Args)
 }
 
@@ -233,8 +233,8 @@ func (s *scanner) findSinks() bool {
 			if call, ok := node.(*ast.CallExpr); ok {
 				if inner, ok := s.sinkOf(call); ok {
 					name, _ := call.Args[inner.index].(*ast.Ident)
-					if index := slices.Index(parameters, s.use(name)); index >= 0 && name != nil {
-						s.sinks[function] = sink{index, inner.kind}
+					if index := slices.Index(parameters, s.objectOf(name)); index >= 0 && name != nil {
+						s.sinks[function] = messageSink{index, inner.kind}
 					}
 				}
 			}
@@ -259,12 +259,12 @@ func (s *scanner) findSinks() bool {
 }
 
 var (
-	word  = regexp.MustCompile(`[A-Za-z]{2}`)
-	prose = regexp.MustCompile(`[A-Za-z]{2}\S* | \S*[A-Za-z]{2}`)
+	wordPattern  = regexp.MustCompile(`[A-Za-z]{2}`)
+	prosePattern = regexp.MustCompile(`[A-Za-z]{2}\S* | \S*[A-Za-z]{2}`)
 )
 
 // sitesIn returns the messages of a declaration, other literals with a word and a space, and single words among the arguments of messages.
-func (s *scanner) sitesIn(declaration ast.Node) (sites []site) {
+func (s *scanner) sitesIn(declaration ast.Node) (sites []messageSite) {
 	done, arguments := map[ast.Node]bool{}, map[ast.Node]bool{}
 	position := func(n ast.Node) string { return strings.TrimPrefix(s.files.Position(n.Pos()).String(), "../../") }
 	inspectStored(declaration, func(node ast.Node) bool {
@@ -272,7 +272,7 @@ func (s *scanner) sitesIn(declaration ast.Node) (sites []site) {
 			if found, ok := s.sinkOf(call); ok {
 				if text, ok := literalText(call.Args[found.index]); ok {
 					done[call.Args[found.index]] = true
-					one := site{kind: found.kind, text: text, position: position(call)}
+					one := messageSite{kind: found.kind, text: text, position: position(call)}
 					for _, arg := range call.Args[found.index+1:] {
 						one.args = append(one.args, types.ExprString(arg))
 						ast.Inspect(arg, func(n ast.Node) bool { arguments[n] = true; return true })
@@ -282,8 +282,8 @@ func (s *scanner) sitesIn(declaration ast.Node) (sites []site) {
 			}
 		}
 		text, ok := literalText(node)
-		if ok && !done[node] && (prose.MatchString(text) || arguments[node] && word.MatchString(text)) {
-			sites = append(sites, site{kind: kindLiteral, text: text, position: position(node)})
+		if ok && !done[node] && (prosePattern.MatchString(text) || arguments[node] && wordPattern.MatchString(text)) {
+			sites = append(sites, messageSite{kind: kindLiteral, text: text, position: position(node)})
 		}
 		return !ok
 	})

@@ -16,7 +16,7 @@ import (
 
 // These tests only classify non-loopback addresses. Requests go to their own loopback servers, or to a fake transport.
 
-func allowlist(t *testing.T, entries ...string) Allowlist {
+func mustParseAllowlist(t *testing.T, entries ...string) Allowlist {
 	a, err := ParseAllowlist(entries)
 	require.NoError(t, err)
 	return a
@@ -47,7 +47,7 @@ func TestAllowlist_ClassifiesAddresses(t *testing.T) {
 		}
 	}
 	require.Equal(t, classLoopback, blockedReason(t, Allowlist{}.CheckHost("LocalHost.")))
-	require.NoError(t, allowlist(t, "127.0.0.1").CheckHost("localhost"))
+	require.NoError(t, mustParseAllowlist(t, "127.0.0.1").CheckHost("localhost"))
 	require.NoError(t, Allowlist{}.CheckHost("hooks.test"))
 }
 
@@ -69,7 +69,7 @@ func TestAllowlist_Entries(t *testing.T) {
 		{"fc00::/7", "a.test", "fd00:ec2::254", false},
 		{"169.254.1.1", "a.test", "169.254.1.1", true},
 	} {
-		require.Equal(t, c.allowed, allowlist(t, c.entry).Check(c.host, netip.MustParseAddr(c.address)) == nil, c)
+		require.Equal(t, c.allowed, mustParseAllowlist(t, c.entry).Check(c.host, netip.MustParseAddr(c.address)) == nil, c)
 	}
 	for _, entry := range []string{"", "*", "*.", "10.0.0.0/33", "10.0.0", "hooks.test:443", "https://hooks.test", "a.*.test", "::ffff:10.0.0.1"} {
 		_, err := ParseAllowlist([]string{entry})
@@ -77,7 +77,7 @@ func TestAllowlist_Entries(t *testing.T) {
 	}
 }
 
-func get(t *testing.T, transport http.RoundTripper, address string) error {
+func httpGet(t *testing.T, transport http.RoundTripper, address string) error {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
 	require.NoError(t, err)
 	response, err := (&http.Client{Transport: transport}).Do(request)
@@ -95,23 +95,23 @@ func TestRestricted_ChecksResolvedAddressAndRedirects(t *testing.T) {
 	defer redirect.Close()
 	byName := func(s *httptest.Server) string { return strings.Replace(s.URL, "127.0.0.1", "localhost", 1) }
 	direct := func(entries ...string) http.RoundTripper {
-		return newRestricted(allowlist(t, entries...), http.ProxyURL(nil))
+		return newRestricted(mustParseAllowlist(t, entries...), http.ProxyURL(nil))
 	}
 
-	require.Equal(t, classLoopback, blockedReason(t, get(t, direct(), inner.URL)))
-	require.Equal(t, classLoopback, blockedReason(t, get(t, direct("10.0.0.0/8"), byName(inner))))
-	require.Equal(t, classLoopback, blockedReason(t, get(t, direct("localhost"), byName(redirect))), "the redirect leaves the allowed host")
+	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct(), inner.URL)))
+	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct("10.0.0.0/8"), byName(inner))))
+	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, direct("localhost"), byName(redirect))), "the redirect leaves the allowed host")
 	require.Zero(t, reached.Load())
 
-	require.NoError(t, get(t, direct("localhost"), byName(inner)))
-	require.NoError(t, get(t, direct("127.0.0.1"), redirect.URL))
+	require.NoError(t, httpGet(t, direct("localhost"), byName(inner)))
+	require.NoError(t, httpGet(t, direct("127.0.0.1"), redirect.URL))
 	require.EqualValues(t, 2, reached.Load())
 }
 
-// acceptAll is a transport that never connects.
-type acceptAll struct{}
+// acceptAllTransport is a transport that never connects.
+type acceptAllTransport struct{}
 
-func (acceptAll) RoundTrip(*http.Request) (*http.Response, error) {
+func (acceptAllTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: http.NoBody}, nil
 }
 
@@ -127,13 +127,13 @@ func fakeLookup(_ context.Context, _, host string) ([]netip.Addr, error) {
 }
 
 func TestRestricted_ChecksDestinationBehindProxy(t *testing.T) {
-	transport := newRestricted(allowlist(t, "allowed.test", "*.proxy-only.test"), http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"}))
-	transport.lookup, transport.direct, transport.proxied = fakeLookup, nil, acceptAll{}
+	transport := newRestricted(mustParseAllowlist(t, "allowed.test", "*.proxy-only.test"), http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.test"}))
+	transport.lookup, transport.direct, transport.proxied = fakeLookup, nil, acceptAllTransport{}
 	for _, host := range []string{"public.test", "allowed.test", "a.proxy-only.test", "1.2.3.4"} {
-		require.NoError(t, get(t, transport, "https://"+host), host)
+		require.NoError(t, httpGet(t, transport, "https://"+host), host)
 	}
 	for _, host := range []string{"mixed.test", "unknown.test", "10.0.0.1", "[::ffff:10.0.0.1]", "167772161", "0xa.0.0.1", "10.1"} {
-		require.NotEmpty(t, blockedReason(t, get(t, transport, "https://"+host)), host)
+		require.NotEmpty(t, blockedReason(t, httpGet(t, transport, "https://"+host)), host)
 	}
 }
 
@@ -148,8 +148,8 @@ func TestRestricted_UsesPrivateProxyOnlyAsProxy(t *testing.T) {
 		return url.Parse(proxy.URL)
 	})
 	transport.lookup = fakeLookup
-	require.NoError(t, get(t, transport, "http://public.test"))
+	require.NoError(t, httpGet(t, transport, "http://public.test"))
 	require.Equal(t, "public.test", <-hosts)
-	require.Equal(t, classLoopback, blockedReason(t, get(t, transport, proxy.URL)))
+	require.Equal(t, classLoopback, blockedReason(t, httpGet(t, transport, proxy.URL)))
 	require.Empty(t, hosts)
 }

@@ -10,14 +10,14 @@ import (
 
 var keyA, keyB = strings.Repeat("ab", 32), strings.Repeat("cd", 32)
 
-func parse(t *testing.T, text string) *Keyring {
+func mustParseKeyring(t *testing.T, text string) *Keyring {
 	k, err := Parse(text)
 	require.NoError(t, err)
 	return k
 }
 
-func TestKeyring_BindsCiphertextToItsPlace(t *testing.T) {
-	k, binding := parse(t, keyA), URLBinding("acme", "chat")
+func TestKeyring_DecryptsOnlyWithSameBinding(t *testing.T) {
+	k, binding := mustParseKeyring(t, keyA), URLBinding("acme", "chat")
 	id, data := k.Encrypt("https://chat.test/token", binding)
 	value, err := k.Decrypt(id, data, binding)
 	require.NoError(t, err)
@@ -39,15 +39,15 @@ func TestKeyring_BindsCiphertextToItsPlace(t *testing.T) {
 }
 
 func TestKeyring_FirstKeyEncryptsAndAllDecrypt(t *testing.T) {
-	oldID, data := parse(t, keyA).Encrypt("value", "place")
-	both := parse(t, "# new\r\n"+keyB+"\r\n\r\n  "+strings.ToUpper(keyA))
+	oldID, data := mustParseKeyring(t, keyA).Encrypt("value", "place")
+	both := mustParseKeyring(t, "# new\r\n"+keyB+"\r\n\r\n  "+strings.ToUpper(keyA))
 	value, err := both.Decrypt(oldID, data, "place")
 	require.NoError(t, err)
 	require.Equal(t, "value", value)
 	newID, _ := both.Encrypt("value", "place")
 	require.Equal(t, []string{newID, oldID}, both.IDs())
 
-	for _, without := range []*Keyring{parse(t, keyB), nil} {
+	for _, without := range []*Keyring{mustParseKeyring(t, keyB), nil} {
 		_, err = without.Decrypt(oldID, data, "place")
 		require.EqualError(t, err, "key "+oldID+" is not in secrets_key_file")
 	}
@@ -55,18 +55,18 @@ func TestKeyring_FirstKeyEncryptsAndAllDecrypt(t *testing.T) {
 
 // Backups hold such ciphertexts, so the key derivation and the format must never change. The vector is from another implementation.
 func TestKeyring_DecryptsStoredFormat(t *testing.T) {
-	value, err := parse(t, keyA).Decrypt("1abfdb134abc", "BwcHBwcHBwcHBwcHHeWMxP1S8QC+K0xPgjvX+2ufKvf1hbQtauxR5GsRysoPtOklmbRj", URLBinding("acme", "chat"))
+	value, err := mustParseKeyring(t, keyA).Decrypt("1abfdb134abc", "BwcHBwcHBwcHBwcHHeWMxP1S8QC+K0xPgjvX+2ufKvf1hbQtauxR5GsRysoPtOklmbRj", URLBinding("acme", "chat"))
 	require.NoError(t, err)
 	require.Equal(t, "https://chat.test/token", value)
 }
 
 func TestKeyring_BlindDependsOnKeyAndInput(t *testing.T) {
 	hash := []byte("0123456789abcdef")
-	blinded := parse(t, keyA).Blind(hash)
+	blinded := mustParseKeyring(t, keyA).Blind(hash)
 	require.Len(t, blinded, len(hash))
-	require.Equal(t, blinded, parse(t, keyA).Blind(hash))
-	require.NotEqual(t, blinded, parse(t, keyB).Blind(hash))
-	require.NotEqual(t, blinded, parse(t, keyA).Blind([]byte("0123456789abcdeg")))
+	require.Equal(t, blinded, mustParseKeyring(t, keyA).Blind(hash))
+	require.NotEqual(t, blinded, mustParseKeyring(t, keyB).Blind(hash))
+	require.NotEqual(t, blinded, mustParseKeyring(t, keyA).Blind([]byte("0123456789abcdeg")))
 }
 
 func TestParse_RejectsInvalidFiles(t *testing.T) {
@@ -79,5 +79,5 @@ func TestParse_RejectsInvalidFiles(t *testing.T) {
 		_, err := Parse(text)
 		require.EqualError(t, err, want)
 	}
-	require.NotEqual(t, parse(t, string(NewKey())).IDs(), parse(t, string(NewKey())).IDs())
+	require.NotEqual(t, mustParseKeyring(t, string(NewKey())).IDs(), mustParseKeyring(t, string(NewKey())).IDs())
 }

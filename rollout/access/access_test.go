@@ -15,14 +15,14 @@ import (
 	"github.com/hoistflags/hoist/rollout/access"
 )
 
-func parse(t *testing.T, text string) *access.Registry {
+func mustParseRegistry(t *testing.T, text string) *access.Registry {
 	t.Helper()
 	b, err := access.Parse([]byte(text))
 	require.NoError(t, err)
 	return b
 }
 
-func get(t *testing.T, b *access.Registry, url string) (string, error) {
+func httpGet(t *testing.T, b *access.Registry, url string) (string, error) {
 	t.Helper()
 	r, err := (&http.Client{Transport: b}).Get(url)
 	if err != nil {
@@ -41,23 +41,23 @@ func TestRoundTrip_SendsTokenOnlyToItsURL(t *testing.T) {
 		_, _ = io.WriteString(w, r.Header.Get("Authorization")+" "+r.Header.Get("X-Scope-OrgID"))
 	}))
 	defer echo.Close()
-	b := parse(t, "all: {url: '"+echo.URL+"'}\nci: {url: '"+echo.URL+"/ci', bearer_token_file: "+token+", headers: {X-Scope-OrgID: shop}}")
+	b := mustParseRegistry(t, "all: {url: '"+echo.URL+"'}\nci: {url: '"+echo.URL+"/ci', bearer_token_file: "+token+", headers: {X-Scope-OrgID: shop}}")
 	for path, want := range map[string]string{"/ci": "Bearer first shop", "/ci/builds?x=1": "Bearer first shop", "/cinema": " ", "/": " "} {
-		got, err := get(t, b, echo.URL+path)
+		got, err := httpGet(t, b, echo.URL+path)
 		require.NoError(t, err)
 		require.Equal(t, want, got, path)
 	}
 	require.NoError(t, os.WriteFile(token, []byte("next"), 0o600))
-	got, err := get(t, b, echo.URL+"/ci/")
+	got, err := httpGet(t, b, echo.URL+"/ci/")
 	require.NoError(t, err)
 	require.Equal(t, "Bearer next shop", got, "a changed token counts at once")
 	require.NoError(t, os.Remove(token))
-	_, err = get(t, b, echo.URL+"/ci/")
+	_, err = httpGet(t, b, echo.URL+"/ci/")
 	require.ErrorContains(t, err, "bearer_token_file")
 }
 
 func TestRoundTrip_RejectsUnlistedAddresses(t *testing.T) {
-	b := parse(t, "prometheus: {url: 'https://Metrics.example.com/prom/'}")
+	b := mustParseRegistry(t, "prometheus: {url: 'https://Metrics.example.com/prom/'}")
 	for _, address := range []string{"https://metrics.example.com/prom", "https://metrics.example.com:443/prom/api/v1/query", "https://{{args.host}}/"} {
 		require.NoError(t, b.Covers(address), address)
 	}
@@ -67,7 +67,7 @@ func TestRoundTrip_RejectsUnlistedAddresses(t *testing.T) {
 	}
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("it was asked") }))
 	defer other.Close()
-	_, err := get(t, b, other.URL)
+	_, err := httpGet(t, b, other.URL)
 	require.ErrorContains(t, err, "metrics_file")
 	anybody, err := access.Parse(nil)
 	require.NoError(t, err)
@@ -89,9 +89,9 @@ func TestMain(m *testing.M) {
 func TestRoundTrip_UsesEnvironmentProxy(t *testing.T) {
 	near := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "directly") }))
 	defer near.Close()
-	b := parse(t, "far: {url: 'http://metrics.test/prom'}\nnear: {url: '"+near.URL+"'}")
+	b := mustParseRegistry(t, "far: {url: 'http://metrics.test/prom'}\nnear: {url: '"+near.URL+"'}")
 	for address, want := range map[string]string{"http://metrics.test/prom/x": "through the proxy to http://metrics.test/prom/x", near.URL: "directly"} {
-		got, err := get(t, b, address)
+		got, err := httpGet(t, b, address)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
@@ -119,10 +119,10 @@ func TestParse_ReportsInvalidProviders(t *testing.T) {
 func TestCovers_RejectsAmbiguousAddress(t *testing.T) {
 	const file = "shop: {url: 'https://mimir.test/prom'}\nads: {url: '%s'}"
 	for _, same := range []string{"https://mimir.test/prom", "https://mimir.test/prom/", "HTTPS://Mimir.test/prom", "https://mimir.test:443/prom", "https://mimir.test/pr%6fm"} {
-		require.ErrorContains(t, parse(t, fmt.Sprintf(file, same)).Covers("https://mimir.test/prom"), "sources ads and shop have the same url", same)
+		require.ErrorContains(t, mustParseRegistry(t, fmt.Sprintf(file, same)).Covers("https://mimir.test/prom"), "sources ads and shop have the same url", same)
 	}
 	for _, other := range []string{"http://mimir.test/prom", "https://mimir.test:8443/prom", "https://mimir.test/prom/ads", "https://mimir.test"} {
-		require.NoError(t, parse(t, fmt.Sprintf(file, other)).Covers("https://mimir.test/prom"), other)
+		require.NoError(t, mustParseRegistry(t, fmt.Sprintf(file, other)).Covers("https://mimir.test/prom"), other)
 	}
 	_, err := access.Parse([]byte("shop: {url: 'https://mimir.test', headers: {X-Scope-OrgID: shop, x-scope-orgid: ads}}"))
 	require.ErrorContains(t, err, "provider shop: headers X-Scope-OrgID and x-scope-orgid differ only in case")

@@ -16,11 +16,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var secretAddresses = []string{"169.254.169.254", "fe80::1", "::ffff:169.254.169.254", "fd00:ec2::254", "fd20:ce::254", "100.100.100.200"}
+var blockedMetadataIPs = []string{"169.254.169.254", "fe80::1", "::ffff:169.254.169.254", "fd00:ec2::254", "fd20:ce::254", "100.100.100.200"}
 
 // The test calls the guard directly, so it never sends a request to a metadata endpoint.
 func TestGuard_RejectsMetadataAddresses(t *testing.T) {
-	for _, address := range secretAddresses {
+	for _, address := range blockedMetadataIPs {
 		at := netip.AddrPortFrom(netip.MustParseAddr(address), 80)
 		require.ErrorContains(t, rejectMetadataDial("tcp", at.String(), nil), "cloud metadata address", address)
 	}
@@ -43,7 +43,7 @@ func TestGuardProxy_RejectsMetadataAddresses(t *testing.T) {
 	proxy := &url.URL{Scheme: "http", Host: "proxy.test:3128"}
 	through := guardProxy(func(*http.Request) (*url.URL, error) { return proxy, nil }, lookup)
 	hosts := []string{"inside.test", "metadata.google.internal", "METADATA.google.internal.", "2852039166", "0xA9FEA9FE", "169.254.43518", "0251.0376.0251.0376", "169.254.169.254."}
-	for _, address := range secretAddresses {
+	for _, address := range blockedMetadataIPs {
 		hosts = append(hosts, netip.MustParseAddr(address).String())
 	}
 	for _, host := range hosts {

@@ -39,44 +39,44 @@ const (
 	promSuccess = `{"status":"success","data":{"resultType":"scalar","result":[1,"0.5"]}}`
 )
 
-func secretFile(t *testing.T, text string) string {
+func writeSecretFile(t *testing.T, text string) string {
 	path := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(path, []byte(text+"\n"), 0o600))
 	return path
 }
 
-func serve(t *testing.T, h http.HandlerFunc) string {
+func startServer(t *testing.T, h http.HandlerFunc) string {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	return server.URL
 }
 
-func oauthSource(address, tokenURL, secretPath string) string {
+func oauthSourceYAML(address, tokenURL, secretPath string) string {
 	return fmt.Sprintf("s: {url: '%s', oauth2: {token_url: '%s', client_id: hoist, client_secret_file: %s, scopes: [read], endpoint_params: {audience: a}}}",
 		address, tokenURL, secretPath)
 }
 
 func TestRoundTrip_ResolvesNamedSources(t *testing.T) {
-	echo := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	echo := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.Header.Get("X-Scope-OrgID"), " ", r.RequestURI)
 	})
-	b := parse(t, fmt.Sprintf("Shop_1: {url: '%s/prom/', headers: {X-Scope-OrgID: shop}}\nads: {url: '%[1]s/prom', header_files: {X-Scope-OrgID: %s}}", echo, secretFile(t, "1")))
+	b := mustParseRegistry(t, fmt.Sprintf("Shop_1: {url: '%s/prom/', headers: {X-Scope-OrgID: shop}}\nads: {url: '%[1]s/prom', header_files: {X-Scope-OrgID: %s}}", echo, writeSecretFile(t, "1")))
 	require.Equal(t, []string{"Shop_1", "ads"}, b.Names())
 	for address, want := range map[string]string{"source://Shop_1": "shop /prom/", "source://Shop_1/a%2Fb?x=1": "shop /prom/a%2Fb?x=1", "source://ads?x=1": "1 /prom?x=1"} {
-		got, err := get(t, b, address)
+		got, err := httpGet(t, b, address)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
 	for address, want := range map[string]string{"source://typo/{{args.x}}": "which has Shop_1, ads", "source://ads/../admin": "leaves the url",
 		"source://ads/%2e%2e/admin": "leaves the url", echo + "/prom/x": "sources Shop_1 and ads have the same url"} {
 		require.ErrorContains(t, b.Covers(address), want)
-		_, err := get(t, b, address)
+		_, err := httpGet(t, b, address)
 		require.ErrorContains(t, err, want)
 	}
 }
 
 func TestRoundTrip_PostNeedsPermission(t *testing.T) {
-	echo := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	echo := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, "%s %s %s", r.Method, r.Header.Get("Content-Type"), body)
 	})
@@ -85,7 +85,7 @@ func TestRoundTrip_PostNeedsPermission(t *testing.T) {
 	post := func(b *access.Registry, address string) (rollout.Response, error) {
 		return web.New(b).Query(t.Context(), rollout.Query{Address: address, Post: true, Body: "{}", ContentType: "application/json"})
 	}
-	b := parse(t, fmt.Sprintf("open: {url: '%s/open', allow_post: true}\nshut: {url: '%[1]s/shut'}", echo))
+	b := mustParseRegistry(t, fmt.Sprintf("open: {url: '%s/open', allow_post: true}\nshut: {url: '%[1]s/shut'}", echo))
 	for address, b := range map[string]*access.Registry{"source://shut": b, "source://shut/api/v1/query": b, echo + "/shut": b, echo: none} {
 		require.ErrorContains(t, b.Allows(model.MetricProvider{Address: address, Post: true}), "allow_post")
 		_, err := post(b, address)
@@ -98,14 +98,14 @@ func TestRoundTrip_PostNeedsPermission(t *testing.T) {
 
 func TestOAuth2_CachesAndRenewsToken(t *testing.T) {
 	var issued, oldest atomic.Int32
-	tokens := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	tokens := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		user, password, _ := r.BasicAuth()
 		password, _ = url.QueryUnescape(password)
 		assert.Equal(t, "hoist client_credentials read a", strings.Join([]string{user, r.FormValue("grant_type"), r.FormValue("scope"), r.FormValue("audience")}, " "))
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"access_token":"token-%d","token_type":"bearer","expires_in":%d}`, issued.Add(1), map[string]int{secret: 3600, "expired": -1}[password])
 	})
-	metrics := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	metrics := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		var n int32
 		if _, err := fmt.Sscanf(r.Header.Get("Authorization"), "Bearer token-%d", &n); err != nil || n < oldest.Load() || r.FormValue("query") != "up" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -113,8 +113,8 @@ func TestOAuth2_CachesAndRenewsToken(t *testing.T) {
 		}
 		fmt.Fprint(w, promSuccess)
 	})
-	path := secretFile(t, secret)
-	source := prometheus.New(parse(t, oauthSource(metrics, tokens, path)))
+	path := writeSecretFile(t, secret)
+	source := prometheus.New(mustParseRegistry(t, oauthSourceYAML(metrics, tokens, path)))
 	query := func() error {
 		_, err := source.Query(t.Context(), rollout.Query{Address: "source://s", Text: "up"})
 		return err
@@ -144,7 +144,7 @@ func TestSigV4_SignsQueryAndBody(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	// The mock signs the request as it arrived, so any change after signing is a mismatch.
-	address := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	address := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		sum := sha256.Sum256(body)
 		again, _ := http.NewRequest(r.Method, "http://"+r.Host+r.RequestURI, strings.NewReader(string(body)))
@@ -160,14 +160,14 @@ func TestSigV4_SignsQueryAndBody(t *testing.T) {
 		assert.Equal(t, again.Header.Get("Authorization"), r.Header.Get("Authorization"))
 		fmt.Fprint(w, promSuccess)
 	})
-	b := parse(t, fmt.Sprintf("chain: {url: '%s/chain', sigv4: {region: eu-west-1}}\n"+
-		"keys: {url: '%[1]s/keys', headers: {X-A: b}, sigv4: {region: eu-west-1, access_key_id: AKID, secret_access_key_file: %s}}", address, secretFile(t, secret)))
+	b := mustParseRegistry(t, fmt.Sprintf("chain: {url: '%s/chain', sigv4: {region: eu-west-1}}\n"+
+		"keys: {url: '%[1]s/keys', headers: {X-A: b}, sigv4: {region: eu-west-1, access_key_id: AKID, secret_access_key_file: %s}}", address, writeSecretFile(t, secret)))
 	for _, name := range b.Names() {
 		got, err := prometheus.New(b).Query(t.Context(), rollout.Query{Address: "source://" + name, Text: `sum(up{a="b c"})`})
 		require.NoError(t, err)
 		require.Equal(t, 0.5, got.Value)
 	}
-	_, err := get(t, b, "source://keys/x?b=c+d&a=1")
+	_, err := httpGet(t, b, "source://keys/x?b=c+d&a=1")
 	require.NoError(t, err)
 }
 
@@ -178,13 +178,13 @@ func TestClientCertificate_IsSentOnlyToItsSource(t *testing.T) {
 	defer server.Close()
 	key, err := x509.MarshalPKCS8PrivateKey(server.TLS.Certificates[0].PrivateKey)
 	require.NoError(t, err)
-	certFile := secretFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
-	keyFile := secretFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+	certFile := writeSecretFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
+	keyFile := writeSecretFile(t, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
 	require.NoError(t, outbound.SetCAFile(certFile))
 	defer func() { require.NoError(t, outbound.SetCAFile("")) }()
-	b := parse(t, fmt.Sprintf("with: {url: '%s/a', tls: {cert_file: %s, key_file: %s}}\nwithout: {url: '%[1]s/b'}", server.URL, certFile, keyFile))
+	b := mustParseRegistry(t, fmt.Sprintf("with: {url: '%s/a', tls: {cert_file: %s, key_file: %s}}\nwithout: {url: '%[1]s/b'}", server.URL, certFile, keyFile))
 	for _, c := range [][2]string{{"source://with", "1"}, {"source://without", "0"}, {server.URL + "/a", "1"}, {server.URL + "/b", "0"}} {
-		got, err := get(t, b, c[0])
+		got, err := httpGet(t, b, c[0])
 		require.NoError(t, err)
 		require.Equal(t, c[1], got, c[0])
 	}
@@ -194,7 +194,7 @@ func TestClientCertificate_IsSentOnlyToItsSource(t *testing.T) {
 func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 	var basic atomic.Value
 	basic.Store("none yet")
-	echo := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	echo := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/token" {
 			w.Header().Set("Content-Type", "application/json")
 			fmt.Fprint(w, `{"access_token":"s3cr3t-access"}`)
@@ -216,10 +216,10 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 			fmt.Fprintf(w, `{"status":"success","warnings":[%s],"data":{"resultType":"vector","result":[]}}`, quoted)
 		}
 	})
-	path := secretFile(t, secret)
+	path := writeSecretFile(t, secret)
 	for _, settings := range []string{"bearer_token_file: " + path, "basic_auth: {username: u, password_file: " + path + "}", "headers: {X-Api-Key: s3cr3t-inline}",
-		"header_files: {X-Api-Key: " + secretFile(t, "Token "+secret) + "}", "oauth2: {token_url: '" + echo + "/token', client_id: c, client_secret_file: " + path + "}"} {
-		b := parse(t, "s: {url: '"+echo+"', "+settings+"}")
+		"header_files: {X-Api-Key: " + writeSecretFile(t, "Token "+secret) + "}", "oauth2: {token_url: '" + echo + "/token', client_id: c, client_secret_file: " + path + "}"} {
+		b := mustParseRegistry(t, "s: {url: '"+echo+"', "+settings+"}")
 		for _, mode := range []string{"ok", "error", "redirect"} {
 			got, err := prometheus.New(b).Query(t.Context(), rollout.Query{Address: "source://s/" + mode, Text: "up"})
 			stored := fmt.Sprint(string(got.Raw), got.Partial, err)
@@ -233,11 +233,11 @@ func TestRoundTrip_RedactsEchoedSecrets(t *testing.T) {
 func TestRoundTrip_RedactsEveryJSONSpelling(t *testing.T) {
 	for _, spelling := range []string{`s3cr3t+a/b\u003d1`, `s3cr3t\u002Ba\/b\u003D1`, `\u00733cr3t+a/b=1`, `s3cr3t\u00252Ba%2Fb%3D1`, `{\"token\":\"s3cr3t+a/b\\u003d1\"}`} {
 		for _, status := range []int{http.StatusOK, http.StatusUnauthorized} {
-			address := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			address := startServer(t, func(w http.ResponseWriter, _ *http.Request) {
 				w.WriteHeader(status)
 				fmt.Fprintf(w, `{"error":"bad token %s \"\u00e9\"","other":"\u003d"}`, spelling)
 			})
-			b := parse(t, fmt.Sprintf("s: {url: '%s', bearer_token_file: %s}", address, secretFile(t, "s3cr3t+a/b=1")))
+			b := mustParseRegistry(t, fmt.Sprintf("s: {url: '%s', bearer_token_file: %s}", address, writeSecretFile(t, "s3cr3t+a/b=1")))
 			got, err := web.New(b).Query(t.Context(), rollout.Query{Address: "source://s"})
 			stored := fmt.Sprint(string(got.Raw), err)
 			require.Contains(t, stored, "[redacted]", spelling)
@@ -251,10 +251,10 @@ func TestRoundTrip_RedactsEveryJSONSpelling(t *testing.T) {
 }
 
 func TestOAuth2_ErrorsRevealNothingAndRedirectsAreNotFollowed(t *testing.T) {
-	unreached := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the request must not arrive") })
+	unreached := startServer(t, func(http.ResponseWriter, *http.Request) { t.Error("the request must not arrive") })
 	closed, err := freeport.Addresses(1) // reserved, and refuses connections
 	require.NoError(t, err)
-	tokens := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	tokens := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if r.URL.Path == "/redirect" {
 			http.Redirect(w, r, unreached, http.StatusTemporaryRedirect)
@@ -264,24 +264,24 @@ func TestOAuth2_ErrorsRevealNothingAndRedirectsAreNotFollowed(t *testing.T) {
 		fmt.Fprintf(w, `{"error":"invalid_client","error_description":%q}`, r.FormValue("client_secret"))
 	})
 	for tokenURL, want := range map[string]string{tokens + "/redirect": "307", tokens: "401 Unauthorized invalid_client", "http://" + closed[0]: "connection refused"} {
-		_, err := get(t, parse(t, oauthSource(unreached, tokenURL, secretFile(t, secret))), "source://s")
+		_, err := httpGet(t, mustParseRegistry(t, oauthSourceYAML(unreached, tokenURL, writeSecretFile(t, secret))), "source://s")
 		require.ErrorContains(t, err, want)
 		require.NotRegexp(t, `s3cr3t|127\.0\.0\.1`, err.Error())
 	}
 }
 
 func TestParse_ReportsInvalidCredentials(t *testing.T) {
-	path := secretFile(t, secret)
+	path := writeSecretFile(t, secret)
 	for settings, want := range map[string]string{
-		"basic_auth: 'u:s3cr3t'":                                  "expected a mapping",
-		"basic_auth: {username: u, password: s3cr3t}":             `unknown field "password"`,
-		"basic_auth: {username: u, password_file: s3cr3t}":        "expected the path of a readable file",
-		"basic_auth: {password_file: PATH}":                       "username is required",
-		"header_files: {A: " + secretFile(t, "") + "}":            "header_files: A: the file is empty",
-		"header_files: {A: " + secretFile(t, "s3cr3t\nb") + "}":   "one line",
-		"header_files: {A: PATH}, headers: {A: b}":                "in both",
-		"bearer_token_file: PATH, sigv4: {region: r}":             "bearer_token_file and sigv4 exclude each other",
-		"header_files: {authorization: PATH}, sigv4: {region: r}": "exclude each other",
+		"basic_auth: 'u:s3cr3t'":                                     "expected a mapping",
+		"basic_auth: {username: u, password: s3cr3t}":                `unknown field "password"`,
+		"basic_auth: {username: u, password_file: s3cr3t}":           "expected the path of a readable file",
+		"basic_auth: {password_file: PATH}":                          "username is required",
+		"header_files: {A: " + writeSecretFile(t, "") + "}":          "header_files: A: the file is empty",
+		"header_files: {A: " + writeSecretFile(t, "s3cr3t\nb") + "}": "one line",
+		"header_files: {A: PATH}, headers: {A: b}":                   "in both",
+		"bearer_token_file: PATH, sigv4: {region: r}":                "bearer_token_file and sigv4 exclude each other",
+		"header_files: {authorization: PATH}, sigv4: {region: r}":    "exclude each other",
 		"sigv4: {}":                                                          "region is required",
 		"sigv4: {region: r, access_key_id: a}":                               "secret_access_key_file is required",
 		"oauth2: {token_url: 'http://u:s3cr3t@h'}":                           "token_url",
@@ -296,10 +296,10 @@ func TestParse_ReportsInvalidCredentials(t *testing.T) {
 }
 
 func TestErrorText_HidesSecretAndHostOfNamedSource(t *testing.T) {
-	address := serve(t, func(w http.ResponseWriter, r *http.Request) {
+	address := startServer(t, func(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "<h1>"+r.Host+" rejects "+r.Header.Get("Authorization")+"</h1>"+strings.Repeat("x", 1000), http.StatusForbidden)
 	})
-	b := parse(t, fmt.Sprintf("s: {url: '%s', bearer_token_file: %s}", address, secretFile(t, secret)))
+	b := mustParseRegistry(t, fmt.Sprintf("s: {url: '%s', bearer_token_file: %s}", address, writeSecretFile(t, secret)))
 	for _, source := range []rollout.Source{web.New(b), prometheus.New(b)} {
 		_, err := source.Query(t.Context(), rollout.Query{Address: "source://s", Text: "up"})
 		require.Error(t, err)

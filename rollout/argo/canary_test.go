@@ -12,8 +12,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/argo"
 )
 
-// outline abbreviates steps: weights in thousandths of a percent, holds in milliseconds.
-func outline(plan *model.Plan) string {
+// stepsOutline abbreviates steps: weights in thousandths of a percent, holds in milliseconds.
+func stepsOutline(plan *model.Plan) string {
 	var parts []string
 	for _, step := range plan.Steps {
 		switch {
@@ -41,14 +41,14 @@ func TestConvert_CanarySteps(t *testing.T) {
 		{"", "{setWeight: 100}", "100000 hold:1000", "all users at once"},
 		{"", "", "100000 hold:1000", "all users at once"},
 	} {
-		plan, notes, err := convert(t, "      trafficRouting: {maxTrafficWeight: "+c.total+"}\n      steps: ["+c.steps+"]", nil)
+		plan, notes, err := convertCanary(t, "      trafficRouting: {maxTrafficWeight: "+c.total+"}\n      steps: ["+c.steps+"]", nil)
 		require.NoError(t, err, c.steps)
-		require.Equal(t, c.want, outline(plan), c.steps)
+		require.Equal(t, c.want, stepsOutline(plan), c.steps)
 		require.Contains(t, notes, c.note, c.steps)
 	}
 }
 
-func TestConvert_RejectsStepsItCannotKeep(t *testing.T) {
+func TestConvert_RejectsUnsupportedSteps(t *testing.T) {
 	for canary, want := range map[string]string{
 		"      trafficRouting: {maxTrafficWeight: 0}\n      steps: [{setWeight: 1}, {pause: {}}]":         "invalid total weight",
 		"      trafficRouting: {maxTrafficWeight: 10}\n      steps: [{setWeight: 11}, {pause: {}}]":       "invalid weight 11: use 0 to 10",
@@ -58,7 +58,7 @@ func TestConvert_RejectsStepsItCannotKeep(t *testing.T) {
 		"      steps: [{setWieght: 1}, {pause: {}}]":                                                      "setWieght: unknown field",
 		"      steps: [{setHeaderRoute: {}}, {pause: {}}]":                                                "header routes are unsupported",
 	} {
-		_, _, err := convert(t, canary, nil)
+		_, _, err := convertCanary(t, canary, nil)
 		require.ErrorContains(t, err, want)
 	}
 }
@@ -68,7 +68,7 @@ func TestConvert_BackgroundAnalysisFollowsItsStartingStep(t *testing.T) {
 		"{setWeight: 5}, {setWeight: 10}, {pause: {}}":  3, // after the added hold
 		"{setWeight: 5}, {pause: {}}, {setWeight: 100}": 1, // its step is left out
 	} {
-		plan, _, err := convert(t, watched+"      steps: ["+steps+"]", nil)
+		plan, _, err := convertCanary(t, backgroundAnalysisYAML+"      steps: ["+steps+"]", nil)
 		require.NoError(t, err, steps)
 		require.Equal(t, want, plan.Analysis.Background.StartingStep, steps)
 	}
@@ -78,7 +78,7 @@ const inlineRollout = `{kind: Rollout, metadata: {name: web, labels: {app: shop}
   {analysis: {analysisRunMetadata: {}, templates: [{templateName: outer}],
     args: [{name: app, valueFrom: {fieldRef: {fieldPath: "metadata.labels['app']"}}}]}}]}}}}`
 
-func template(name, spec string) string {
+func analysisTemplateYAML(name, spec string) string {
 	return "{kind: AnalysisTemplate, metadata: {name: " + name + "}, spec: {" + spec + "}}"
 }
 
@@ -91,8 +91,8 @@ func convertFiles(lenient bool, files ...string) (*model.Plan, []string, error) 
 }
 
 func TestConvert_ReadsSeveralFilesListsAndNestedTemplates(t *testing.T) {
-	outer := template("outer", "templates: [{templateName: inner}, {templateName: outer}]")
-	inner := template("inner", `args: [{name: app}, {name: unused}], metrics: [{name: up, successCondition: result == 1,
+	outer := analysisTemplateYAML("outer", "templates: [{templateName: inner}, {templateName: outer}]")
+	inner := analysisTemplateYAML("inner", `args: [{name: app}, {name: unused}], metrics: [{name: up, successCondition: result == 1,
     provider: {web: {url: "http://m/{{args.app}}", method: GET, jsonPath: "{.ok}", authentication: {oauth2: {}}}}}]`)
 	for _, files := range [][]string{
 		{inlineRollout, outer, inner},
@@ -102,7 +102,7 @@ func TestConvert_ReadsSeveralFilesListsAndNestedTemplates(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, &model.Web{URL: "http://m/shop", JSONPath: "$.ok"}, plan.Steps[1].Analysis.Metrics[0].Web)
 	}
-	_, _, err := convertFiles(false, inlineRollout, outer, inner, template("inner", "metrics: []"))
+	_, _, err := convertFiles(false, inlineRollout, outer, inner, analysisTemplateYAML("inner", "metrics: []"))
 	require.ErrorContains(t, err, "3.yaml:1: metadata.name: AnalysisTemplate inner is defined differently at 2.yaml:1")
 	_, _, err = convertFiles(false, inlineRollout, outer)
 	require.ErrorContains(t, err, `1.yaml:1: spec.templates[0]: AnalysisTemplate "inner" not found`)
@@ -114,7 +114,7 @@ func TestConvert_ReportsConnectionSettings(t *testing.T) {
 		"authentication: {sigv4: {region: eu-west-1}}": "set credentials for this address",
 		"insecure: true": "always verifies certificates",
 	} {
-		outer := template("outer", `metrics: [{name: up, successCondition: "result[0] == 1", provider: {prometheus: {address: "http://p", query: up, `+setting+"}}}]")
+		outer := analysisTemplateYAML("outer", `metrics: [{name: up, successCondition: "result[0] == 1", provider: {prometheus: {address: "http://p", query: up, `+setting+"}}}]")
 		_, _, err := convertFiles(false, inlineRollout, outer)
 		require.ErrorContains(t, err, want)
 		_, notes, err := convertFiles(true, inlineRollout, outer)
@@ -125,7 +125,7 @@ func TestConvert_ReportsConnectionSettings(t *testing.T) {
 
 func TestConvert_KeepsConsecutiveErrorLimit(t *testing.T) {
 	for field, want := range map[string]*int{"": nil, "consecutiveErrorLimit: 0,": new(0), "consecutiveErrorLimit: 7,": new(7)} {
-		plan, _, err := convertFiles(false, inlineRollout, template("outer", `args: [{name: app}], metrics: [{name: up, `+field+`
+		plan, _, err := convertFiles(false, inlineRollout, analysisTemplateYAML("outer", `args: [{name: app}], metrics: [{name: up, `+field+`
     successCondition: result == 1, provider: {web: {url: "http://m/{{args.app}}", jsonPath: "{.ok}"}}}]`))
 		require.NoError(t, err)
 		require.Equal(t, want, plan.Steps[1].Analysis.Metrics[0].ConsecutiveErrorLimit, field)

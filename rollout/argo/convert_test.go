@@ -14,13 +14,13 @@ import (
 	"github.com/hoistflags/hoist/rollout/argo"
 )
 
-// samples finds the folder of Argo examples beside the module; tests that need it are skipped without it.
-func samples(t *testing.T) string {
+// argoExamplesDir finds the folder of Argo examples beside the module; tests that need it are skipped without it.
+func argoExamplesDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
 	require.NoError(t, err)
 	for range 6 {
-		if at := filepath.Join(dir, "..", "shared", "data", "argo"); exists(filepath.Join(dir, "go.mod")) && exists(at) {
+		if at := filepath.Join(dir, "..", "shared", "data", "argo"); pathExists(filepath.Join(dir, "go.mod")) && pathExists(at) {
 			return at
 		}
 		dir = filepath.Dir(dir)
@@ -29,21 +29,21 @@ func samples(t *testing.T) string {
 	return ""
 }
 
-func exists(path string) bool {
+func pathExists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
 }
 
-var ours = []byte(`{web: {url: "http://m/{{args.cohort}}"}, successCondition: "result == 1"}`)
+var webProviderYAML = []byte(`{web: {url: "http://m/{{args.cohort}}"}, successCondition: "result == 1"}`)
 
-func providers() map[string][]byte {
-	return map[string][]byte{"random-fail": ours, "sleep-job": ours, "sleep-job-rep": ours}
+func providerOverrides() map[string][]byte {
+	return map[string][]byte{"random-fail": webProviderYAML, "sleep-job": webProviderYAML, "sleep-job-rep": webProviderYAML}
 }
 
-func input(t *testing.T, file string) argo.Input {
-	data, err := os.ReadFile(filepath.Join(samples(t), file))
+func exampleInput(t *testing.T, file string) argo.Input {
+	data, err := os.ReadFile(filepath.Join(argoExamplesDir(t), file))
 	require.NoError(t, err)
-	return argo.Input{File: file, Data: data, Flag: "f", Variant: "on", Lenient: true, Providers: providers(),
+	return argo.Input{File: file, Data: data, Flag: "f", Variant: "on", Lenient: true, Providers: providerOverrides(),
 		Args: map[string]string{"rev": "1", "secret-url": "http://config.example.com/{{args.cohort}}"}}
 }
 
@@ -62,7 +62,7 @@ func TestConvert_ExampleSteps(t *testing.T) {
 			}
 		}
 	}
-	data, err := os.ReadFile(filepath.Join(samples(t), "index.json"))
+	data, err := os.ReadFile(filepath.Join(argoExamplesDir(t), "index.json"))
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(data, &index))
 	converted := 0
@@ -72,7 +72,7 @@ func TestConvert_ExampleSteps(t *testing.T) {
 				continue
 			}
 			t.Run(f.File+"/"+d.Name, func(t *testing.T) {
-				in := input(t, f.File)
+				in := exampleInput(t, f.File)
 				in.Rollout = d.Name
 				plan, notes, err := argo.Convert(in)
 				if f.File == "11-bluegreen-failing-gates.yaml" || f.File == "10-bluegreen-pre-and-post-analysis.yaml" || f.File == "12-rollback-window.yaml" {
@@ -104,7 +104,7 @@ func TestConvert_ExampleSteps(t *testing.T) {
 }
 
 func TestConvert_ArgumentsAsNumbersAndDurations(t *testing.T) {
-	plan, notes, err := argo.Convert(input(t, "06-background-args-starting-step.yaml"))
+	plan, notes, err := argo.Convert(exampleInput(t, "06-background-args-starting-step.yaml"))
 	require.NoError(t, err)
 	m := plan.Analysis.Background.Metrics[0]
 	require.Equal(t, 1, plan.Analysis.Background.StartingStep)
@@ -136,12 +136,12 @@ func TestConvert_RejectsUnsupportedFields(t *testing.T) {
 }
 
 func TestConvert_RejectsPodSettingsUnlessLenient(t *testing.T) {
-	in := input(t, "01-canary-steps.yaml")
+	in := exampleInput(t, "01-canary-steps.yaml")
 	in.Lenient = false
 	_, _, err := argo.Convert(in)
 	require.ErrorContains(t, err, "spec.replicas")
 	require.ErrorContains(t, err, "--lenient")
-	in = input(t, "04-inline-analysis.yaml")
+	in = exampleInput(t, "04-inline-analysis.yaml")
 	in.Providers = nil
 	_, _, err = argo.Convert(in)
 	require.ErrorContains(t, err, "no provider job")
@@ -152,8 +152,8 @@ func TestConvert_ReportsFileOfInvalidYAML(t *testing.T) {
 	require.ErrorContains(t, err, "r.yaml:2: this is not YAML")
 }
 
-// written returns a Rollout with a canary and two templates: errors (error-rate) and latency (p99, p50).
-func written(canary string) []byte {
+// rolloutYAML returns a Rollout with a canary and two templates: errors (error-rate) and latency (p99, p50).
+func rolloutYAML(canary string) []byte {
 	return []byte("kind: Rollout\nmetadata: {name: web}\nspec:\n  workloadRef: {name: web}\n  strategy:\n    canary:\n" + canary + `
 ---
 kind: AnalysisTemplate
@@ -173,13 +173,13 @@ spec:
 }
 
 const (
-	watched = "      analysis: {startingStep: 2, templates: [{templateName: errors}], args: [{name: hash, valueFrom: {podTemplateHashValue: Latest}}]}\n"
-	latency = "{analysis: {templates: [{templateName: latency}], dryRun: [{metricName: %s}]}}"
+	backgroundAnalysisYAML = "      analysis: {startingStep: 2, templates: [{templateName: errors}], args: [{name: hash, valueFrom: {podTemplateHashValue: Latest}}]}\n"
+	latencyStepFormat      = "{analysis: {templates: [{templateName: latency}], dryRun: [{metricName: %s}]}}"
 )
 
-func convert(t *testing.T, canary string, change func(*argo.Input)) (*model.Plan, string, error) {
+func convertCanary(t *testing.T, canary string, change func(*argo.Input)) (*model.Plan, string, error) {
 	t.Helper()
-	in := argo.Input{File: "r.yaml", Data: written(canary), Flag: "f", Variant: "on", Lenient: true}
+	in := argo.Input{File: "r.yaml", Data: rolloutYAML(canary), Flag: "f", Variant: "on", Lenient: true}
 	if change != nil {
 		change(&in)
 	}
@@ -189,22 +189,22 @@ func convert(t *testing.T, canary string, change func(*argo.Input)) (*model.Plan
 
 // In Argo a dry run applies to one analysis, and its pattern matches a substring of a name.
 func TestConvert_DryRunAppliesToOneAnalysis(t *testing.T) {
-	steps := watched + "      steps: [{setWeight: 5}, " + latency + ", {setWeight: 50}, {pause: {}}]"
+	steps := backgroundAnalysisYAML + "      steps: [{setWeight: 5}, " + latencyStepFormat + ", {setWeight: 50}, {pause: {}}]"
 	for pattern, want := range map[string][]string{`".*"`: {"p50", "p99"}, "p9": {"p99"}, `"^p.0$"`: {"p50"}} {
-		plan, _, err := convert(t, fmt.Sprintf(steps, pattern), nil)
+		plan, _, err := convertCanary(t, fmt.Sprintf(steps, pattern), nil)
 		require.NoError(t, err, pattern)
 		require.Equal(t, want, plan.Analysis.DryRun, pattern)
 		require.False(t, plan.DryRun("error-rate"))
 	}
-	_, _, err := convert(t, fmt.Sprintf(steps, "error-rate"), nil)
+	_, _, err := convertCanary(t, fmt.Sprintf(steps, "error-rate"), nil)
 	require.ErrorContains(t, err, `steps[1].analysis.dryRun[0].metricName: "error-rate" matches no metric of its analysis`)
-	_, _, err = convert(t, fmt.Sprintf("      steps: [{setWeight: 5}, "+latency+", {setWeight: 50}, {analysis: {templates: [{templateName: latency}]}}]", "p99"), nil)
+	_, _, err = convertCanary(t, fmt.Sprintf("      steps: [{setWeight: 5}, "+latencyStepFormat+", {setWeight: 50}, {analysis: {templates: [{templateName: latency}]}}]", "p99"), nil)
 	require.ErrorContains(t, err, "metric p99 is dry-run here but not in another analysis")
 }
 
 func TestConvert_ZeroPauseIsNotManual(t *testing.T) {
 	for duration, want := range map[string]model.Duration{"duration: 0": 1000, `duration: "0"`: 1000, "duration: 0s": 1000, "duration: 5": 5000, "": 0, "duration: null": 0} {
-		plan, notes, err := convert(t, "      steps: [{setWeight: 5}, {pause: {"+duration+"}}, {setWeight: 50}, {pause: {duration: 1m}}]", nil)
+		plan, notes, err := convertCanary(t, "      steps: [{setWeight: 5}, {pause: {"+duration+"}}, {setWeight: 50}, {pause: {duration: 1m}}]", nil)
 		require.NoError(t, err, duration)
 		require.Equal(t, want, plan.Steps[1].Hold.For, duration)
 		require.Equal(t, want == 1000, strings.Contains(notes, "steps[1].pause.duration is 0"), duration)
@@ -213,7 +213,7 @@ func TestConvert_ZeroPauseIsNotManual(t *testing.T) {
 
 // Dropping pod settings must not shift or change the following steps.
 func TestConvert_LenientDropsPodSettings(t *testing.T) {
-	plan, notes, err := convert(t, watched+"      trafficRouting: {nginx: {stableIngress: web}}\n"+
+	plan, notes, err := convertCanary(t, backgroundAnalysisYAML+"      trafficRouting: {nginx: {stableIngress: web}}\n"+
 		"      steps: [{setCanaryScale: {replicas: 1}}, {setWeight: 5}, {pause: {}}, {setCanaryScale: {matchTrafficWeight: true}}]", nil)
 	require.NoError(t, err)
 	require.Len(t, plan.Steps, 2)
@@ -225,8 +225,8 @@ func TestConvert_LenientDropsPodSettings(t *testing.T) {
 
 // A query that selected pods is empty until a label contains the variant, and an empty result must not pass.
 func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
-	steps := watched + "      steps: [{setWeight: 5}, {pause: {}}, {setWeight: 50}, {pause: {}}]"
-	plan, notes, err := convert(t, steps, nil)
+	steps := backgroundAnalysisYAML + "      steps: [{setWeight: 5}, {pause: {}}, {setWeight: 50}, {pause: {}}]"
+	plan, notes, err := convertCanary(t, steps, nil)
 	require.NoError(t, err)
 	m := plan.Analysis.Background.Metrics[0]
 	require.Equal(t, `errors{hash="{{args.candidate}}"}[1m]`, m.Prometheus.Query)
@@ -234,7 +234,7 @@ func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 	require.Contains(t, notes, "hash was a pod template hash and is now the name of the new variant")
 	require.Contains(t, notes, "metric error-rate evaluated empty results in Argo; it now waits for data")
 
-	plan, notes, err = convert(t, steps, func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} })
+	plan, notes, err = convertCanary(t, steps, func(in *argo.Input) { in.Args = map[string]string{"hash": "{{args.cohort}}"} })
 	require.NoError(t, err)
 	require.Equal(t, model.NoDataEvaluate, plan.Analysis.Background.Metrics[0].NoData, "the caller says what selects the cohort")
 	require.NotContains(t, notes, "hash")
@@ -242,11 +242,11 @@ func TestConvert_ReplacesPodTemplateHash(t *testing.T) {
 
 // A provider override gets the arguments too and may set any metric field. Unknown fields are rejected.
 func TestConvert_ProviderOverride(t *testing.T) {
-	steps := watched + "      steps: [{setWeight: 5}, {pause: {}}, {setWeight: 50}, {pause: {}}]"
+	steps := backgroundAnalysisYAML + "      steps: [{setWeight: 5}, {pause: {}}, {setWeight: 50}, {pause: {}}]"
 	given := func(text string) func(*argo.Input) {
 		return func(in *argo.Input) { in.Providers = map[string][]byte{"error-rate": []byte(text)} }
 	}
-	plan, notes, err := convert(t, steps, given(`{web: {url: "http://{{args.hash}}/{{ args.window }}/{{args.cohort}}", jsonPath: "$.{{args.window}}"}, interval: 5s, failureCondition: result > 1}`))
+	plan, notes, err := convertCanary(t, steps, given(`{web: {url: "http://{{args.hash}}/{{ args.window }}/{{args.cohort}}", jsonPath: "$.{{args.window}}"}, interval: 5s, failureCondition: result > 1}`))
 	require.NoError(t, err)
 	m := plan.Analysis.Background.Metrics[0]
 	require.Equal(t, &model.Web{URL: "http://{{args.candidate}}/1m/{{args.cohort}}", JSONPath: "$.1m"}, m.Web)
@@ -254,12 +254,12 @@ func TestConvert_ProviderOverride(t *testing.T) {
 	require.Equal(t, []string{"", "result > 1"}, []string{m.SuccessCondition, m.FailureCondition})
 	require.NotContains(t, notes, "no metric uses the argument window")
 
-	plan, _, err = convert(t, steps, given(`burnRate: {address: "http://p", objective: 0.99, bad: 'b{c="{{args.cohort}}"}[{{window}}]', total: 't{c="{{args.cohort}}"}[{{window}}]'}`))
+	plan, _, err = convertCanary(t, steps, given(`burnRate: {address: "http://p", objective: 0.99, bad: 'b{c="{{args.cohort}}"}[{{window}}]', total: 't{c="{{args.cohort}}"}[{{window}}]'}`))
 	require.NoError(t, err)
 	require.NotNil(t, plan.Analysis.Background.Metrics[0].BurnRate)
-	plan, _, err = convert(t, steps, given(`{interval: 30s, outcomes: {metric: errors}}`))
+	plan, _, err = convertCanary(t, steps, given(`{interval: 30s, outcomes: {metric: errors}}`))
 	require.NoError(t, err)
 	require.Equal(t, &model.Outcomes{Metric: "errors"}, plan.Analysis.Background.Metrics[0].Outcomes)
-	_, _, err = convert(t, steps, given(`{web: {url: "http://m"}, succesCondition: result == 1}`))
+	_, _, err = convertCanary(t, steps, given(`{web: {url: "http://m"}, succesCondition: result == 1}`))
 	require.ErrorContains(t, err, "--provider error-rate: /succesCondition: no such field")
 }

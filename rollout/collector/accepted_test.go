@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-func (c *cluster) accepted(event string) bool {
+func (c *cluster) hasAcceptedEvent(event string) bool {
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	return env.AcceptedEvent(event)
 }
@@ -21,20 +21,20 @@ func TestRecord_StoresAcceptedEventsOfAFollower(t *testing.T) {
 		outcome  collector.Outcome
 		accepted bool
 	}{
-		"counted":                    {collector.Outcome{Event: "purchase", Units: user(1)}, true},
-		"not used by any experiment": {collector.Outcome{Event: "sign-up", Units: user(1)}, true},
-		"below the threshold":        {collector.Outcome{Event: "answer", Units: user(1), Value: 0.1}, true},
-		"a quantile without a value": {collector.Outcome{Event: "answer", Units: user(1)}, false},
-		"of no metric":               {collector.Outcome{Event: "purchased", Units: user(1)}, false},
+		"counted":                    {collector.Outcome{Event: "purchase", Units: userUnits(1)}, true},
+		"not used by any experiment": {collector.Outcome{Event: "sign-up", Units: userUnits(1)}, true},
+		"below the threshold":        {collector.Outcome{Event: "answer", Units: userUnits(1), Value: 0.1}, true},
+		"a quantile without a value": {collector.Outcome{Event: "answer", Units: userUnits(1)}, false},
+		"of no metric":               {collector.Outcome{Event: "purchased", Units: userUnits(1)}, false},
 		"without a unit":             {collector.Outcome{Event: "purchase"}, false},
-		"too old":                    {collector.Outcome{Event: "purchase", Units: user(1), At: start.AddDate(0, 0, -1)}, false},
+		"too old":                    {collector.Outcome{Event: "purchase", Units: userUnits(1), At: startTime.AddDate(0, 0, -1)}, false},
 	} {
 		c := newCluster(t)
-		follower := c.start()
+		follower := c.startServer()
 		for range 2 {
-			follower.send(collector.Events{Outcomes: []collector.Outcome{step.outcome}})
+			follower.sendEvents(collector.Events{Outcomes: []collector.Outcome{step.outcome}})
 			follower.Record(t.Context())
-			require.Equal(t, step.accepted, c.accepted(step.outcome.Event), name)
+			require.Equal(t, step.accepted, c.hasAcceptedEvent(step.outcome.Event), name)
 		}
 		before := c.index
 		follower.Record(t.Context())
@@ -42,18 +42,18 @@ func TestRecord_StoresAcceptedEventsOfAFollower(t *testing.T) {
 	}
 }
 
-func TestWatch_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T) {
+func TestRolloutResultOf_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T) {
 	atEachVersion(t, func(t *testing.T, c *cluster, version int) {
-		id := c.comparing(`[{setWeight: 50}, {hold: 1h}]`)
-		s := c.leader()
-		s.send(collector.Events{Outcomes: []collector.Outcome{{Event: "sign-up", Units: user(0)}}})
+		id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+		s := c.startLeader()
+		s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "sign-up", Units: userUnits(0)}}})
 		s.Record(t.Context())
 		if version == 3 {
-			require.False(t, c.accepted("sign-up"))
-			c.apply(fsm.RaiseVersion{Version: model.VersionTotals})
+			require.False(t, c.hasAcceptedEvent("sign-up"))
+			c.mustApply(fsm.RaiseVersion{Version: model.VersionTotals})
 		}
-		s.burst("banner", c.rollout(id).Label(), "eror", [2]int{500, 500}, [2]int{0, 250})
-		require.True(t, c.accepted("sign-up"))
+		s.sendBurst("banner", c.rollout(id).Label(), "eror", [2]int{500, 500}, [2]int{0, 250})
+		require.True(t, c.hasAcceptedEvent("sign-up"))
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		require.Equal(t, version > 3, w.NoData)
 		require.Equal(t, version == 3, w.Verdict == experiment.Harmless)
@@ -63,14 +63,14 @@ func TestWatch_RolloutFromBeforeTheUpgradeKeepsTheOldRule(t *testing.T) {
 // The event arrives, but with the user's ID after sign-in instead of the anonymous ID.
 func TestRecord_ConversionsOfUnexposedUsersAreNoData(t *testing.T) {
 	c := newCluster(t)
-	plan := c.plan(`[{setWeight: 50}, {hold: 1h}]`)
-	c.apply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Margin: 5000, Window: 60_000}})
-	c.apply(fsm.StartRollout{Scope: dev, Plan: plan})
+	plan := c.prepareRolloutPlan(`[{setWeight: 50}, {hold: 1h}]`)
+	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Margin: 5000, Window: 60_000}})
+	c.mustApply(fsm.StartRollout{Scope: dev, Plan: plan})
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
-	r, s := env.LiveRollouts()[0], c.leader()
-	s.send(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: user(-1)}}})
-	s.burst("banner", r.Label(), "", [2]int{1000, 1000}, [2]int{})
-	s.burst("checkout", label, "", [2]int{1000, 1000}, [2]int{})
+	r, s := env.LiveRollouts()[0], c.startLeader()
+	s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(-1)}}})
+	s.sendBurst("banner", r.Label(), "", [2]int{1000, 1000}, [2]int{})
+	s.sendBurst("checkout", experimentLabel, "", [2]int{1000, 1000}, [2]int{})
 
 	const reason = `no data: no counted user had the event "purchase"`
 	w := experiment.RolloutResultOf(c.rollout(r.ID), "errors")

@@ -20,16 +20,16 @@ import (
 
 const analysedLabel = "experiment/analysed"
 
-// analyse replaces the running experiment with one that has these options, and returns a function that reads it.
-func (c *cluster) analyse(plan model.ExperimentPlan, metrics ...model.OutcomeMetric) func() *model.Experiment {
+// restartWithAnalysis replaces the running experiment with one that has these options, and returns a function that reads it.
+func (c *cluster) restartWithAnalysis(plan model.ExperimentPlan, metrics ...model.OutcomeMetric) func() *model.Experiment {
 	for _, m := range metrics {
 		m.Good, m.Window = model.GoodUp, model.Duration(5*time.Minute/time.Millisecond)
-		c.apply(fsm.PutMetric{Scope: dev, Metric: &m})
+		c.mustApply(fsm.PutMetric{Scope: dev, Metric: &m})
 	}
 	plan.Key, plan.Flag, plan.Arms = "analysed", "checkout", c.experiment().Arms
-	c.transition(model.ExperimentKeep)
-	c.apply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	c.apply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	c.transitionExperiment(model.ExperimentKeep)
+	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
 	return func() *model.Experiment {
 		env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 		x, _ := env.Experiment(plan.Key)
@@ -37,17 +37,17 @@ func (c *cluster) analyse(plan model.ExperimentPlan, metrics ...model.OutcomeMet
 	}
 }
 
-func described(i int, attributes map[string]string) collector.Exposure {
-	return collector.Exposure{Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: analysedLabel, Units: user(i), Attributes: attributes}
+func exposureWithAttributes(i int, attributes map[string]string) collector.Exposure {
+	return collector.Exposure{Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: analysedLabel, Units: userUnits(i), Attributes: attributes}
 }
 
 // Events arrive twice and in random order at two servers. A third server counts them from the journal alone.
 func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 	c := newCluster(t)
-	current := c.analyse(model.ExperimentPlan{Metric: "basket", Guardrails: []string{"clicks", "purchases"}, Covariate: "spend", Breakdown: []string{"country"}},
+	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "basket", Guardrails: []string{"clicks", "purchases"}, Covariate: "spend", Breakdown: []string{"country"}},
 		model.OutcomeMetric{Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "purchase", Cap: 50},
 		model.OutcomeMetric{Key: "clicks", Kind: model.OutcomeTally, Event: "click", Denominator: "view"})
-	random, servers := rand.New(rand.NewPCG(1, 1)), []*server{c.start(), c.start()}
+	random, servers := rand.New(rand.NewPCG(1, 1)), []*server{c.startServer(), c.startServer()}
 	c.now = c.now.Add(time.Minute)
 	var batches []collector.Events
 	var want [3][2]model.OutcomeCount
@@ -61,12 +61,12 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 			attributes["country"] = []string{"DE", "US", "JP"}[random.IntN(3)]
 		}
 		countries[attributes["country"]]++
-		first, later := described(i, attributes), described(i, map[string]string{"spend": "999", "country": "later"})
+		first, later := exposureWithAttributes(i, attributes), exposureWithAttributes(i, map[string]string{"spend": "999", "country": "later"})
 		first.At, later.At = c.now.Add(-30*time.Second), c.now.Add(-time.Duration(1+random.IntN(29))*time.Second)
 		batches = append(batches, collector.Events{Exposures: []collector.Exposure{first}}, collector.Events{Exposures: []collector.Exposure{later}})
 		send := func(event string, n int, value float64) float64 {
 			for id := range n { // a click has the ID of its view
-				batches = append(batches, collector.Events{Outcomes: []collector.Outcome{{Event: event, Units: user(i), Value: value, ID: fmt.Sprint(id)}}})
+				batches = append(batches, collector.Events{Outcomes: []collector.Outcome{{Event: event, Units: userUnits(i), Value: value, ID: fmt.Sprint(id)}}})
 			}
 			return float64(n)
 		}
@@ -96,12 +96,12 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 	}
 	batches = append(batches, batches...)
 	for _, i := range random.Perm(len(batches)) {
-		servers[random.IntN(2)].send(batches[i])
+		servers[random.IntN(2)].sendEvents(batches[i])
 	}
 	require.NotContains(t, string(bytes.Join(c.records, nil)), "secret")
 	random.Shuffle(len(c.records), func(i, j int) { c.records[i], c.records[j] = c.records[j], c.records[i] })
 	c.now = c.now.Add(time.Hour)
-	c.leader().Record(t.Context())
+	c.startLeader().Record(t.Context())
 
 	x := current()
 	for metric := range want {
@@ -122,19 +122,19 @@ func TestRecord_SumsOfRatiosCapsCovariatesAndBreakdowns(t *testing.T) {
 	require.Equal(t, experiment.Exploratory, groups[0].Arms[1].Difference.Verdict)
 }
 
-// entryLimit rejects what does not fit into one log entry, as a node does.
-type entryLimit struct{ *server }
+// entryLimitedServer rejects what does not fit into one log entry, as a node does.
+type entryLimitedServer struct{ *server }
 
-func (l entryLimit) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+func (l entryLimitedServer) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	require.LessOrEqual(l.cluster.t, len(p.Command), fsm.MaxCommand)
 	return l.server.Propose(ctx, p)
 }
 
 func TestRecord_BreakdownIsBounded(t *testing.T) {
 	c := newCluster(t)
-	current := c.analyse(model.ExperimentPlan{Metric: "purchases", Breakdown: []string{"city", "b", "c"}})
-	s := &server{cluster: c, leads: true}
-	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: entryLimit{s}, Now: func() time.Time { return c.now }})
+	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Breakdown: []string{"city", "b", "c"}})
+	s := &server{cluster: c, isLeader: true}
+	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: entryLimitedServer{s}, Now: func() time.Time { return c.now }})
 	s.SkipAssignmentCheck(true)
 	const blocks, perBlock = 30, 100
 	for block := range blocks {
@@ -144,9 +144,9 @@ func TestRecord_BreakdownIsBounded(t *testing.T) {
 			if i >= 90 {
 				city = "zurich" // frequent, but the last to arrive and to sort
 			}
-			events.Exposures = append(events.Exposures, described(block*perBlock+i, map[string]string{"city": city, "b": long, "c": long}))
+			events.Exposures = append(events.Exposures, exposureWithAttributes(block*perBlock+i, map[string]string{"city": city, "b": long, "c": long}))
 		}
-		s.send(events)
+		s.sendEvents(events)
 		c.now = c.now.Add(10 * time.Second)
 	}
 	c.now = c.now.Add(time.Hour)
@@ -160,13 +160,13 @@ func TestRecord_BreakdownIsBounded(t *testing.T) {
 	require.EqualValues(t, blocks*90-19, users(groups[20]))
 }
 
-func TestTake_UnusableAttributesAreReported(t *testing.T) {
+func TestIngest_UnusableAttributesAreReported(t *testing.T) {
 	c := newCluster(t)
-	current := c.analyse(model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}})
-	s := c.leader()
+	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Covariate: "spend", Breakdown: []string{"country", "plan"}})
+	s := c.startLeader()
 	for i, attributes := range []map[string]string{{"spend": "much"}, {"spend": "NaN"}, {"spend": "1e10"}, {"country": strings.Repeat("x", 65)},
 		{"country": "\x1b[2J"}, {"country": "a\nb"}, {"country": "\xff"}} {
-		require.Equal(t, map[collector.Result]int{collector.Counted: 1, collector.BadAttribute: 1}, s.send(collector.Events{Exposures: []collector.Exposure{described(i, attributes)}}), "%q", attributes)
+		require.Equal(t, map[collector.Result]int{collector.Counted: 1, collector.BadAttribute: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureWithAttributes(i, attributes)}}), "%q", attributes)
 	}
 	live, _ := c.store.Live(dev.Tenant, dev.Environment)
 	for i, spend := range []evaluator.Value{evaluator.Number(12.5), evaluator.Bool(true)} {
@@ -187,10 +187,10 @@ func TestTake_UnusableAttributesAreReported(t *testing.T) {
 
 func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
 	c := newCluster(t)
-	current := c.analyse(model.ExperimentPlan{Metric: "basket"}, model.OutcomeMetric{Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "vist"})
-	s := c.leader()
-	s.send(collector.Events{Outcomes: []collector.Outcome{{Event: "visit", Units: user(1)}}})
-	s.burst("checkout", analysedLabel, "purchase", [2]int{200, 200}, [2]int{50, 150})
+	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "basket"}, model.OutcomeMetric{Key: "basket", Kind: model.OutcomeMean, Event: "purchase", Denominator: "vist"})
+	s := c.startLeader()
+	s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "visit", Units: userUnits(1)}}})
+	s.sendBurst("checkout", analysedLabel, "purchase", [2]int{200, 200}, [2]int{50, 150})
 	results := experiment.Of(current(), 0)
 	require.Contains(t, results.Words, `no data: no counted user had the event "vist"`)
 	require.Nil(t, results.Metrics[0].Arms[1].Difference)
@@ -200,43 +200,43 @@ func TestRecord_MisspeltDenominatorIsNoData(t *testing.T) {
 func TestRecord_PlannedEndRunsOneFinalTest(t *testing.T) {
 	begin := func() (*server, func() experiment.Results) {
 		c := newCluster(t)
-		current := c.analyse(model.ExperimentPlan{Metric: "purchases", Guardrails: []string{"revenue"}, PlannedUsers: 2000, PlannedEnd: true})
-		return c.leader(), func() experiment.Results { return experiment.Of(current(), c.now.UnixMilli()) }
+		current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "purchases", Guardrails: []string{"revenue"}, PlannedUsers: 2000, PlannedEnd: true})
+		return c.startLeader(), func() experiment.Results { return experiment.Of(current(), c.now.UnixMilli()) }
 	}
 	t.Run("significant", func(t *testing.T) {
 		s, results := begin()
-		s.burst("checkout", analysedLabel, "purchase", [2]int{900, 900}, [2]int{90, 125})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{900, 900}, [2]int{90, 125})
 		require.Regexp(t, `^not decided yet; the planned end is in about \d+ minute`, results().Words)
-		s.burst("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{10, 10})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{10, 10})
 		const decided = `^on is better: purchases \+35.0 % \([\d.]+ to [\d.]+\) at 95 % confidence, at the planned end`
 		require.Regexp(t, decided+"$", results().Words)
 		d := results().Metrics[0].Arms[1].Difference
 		require.True(t, d.Final && d.E == 0 && d.P < 0.05 && d.Low > 0, "%+v", d)
 		require.False(t, results().Metrics[1].Arms[1].Difference.Final, "guardrails stay sequential")
 
-		s.burst("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{45, 10})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{100, 100}, [2]int{45, 10})
 		require.Regexp(t, decided+"; latest: 0 %", results().Words)
 	})
 	t.Run("not significant", func(t *testing.T) {
 		s, results := begin()
-		s.burst("checkout", analysedLabel, "purchase", [2]int{1000, 1000}, [2]int{100, 120})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{1000, 1000}, [2]int{100, 120})
 		ended := results()
 		require.Regexp(t, `^no significant difference at the planned end: purchases \+20.0 % \(-`, ended.Words)
 		require.False(t, ended.PlannedEndAt.IsZero())
 
-		s.burst("checkout", analysedLabel, "purchase", [2]int{50, 50}, [2]int{0, 18}) // a second final test would be significant
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{50, 50}, [2]int{0, 18}) // a second final test would be significant
 		require.Equal(t, ended.Words, results().Words)
 		require.Equal(t, ended.PlannedEndAt, results().PlannedEndAt)
 		require.False(t, results().Metrics[0].Arms[1].Difference.Latest.Final)
 
-		s.burst("checkout", analysedLabel, "purchase", [2]int{500, 500}, [2]int{150, 0})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{500, 500}, [2]int{150, 0})
 		require.Equal(t, experiment.Worse, results().Verdict, "the sequential test continues")
 	})
 	t.Run("waits for enough users in each variant", func(t *testing.T) {
 		s, results := begin()
-		s.burst("checkout", analysedLabel, "purchase", [2]int{2000, 5}, [2]int{200, 1})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{2000, 5}, [2]int{200, 1})
 		require.True(t, results().PlannedEndAt.IsZero())
-		s.burst("checkout", analysedLabel, "purchase", [2]int{15, 15}, [2]int{1, 1})
+		s.sendBurst("checkout", analysedLabel, "purchase", [2]int{15, 15}, [2]int{1, 1})
 		require.False(t, results().PlannedEndAt.IsZero())
 	})
 }

@@ -12,29 +12,31 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// stuck is a server whose journal blocks until free is closed.
-type stuck struct {
+// blockedServer is a server whose journal blocks until free is closed.
+type blockedServer struct {
 	*server
-	free    chan struct{}
+	unblock chan struct{}
 	dropped atomic.Int64
 }
 
-func (s *stuck) Append([]byte) error { <-s.free; return nil }
+func (s *blockedServer) Append([]byte) error { <-s.unblock; return nil }
 
-func (s *stuck) Counted(r collector.Result, events int) {
+func (s *blockedServer) Counted(r collector.Result, events int) {
 	if r == collector.Overloaded {
 		s.dropped.Add(int64(events))
 	}
 }
 
-func TestTake_RejectsWhenBusyWithoutBlockingEvaluations(t *testing.T) {
+func TestIngest_RejectsWhenBusyWithoutBlockingEvaluations(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
-		s := &stuck{server: &server{cluster: c}, free: make(chan struct{})}
+		s := &blockedServer{server: &server{cluster: c}, unblock: make(chan struct{})}
 		s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Meters: s, Now: func() time.Time { return c.now }})
 		s.SkipAssignmentCheck(true)
 		s.Open(s)
-		batch := func(i int) collector.Events { return collector.Events{Exposures: []collector.Exposure{shown(i, "on")}} }
+		batch := func(i int) collector.Events {
+			return collector.Events{Exposures: []collector.Exposure{exposureOf(i, "on")}}
+		}
 		for i := range 4 {
 			go s.Ingest(dev, batch(i))
 		}
@@ -42,11 +44,11 @@ func TestTake_RejectsWhenBusyWithoutBlockingEvaluations(t *testing.T) {
 		_, err := s.Ingest(dev, batch(4))
 		require.ErrorIs(t, err, collector.ErrBusy)
 		for range 10_000 {
-			s.Exposed(dev, "checkout", &evaluator.Result{Variant: "on", Label: label}, evaluator.NewContext("ann"))
+			s.Exposed(dev, "checkout", &evaluator.Result{Variant: "on", Label: experimentLabel}, evaluator.NewContext("ann"))
 		}
 		require.EqualValues(t, 1+10_000-8192, s.dropped.Load())
-		close(s.free)
+		close(s.unblock)
 		synctest.Wait()
-		require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.send(batch(4)), "it is sent again")
+		require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(batch(4)), "it is sent again")
 	})
 }

@@ -18,11 +18,11 @@ import (
 )
 
 var (
-	dev   = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
-	start = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
+	dev       = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
+	startTime = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 )
 
-const label = "experiment/button"
+const experimentLabel = "experiment/button"
 
 // cluster is a fake replicated log for several servers in one process, with a manual clock.
 type cluster struct {
@@ -33,35 +33,35 @@ type cluster struct {
 	users int // exposed by burst
 
 	checksAssignments bool              // otherwise a test may choose the variants of its users
-	budget            func(int64) int64 // memory budget of servers that start from now on
+	memoryBudget      func(int64) int64 // memory budget of servers that start from now on
 
 	records [][]byte // the journal records of all servers
-	readers []*server
+	servers []*server
 }
 
 // server is one collector of a cluster.
 type server struct {
 	*collector.Collector
-	cluster *cluster
-	leads   bool
-	down    bool
-	forgot  time.Time // argument of the last call of Forget
+	cluster         *cluster
+	isLeader        bool
+	down            bool
+	forgottenBefore time.Time // argument of the last call of Forget
 }
 
 func newCluster(t *testing.T) *cluster { return newClusterAt(t, fsm.StateVersion) }
 
 func newClusterAt(t *testing.T, version int) *cluster {
-	c := &cluster{t: t, store: fsm.NewStore(), now: start}
-	c.apply(fsm.BootstrapCommands("a", "c", "e")[0])
-	c.apply(fsm.RaiseVersion{Version: version})
-	for _, command := range setup(t, 5*time.Minute) {
-		c.apply(command)
+	c := &cluster{t: t, store: fsm.NewStore(), now: startTime}
+	c.mustApply(fsm.BootstrapCommands("a", "c", "e")[0])
+	c.mustApply(fsm.RaiseVersion{Version: version})
+	for _, command := range experimentSetupCommands(t, 5*time.Minute) {
+		c.mustApply(command)
 	}
 	return c
 }
 
-// setup returns the commands that start an experiment whose metrics have this window.
-func setup(t *testing.T, after time.Duration) []fsm.Command {
+// experimentSetupCommands returns the commands that start an experiment whose metrics have this window.
+func experimentSetupCommands(t *testing.T, after time.Duration) []fsm.Command {
 	flag, err := evaluator.DecodeFlag([]byte(`{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`))
 	require.NoError(t, err)
 	commands := []fsm.Command{fsm.PutFlag{Scope: dev, Flag: flag}}
@@ -79,11 +79,11 @@ func setup(t *testing.T, after time.Duration) []fsm.Command {
 		fsm.TransitionExperiment{Scope: dev, Key: "button", Move: model.ExperimentStart})
 }
 
-func (c *cluster) transition(m model.ExperimentAction) {
-	c.apply(fsm.TransitionExperiment{Scope: dev, Key: "button", Move: m})
+func (c *cluster) transitionExperiment(m model.ExperimentAction) {
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "button", Move: m})
 }
 
-func (c *cluster) apply(command fsm.Command) {
+func (c *cluster) mustApply(command fsm.Command) {
 	encoded, err := fsm.EncodeCommand(command)
 	require.NoError(c.t, err)
 	_, err = c.Propose(c.t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("test-", c.index), Actor: model.Actor{Kind: model.ActorSystem, ID: "test"}, Command: encoded})
@@ -100,19 +100,19 @@ func (c *cluster) Propose(_ context.Context, p *fsm.Proposal) (fsm.Receipt, erro
 	return out.Receipt, out.Err
 }
 
-func (c *cluster) start() *server { return c.startWith(0) }
+func (c *cluster) startServer() *server { return c.startServerWithCapacity(0) }
 
-// startWith starts a server whose accounts have this capacity in users and outcomes.
-func (c *cluster) startWith(capacity int) *server {
+// startServerWithCapacity starts a server whose accounts have this capacity in users and outcomes.
+func (c *cluster) startServerWithCapacity(capacity int) *server {
 	s := &server{cluster: c}
-	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Room: capacity, MemoryBudget: c.budget, Now: func() time.Time { return c.now }})
+	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Room: capacity, MemoryBudget: c.memoryBudget, Now: func() time.Time { return c.now }})
 	s.SkipAssignmentCheck(!c.checksAssignments)
 	s.Open(s)
-	c.readers = append(c.readers, s)
+	c.servers = append(c.servers, s)
 	return s
 }
 
-func (s *server) Leading() (uint64, bool) { return 1, s.leads }
+func (s *server) Leading() (uint64, bool) { return 1, s.isLeader }
 func (s *server) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	return s.cluster.Propose(ctx, p)
 }
@@ -121,7 +121,7 @@ func (s *server) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, err
 func (s *server) Append(records []byte) error {
 	require.LessOrEqual(s.cluster.t, len(records), journal.MaxRecords)
 	s.cluster.records = append(s.cluster.records, records)
-	for _, other := range s.cluster.readers {
+	for _, other := range s.cluster.servers {
 		if other != s && !other.down {
 			other.Received(records)
 		}
@@ -136,10 +136,10 @@ func (s *server) Read(records func([]byte)) error {
 	return nil
 }
 
-func (s *server) Forget(older time.Time)  { s.forgot = older }
+func (s *server) Forget(older time.Time)  { s.forgottenBefore = older }
 func (s *server) Copied() <-chan struct{} { return nil }
 
-func (s *server) send(events collector.Events) map[collector.Result]int {
+func (s *server) sendEvents(events collector.Events) map[collector.Result]int {
 	found, err := s.Ingest(dev, events)
 	require.NoError(s.cluster.t, err)
 	results := map[collector.Result]int{}
@@ -157,23 +157,25 @@ func (c *cluster) experiment() *model.Experiment {
 	return x
 }
 
-func user(i int) map[string]string { return map[string]string{"targetingKey": fmt.Sprint("user-", i)} }
-
-func shown(i int, variant string) collector.Exposure {
-	return collector.Exposure{Flag: "checkout", Variant: variant, Label: label, Units: user(i)}
+func userUnits(i int) map[string]string {
+	return map[string]string{"targetingKey": fmt.Sprint("user-", i)}
 }
 
-func TestTake_ReportsResultOfEveryEvent(t *testing.T) {
+func exposureOf(i int, variant string) collector.Exposure {
+	return collector.Exposure{Flag: "checkout", Variant: variant, Label: experimentLabel, Units: userUnits(i)}
+}
+
+func TestIngest_ReportsResultOfEveryEvent(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.startServer()
 	exposure := func(change func(*collector.Exposure)) collector.Events {
-		e := shown(1, "on")
+		e := exposureOf(1, "on")
 		change(&e)
 		return collector.Events{Exposures: []collector.Exposure{e}}
 	}
 	outcome := func(o collector.Outcome) collector.Events {
 		if o.Units == nil {
-			o.Units = user(1)
+			o.Units = userUnits(1)
 		}
 		return collector.Events{Outcomes: []collector.Outcome{o}}
 	}
@@ -190,10 +192,10 @@ func TestTake_ReportsResultOfEveryEvent(t *testing.T) {
 		{"an unknown experiment", exposure(func(e *collector.Exposure) { e.Label = "experiment/x" }), map[collector.Result]int{collector.UnknownExperiment: 1}},
 		{"what no experiment decided", exposure(func(e *collector.Exposure) { e.Label = "" }), map[collector.Result]int{collector.NotCompared: 1}},
 		{"nobody", exposure(func(e *collector.Exposure) { e.Units = nil }), map[collector.Result]int{collector.NoUnit: 1}},
-		{"before the start", exposure(func(e *collector.Exposure) { e.At = start.Add(-time.Hour) }), map[collector.Result]int{collector.NotCompared: 1}},
-		{"in the future", exposure(func(e *collector.Exposure) { e.At = start.Add(time.Hour) }), map[collector.Result]int{collector.InFuture: 1}},
-		{"a clock that is an hour ahead", collector.Events{SentAt: start.Add(time.Hour), Exposures: []collector.Exposure{{Flag: "checkout", Variant: "on", Label: label,
-			Units: user(2), At: start.Add(time.Hour)}}}, map[collector.Result]int{collector.Counted: 1}},
+		{"before the start", exposure(func(e *collector.Exposure) { e.At = startTime.Add(-time.Hour) }), map[collector.Result]int{collector.NotCompared: 1}},
+		{"in the future", exposure(func(e *collector.Exposure) { e.At = startTime.Add(time.Hour) }), map[collector.Result]int{collector.InFuture: 1}},
+		{"a clock that is an hour ahead", collector.Events{SentAt: startTime.Add(time.Hour), Exposures: []collector.Exposure{{Flag: "checkout", Variant: "on", Label: experimentLabel,
+			Units: userUnits(2), At: startTime.Add(time.Hour)}}}, map[collector.Result]int{collector.Counted: 1}},
 		{"an outcome of two metrics", outcome(collector.Outcome{Event: "purchase", Value: 5, ID: "1"}), map[collector.Result]int{collector.Counted: 2}},
 		{"the same outcome again", outcome(collector.Outcome{Event: "purchase", Value: 5, ID: "1"}), map[collector.Result]int{collector.Repeated: 2}},
 		{"an event of no metric", outcome(collector.Outcome{Event: "purchased"}), map[collector.Result]int{collector.UnknownEvent: 1}},
@@ -202,45 +204,45 @@ func TestTake_ReportsResultOfEveryEvent(t *testing.T) {
 		{"infinity", outcome(collector.Outcome{Event: "purchase", Value: math.Inf(-1)}), map[collector.Result]int{collector.BadValue: 1}},
 		{"a negative time", outcome(collector.Outcome{Event: "answer", Value: -1}), map[collector.Result]int{collector.BadValue: 1}},
 	} {
-		require.Equal(t, step.want, s.send(step.events), step.name)
+		require.Equal(t, step.want, s.sendEvents(step.events), step.name)
 		c.now = c.now.Add(time.Second)
 	}
-	c.now = start.Add(10 * time.Minute)
-	require.Equal(t, map[collector.Result]int{collector.Outside: 2}, s.send(outcome(collector.Outcome{Event: "purchase", ID: "2"})), "after the window")
+	c.now = startTime.Add(10 * time.Minute)
+	require.Equal(t, map[collector.Result]int{collector.Outside: 2}, s.sendEvents(outcome(collector.Outcome{Event: "purchase", ID: "2"})), "after the window")
 }
 
 func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 	c := newCluster(t)
-	a, b := c.start(), c.start()
-	a.leads = true
+	a, b := c.startServer(), c.startServer()
+	a.isLeader = true
 	const users = 200
 	for i := range users {
 		first, second := a, b
 		if i%2 == 1 {
 			first, second = b, a
 		}
-		first.send(collector.Events{Exposures: []collector.Exposure{shown(i, []string{"off", "on"}[i/2%2])}})
+		first.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i/2%2])}})
 		c.now = c.now.Add(time.Second)
 		if i%4 == 0 { // and the outcome arrives at the other server
-			second.send(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Value: 2.5, Units: user(i), ID: fmt.Sprint(i)}}})
+			second.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Value: 2.5, Units: userUnits(i), ID: fmt.Sprint(i)}}})
 		}
 	}
-	c.now = start.Add(8*time.Minute + 30*time.Second)
+	c.now = startTime.Add(8*time.Minute + 30*time.Second)
 	a.Record(t.Context())
 	some := c.experiment().Metrics[0]
 	require.Positive(t, some.Arms[0].People)
 	require.Less(t, some.Arms[0].People+some.Arms[1].People, int64(users))
 
-	a.down, a.leads = true, false // a fails and b leads; c starts from the journal alone
-	b.leads = true
+	a.down, a.isLeader = true, false // a fails and b leads; c starts from the journal alone
+	b.isLeader = true
 	b.Record(t.Context())
 	for i := range users { // all users return
-		b.send(collector.Events{Exposures: []collector.Exposure{shown(i, []string{"off", "on"}[i/2%2])}})
+		b.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i/2%2])}})
 	}
-	c.now = start.Add(time.Hour)
-	b.leads = false
-	third := c.start()
-	third.leads = true
+	c.now = startTime.Add(time.Hour)
+	b.isLeader = false
+	third := c.startServer()
+	third.isLeader = true
 	third.Record(t.Context())
 	third.Record(t.Context())
 	for i, m := range c.experiment().Metrics[:2] {
@@ -252,17 +254,17 @@ func TestRecord_CountsUsersOnceAcrossLeaders(t *testing.T) {
 
 func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
-	s.leads = true
-	s.send(collector.Events{Exposures: []collector.Exposure{shown(1, "on"), shown(2, "off")}})
+	s := c.startServer()
+	s.isLeader = true
+	s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "off")}})
 	c.now = c.now.Add(time.Minute)
-	c.transition(model.ExperimentPause)
+	c.transitionExperiment(model.ExperimentPause)
 	s.Record(t.Context())
-	require.Equal(t, map[collector.Result]int{collector.NotCompared: 1}, s.send(collector.Events{Exposures: []collector.Exposure{shown(3, "off")}}))
+	require.Equal(t, map[collector.Result]int{collector.NotCompared: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(3, "off")}}))
 	c.now = c.now.Add(time.Minute)
-	c.transition(model.ExperimentResume)
+	c.transitionExperiment(model.ExperimentResume)
 	s.Record(t.Context())
-	s.send(collector.Events{Exposures: []collector.Exposure{shown(4, "on"), shown(5, "on"), shown(6, "off")}})
+	s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(4, "on"), exposureOf(5, "on"), exposureOf(6, "off")}})
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
 	s.Record(t.Context()) // a log entry covers one round
@@ -274,21 +276,23 @@ func TestRecord_PausedExperimentCountsNoExposures(t *testing.T) {
 // The primary metric reaches the new round long before the guardrail's window has passed for the users of the previous round.
 func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 	c := newCluster(t)
-	c.apply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "returns", Kind: model.OutcomeRate, Event: "return", Good: model.GoodDown, Window: model.Duration(time.Hour / time.Millisecond)}})
-	c.transition(model.ExperimentKeep)
-	c.apply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "long", Flag: "checkout", Metric: "purchases", Guardrails: []string{"returns"},
+	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "returns", Kind: model.OutcomeRate, Event: "return", Good: model.GoodDown, Window: model.Duration(time.Hour / time.Millisecond)}})
+	c.transitionExperiment(model.ExperimentKeep)
+	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &model.ExperimentPlan{Key: "long", Flag: "checkout", Metric: "purchases", Guardrails: []string{"returns"},
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: model.Percent(50_000)}, {Variant: "on", Weight: model.Percent(50_000)}}}})
-	long := func(m model.ExperimentAction) { c.apply(fsm.TransitionExperiment{Scope: dev, Key: "long", Move: m}) }
+	long := func(m model.ExperimentAction) {
+		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "long", Move: m})
+	}
 	long(model.ExperimentStart)
-	s := c.start()
-	s.leads = true
+	s := c.startServer()
+	s.isLeader = true
 	sent := 0
 	visitors := func(minutes int) {
 		for range minutes {
 			for _, variant := range []string{"off", "on"} {
-				e := shown(sent, variant)
+				e := exposureOf(sent, variant)
 				e.Label = "experiment/long"
-				require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.send(collector.Events{Exposures: []collector.Exposure{e}}))
+				require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(collector.Events{Exposures: []collector.Exposure{e}}))
 				sent++
 			}
 			c.now = c.now.Add(time.Minute)
@@ -309,22 +313,22 @@ func TestRecord_CountsLongGuardrailWindowAfterPause(t *testing.T) {
 // Most purchases come from users outside the experiment. A server drops them from memory after a while, but its journal keeps them.
 func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 	c := newCluster(t)
-	s := c.startWith(300)
-	s.leads = true
+	s := c.startServerWithCapacity(300)
+	s.isLeader = true
 	const users = 60
 	for i := range users {
-		s.send(collector.Events{Exposures: []collector.Exposure{shown(i, []string{"off", "on"}[i%2])}})
+		s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}})
 		for j := range 10 {
-			s.send(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: user(1_000_000 + 10*i + j), Value: 1}}})
+			s.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(1_000_000 + 10*i + j), Value: 1}}})
 		}
 		c.now = c.now.Add(time.Minute)
 		s.Record(t.Context())
 	}
-	s.leads = false
-	s = c.startWith(300)
-	s.leads = true
+	s.isLeader = false
+	s = c.startServerWithCapacity(300)
+	s.isLeader = true
 	for i := range users {
-		require.NotContains(t, s.send(collector.Events{Exposures: []collector.Exposure{shown(i, []string{"off", "on"}[i%2])}}), collector.LeftOut)
+		require.NotContains(t, s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}}), collector.LeftOut)
 	}
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
@@ -334,13 +338,13 @@ func TestOpen_OldOutcomesDoNotExhaustCapacity(t *testing.T) {
 
 func TestExposed_CountsOwnEvaluations(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
-	s.leads = true
+	s := c.startServer()
+	s.isLeader = true
 	live, _ := c.store.Live(dev.Tenant, dev.Environment)
 	for i := range 50 {
 		context := evaluator.NewContext(fmt.Sprint("user-", i))
 		result := live.Snapshot().Evaluate("checkout", context)
-		require.Equal(t, label, result.Label)
+		require.Equal(t, experimentLabel, result.Label)
 		s.Exposed(dev, "checkout", &result, context)
 	}
 	s.IngestQueued()
@@ -352,42 +356,42 @@ func TestExposed_CountsOwnEvaluations(t *testing.T) {
 	require.Positive(t, arms[1].People)
 }
 
-func TestTake_WritesLargeBatchInChunks(t *testing.T) {
+func TestIngest_WritesLargeBatchInChunks(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
+	s := c.startServer()
 	batch := collector.Events{}
 	for i := range 10_000 {
-		batch.Exposures = append(batch.Exposures, shown(i, "off"))
+		batch.Exposures = append(batch.Exposures, exposureOf(i, "off"))
 	}
-	require.Equal(t, map[collector.Result]int{collector.Counted: 10_000}, s.send(batch))
+	require.Equal(t, map[collector.Result]int{collector.Counted: 10_000}, s.sendEvents(batch))
 	require.Greater(t, len(c.records), 1)
 }
 
 // A script starts an experiment and sends events immediately, before the collector's periodic refresh.
-func TestTake_UsesCurrentState(t *testing.T) {
+func TestIngest_UsesCurrentState(t *testing.T) {
 	c := newCluster(t)
-	s := c.start()
-	c.comparing(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
-	failure := collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: user(1)}}}
-	require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.send(failure))
+	s := c.startServer()
+	c.startOutcomeRollout(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
+	failure := collector.Events{Outcomes: []collector.Outcome{{Event: "error", Units: userUnits(1)}}}
+	require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(failure))
 }
 
 func TestCollector_CountsEventsFromExperimentStart(t *testing.T) {
-	purchase, failure := collector.Outcome{Event: "purchase", Units: user(1)}, collector.Outcome{Event: "error", Units: user(1)}
+	purchase, failure := collector.Outcome{Event: "purchase", Units: userUnits(1)}, collector.Outcome{Event: "error", Units: userUnits(1)}
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		s := &server{cluster: c}
 		s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Now: func() time.Time { return c.now }})
-		require.Equal(t, map[collector.Result]int{collector.Counted: 2}, s.send(collector.Events{Outcomes: []collector.Outcome{purchase}}), "a server that has just started")
+		require.Equal(t, map[collector.Result]int{collector.Counted: 2}, s.sendEvents(collector.Events{Outcomes: []collector.Outcome{purchase}}), "a server that has just started")
 
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { defer close(done); s.Run(ctx) }()
-		plan := c.plan(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
+		plan := c.prepareRolloutPlan(`[{setWeight: 10}, {hold: 10m}, {setWeight: 100}, {hold: 10m}]`)
 		time.Sleep(time.Second) // virtual time; the state has been idle for a while
-		c.apply(fsm.StartRollout{Scope: dev, Plan: plan})
+		c.mustApply(fsm.StartRollout{Scope: dev, Plan: plan})
 		synctest.Wait()
-		require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.send(collector.Events{Outcomes: []collector.Outcome{failure}}), "a rollout that has just started")
+		require.Equal(t, map[collector.Result]int{collector.Counted: 1}, s.sendEvents(collector.Events{Outcomes: []collector.Outcome{failure}}), "a rollout that has just started")
 		cancel()
 		<-done
 	})

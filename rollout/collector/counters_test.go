@@ -15,36 +15,36 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-// scraped is a cluster with an experiment on Prometheus counters that grow at a constant rate.
-type scraped struct {
+// countersCluster is a cluster with an experiment on Prometheus counters that grow at a constant rate.
+type countersCluster struct {
 	*cluster
 	leader        *server
 	events, total map[string]int64
 	err           error
 }
 
-func newScraped(t *testing.T, guardrails ...string) *scraped {
-	c := &scraped{cluster: &cluster{t: t, store: fsm.NewStore(), now: start}, events: map[string]int64{"off": 1, "on": 2}, total: map[string]int64{"off": 10, "on": 5}}
+func newCountersCluster(t *testing.T, guardrails ...string) *countersCluster {
+	c := &countersCluster{cluster: &cluster{t: t, store: fsm.NewStore(), now: startTime}, events: map[string]int64{"off": 1, "on": 2}, total: map[string]int64{"off": 10, "on": 5}}
 	commands := append(fsm.BootstrapCommands("a", "c", "e"), fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Good: model.GoodDown,
 		Prometheus: model.Counters{Address: "http://p", Events: "sum by (v) (bad)", Total: `sum by (v) (all{flag="{{args.flag}}"})`}}})
-	for _, command := range append(commands, setup(t, time.Minute)...) {
+	for _, command := range append(commands, experimentSetupCommands(t, time.Minute)...) {
 		if put, ok := command.(fsm.PutExperiment); ok {
 			put.Plan.Metric, put.Plan.Guardrails = "errors", guardrails
 		}
-		c.apply(command)
+		c.mustApply(command)
 	}
-	c.elect()
+	c.electNewLeader()
 	return c
 }
 
-// elect makes a new server the leader, with only the replicated state.
-func (c *scraped) elect() {
-	c.leader = &server{cluster: c.cluster, leads: true}
+// electNewLeader makes a new server the leader, with only the replicated state.
+func (c *countersCluster) electNewLeader() {
+	c.leader = &server{cluster: c.cluster, isLeader: true}
 	c.leader.Collector = collector.New(collector.Config{Store: c.store, Cluster: c.leader, Counters: c, Now: func() time.Time { return c.now }})
 	c.leader.SkipAssignmentCheck(true)
 }
 
-func (c *scraped) Increase(_ context.Context, _ model.Counters, from, until time.Time) (events, total map[string]int64, err error) {
+func (c *countersCluster) Increase(_ context.Context, _ model.Counters, from, until time.Time) (events, total map[string]int64, err error) {
 	grown := func(each map[string]int64) map[string]int64 {
 		out := map[string]int64{}
 		for variant, n := range each {
@@ -55,8 +55,8 @@ func (c *scraped) Increase(_ context.Context, _ model.Counters, from, until time
 	return grown(c.events), grown(c.total), c.err
 }
 
-// after lets time pass as Run does, and returns the results.
-func (c *scraped) after(d time.Duration) experiment.Results {
+// resultsAfter lets time pass as Run does, and returns the results.
+func (c *countersCluster) resultsAfter(d time.Duration) experiment.Results {
 	for range d / (10 * time.Second) {
 		before := c.index
 		c.now = c.now.Add(10 * time.Second)
@@ -67,21 +67,21 @@ func (c *scraped) after(d time.Duration) experiment.Results {
 }
 
 func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
-	c := newScraped(t)
-	c.after(10 * time.Minute)
+	c := newCountersCluster(t)
+	c.resultsAfter(10 * time.Minute)
 	c.err = errors.New("connection\x1brefused")
 	before := c.index
-	require.Contains(t, c.after(40*time.Minute).Notes, "errors: connection refused")
+	require.Contains(t, c.resultsAfter(40*time.Minute).Notes, "errors: connection refused")
 	require.Equal(t, before+1, c.index, "it is said once")
 	c.err = nil
-	c.elect()
-	c.after(10 * time.Minute)
-	c.transition(model.ExperimentPause)
-	c.after(time.Hour)
-	c.transition(model.ExperimentResume)
-	c.after(time.Hour)
-	c.transition(model.ExperimentPause)
-	got := c.after(time.Hour)
+	c.electNewLeader()
+	c.resultsAfter(10 * time.Minute)
+	c.transitionExperiment(model.ExperimentPause)
+	c.resultsAfter(time.Hour)
+	c.transitionExperiment(model.ExperimentResume)
+	c.resultsAfter(time.Hour)
+	c.transitionExperiment(model.ExperimentPause)
+	got := c.resultsAfter(time.Hour)
 	const seconds = 2 * (3600 - 10) // a split needs time to reach every SDK
 	require.Equal(t, []model.OutcomeCount{{People: 10 * seconds, Events: seconds}, {People: 5 * seconds, Events: 2 * seconds}}, c.experiment().Metrics[0].Arms)
 	require.Regexp(t, `^on is worse: errors \+300.0 % .*requests were counted, not users`, got.Words)
@@ -89,31 +89,31 @@ func TestCounters_CountEachSecondOnceAndSkipPauses(t *testing.T) {
 }
 
 func TestCounters_SampleRatioUsesUsersNotRequests(t *testing.T) {
-	c := newScraped(t, "purchases")
+	c := newCountersCluster(t, "purchases")
 	require.Equal(t, map[collector.Result]int{collector.Counted: 2, collector.UnknownEvent: 1},
-		c.leader.send(collector.Events{Exposures: []collector.Exposure{shown(1, "on"), shown(2, "off")}, Outcomes: []collector.Outcome{{Units: user(1)}}}))
-	require.Equal(t, []int64{1, 1}, c.after(time.Hour).Split.People)
+		c.leader.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "off")}, Outcomes: []collector.Outcome{{Units: userUnits(1)}}}))
+	require.Equal(t, []int64{1, 1}, c.resultsAfter(time.Hour).Split.People)
 }
 
 func TestCounters_ReportInconsistentSeries(t *testing.T) {
-	for want, spoil := range map[string]func(*scraped){
-		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`:             func(c *scraped) { delete(c.total, "on") },
-		"more events than requests, and 600 were left out":                             func(c *scraped) { c.events["on"] = 6 },
-		"has series without the label of the variant":                                  func(c *scraped) { c.events = map[string]int64{"": 3} },
-		`no request had the event so far; if some should have, check sum by (v) (bad)`: func(c *scraped) { c.events = nil },
+	for want, spoil := range map[string]func(*countersCluster){
+		`sum by (v) (all{flag="checkout"}) has no series for variant "on"`:             func(c *countersCluster) { delete(c.total, "on") },
+		"more events than requests, and 600 were left out":                             func(c *countersCluster) { c.events["on"] = 6 },
+		"has series without the label of the variant":                                  func(c *countersCluster) { c.events = map[string]int64{"": 3} },
+		`no request had the event so far; if some should have, check sum by (v) (bad)`: func(c *countersCluster) { c.events = nil },
 	} {
-		c := newScraped(t)
+		c := newCountersCluster(t)
 		spoil(c)
-		require.Contains(t, c.after(15 * time.Minute).Notes[1], want)
+		require.Contains(t, c.resultsAfter(15 * time.Minute).Notes[1], want)
 	}
 }
 
 func TestHistory_IsBoundedAndMatchesResults(t *testing.T) {
-	c := newScraped(t)
+	c := newCountersCluster(t)
 	message := map[int64][]experiment.Arm{}
 	const minutes = 600
 	for range minutes {
-		arms := c.after(time.Minute).Metrics[0].Arms
+		arms := c.resultsAfter(time.Minute).Metrics[0].Arms
 		if d := arms[1].Difference; d != nil { // points do not latch
 			arms[1].Difference = cmp.Or(d.Latest, d)
 			arms[1].Difference.DecidedAt = time.Time{}
@@ -121,10 +121,10 @@ func TestHistory_IsBoundedAndMatchesResults(t *testing.T) {
 		message[c.experiment().Metrics[0].Until] = arms
 	}
 	older := c.experiment()
-	c.after(time.Hour) // a published state is immutable
+	c.resultsAfter(time.Hour) // a published state is immutable
 	history := experiment.History(older, 0)
 	require.Len(t, history, model.MaxHistory)
-	last := start
+	last := startTime
 	for _, p := range history {
 		require.Equal(t, message[p.At.UnixMilli()], p.Arms)
 		require.LessOrEqual(t, p.At.Sub(last), 2*minutes*time.Minute/model.MaxHistory)

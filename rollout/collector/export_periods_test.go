@@ -12,8 +12,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// periodExporter starts a server. The returned function makes it export, and returns the new periods of a metric with times from start.
-func periodExporter(c *cluster, metric string, full *bool) func() []string {
+// startPeriodExporter starts a server. The returned function makes it export, and returns the new periods of a metric with times from start.
+func startPeriodExporter(c *cluster, metric string, full *bool) func() []string {
 	var rows []string
 	s := &server{cluster: c}
 	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Now: func() time.Time { return c.now },
@@ -21,10 +21,10 @@ func periodExporter(c *cluster, metric string, full *bool) func() []string {
 			for _, p := range periods {
 				until := "open"
 				if !p.Until.IsZero() {
-					until = p.Until.Sub(start).String()
+					until = p.Until.Sub(startTime).String()
 				}
 				if p.Metric == metric && !*full {
-					rows = append(rows, fmt.Sprint(p.State, " ", p.Weights["on"], " ", p.From.Sub(start), " ", until))
+					rows = append(rows, fmt.Sprint(p.State, " ", p.Weights["on"], " ", p.From.Sub(startTime), " ", until))
 				}
 			}
 			return !*full
@@ -38,38 +38,38 @@ func periodExporter(c *cluster, metric string, full *bool) func() []string {
 
 func TestExportPeriods_FollowAnExperimentToItsEnd(t *testing.T) {
 	c, full := newCluster(t), false
-	export := periodExporter(c, "purchases", &full)
+	export := startPeriodExporter(c, "purchases", &full)
 	require.Equal(t, []string{"RUNNING 50% 0s open"}, export())
-	c.leader().burst("checkout", label, "purchase", [2]int{5, 5}, [2]int{1, 1})
+	c.startLeader().sendBurst("checkout", experimentLabel, "purchase", [2]int{5, 5}, [2]int{1, 1})
 	require.Empty(t, export(), "counting changes no period")
-	c.transition(model.ExperimentPause)
+	c.transitionExperiment(model.ExperimentPause)
 	require.Equal(t, []string{"PAUSED 50% 0s open"}, export())
-	c.transition(model.ExperimentResume)
+	c.transitionExperiment(model.ExperimentResume)
 	require.Equal(t, []string{"RUNNING 50% 0s 11m0s", "RUNNING 50% 11m0s open"}, export())
 
-	c.transition(model.ExperimentKeep)
+	c.transitionExperiment(model.ExperimentKeep)
 	ended := []string{"COMPLETED 50% 0s 1m10s", "COMPLETED 50% 11m0s 11m0s"}
 	full = true
 	export()
 	full = false
 	require.Equal(t, ended, export(), "dropped rows are repeated")
 	require.Empty(t, export())
-	require.Equal(t, ended, periodExporter(c, "purchases", &full)(), "a server that was down at the end")
+	require.Equal(t, ended, startPeriodExporter(c, "purchases", &full)(), "a server that was down at the end")
 }
 
 func TestExportPeriods_HaveTheWeightsAndCutoffsOfARollout(t *testing.T) {
 	c := newCluster(t)
-	id := c.comparing(`[{setWeight: 10}, {hold: 10m}, {setWeight: 90}, {hold: 10m}]`)
-	export, leader := periodExporter(c, "errors", new(bool)), c.leader()
-	leader.burst("banner", c.rollout(id).Label(), "error", [2]int{5, 5}, [2]int{1, 1})
+	id := c.startOutcomeRollout(`[{setWeight: 10}, {hold: 10m}, {setWeight: 90}, {hold: 10m}]`)
+	export, leader := startPeriodExporter(c, "errors", new(bool)), c.startLeader()
+	leader.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{5, 5}, [2]int{1, 1})
 	for range 2 {
-		c.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
 	}
 	rows := export()
 	require.Len(t, rows, 2)
 	require.Contains(t, rows[0], " 10% 10s 6m0s")
 	require.Contains(t, rows[1], " 90% 11m10s open")
-	c.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
+	c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
 	rows = export()
 	require.Contains(t, rows[0], " 10% 10s 1m10s")
 	require.Contains(t, rows[1], " 90% 11m10s 11m10s")

@@ -20,7 +20,7 @@ type exportingServer struct {
 	full     bool
 }
 
-func startExporting(c *cluster, capacity int) *exportingServer {
+func startExportingServer(c *cluster, capacity int) *exportingServer {
 	s := &exportingServer{server: &server{cluster: c}}
 	s.Collector = collector.New(collector.Config{Store: c.store, Cluster: s, Room: capacity, Now: func() time.Time { return c.now },
 		Export: func(_ model.Scope, _ time.Time, events *collector.Events) bool {
@@ -42,14 +42,14 @@ func assignedVariant(c *cluster, user string) string {
 
 func TestExport_HasValidEventsWithCorrectedTimesAndOnlyIDs(t *testing.T) {
 	c := newCluster(t)
-	s := startExporting(c, 0)
+	s := startExportingServer(c, 0)
 	c.now = c.now.Add(time.Minute)
 	sent, variant := c.now.Add(time.Hour), assignedVariant(c, "ann") // the client's clock is an hour ahead
 	context, id := map[string]string{"targetingKey": "ann", "email": "ann@example.com"}, map[string]string{"targetingKey": "ann"}
 	batch := collector.Events{SentAt: sent,
 		Exposures: []collector.Exposure{
-			{Flag: "checkout", Variant: variant, Label: label, Units: context, At: sent, Attributes: context},
-			{Flag: "checkout", Variant: "blue", Label: label, Units: context},
+			{Flag: "checkout", Variant: variant, Label: experimentLabel, Units: context, At: sent, Attributes: context},
+			{Flag: "checkout", Variant: "blue", Label: experimentLabel, Units: context},
 			{Flag: "checkout", Variant: variant, Units: context},
 		},
 		Outcomes: []collector.Outcome{
@@ -59,9 +59,9 @@ func TestExport_HasValidEventsWithCorrectedTimesAndOnlyIDs(t *testing.T) {
 			{Event: "purchase", Units: map[string]string{"email": "bob@example.com"}},
 			{Event: "misspelt", Units: context},
 		}}
-	s.send(batch)
+	s.sendEvents(batch)
 	want := collector.Events{
-		Exposures: []collector.Exposure{{Flag: "checkout", Variant: variant, Label: label, Units: id, At: c.now}},
+		Exposures: []collector.Exposure{{Flag: "checkout", Variant: variant, Label: experimentLabel, Units: id, At: c.now}},
 		Outcomes: []collector.Outcome{
 			{Event: "purchase", Units: id, Value: 20, ID: "order-1", At: c.now},
 			{Event: "purchase", Units: id, Value: 5, ID: fmt.Sprintf("auto:%d:5", sent.UnixNano()), At: c.now},
@@ -69,29 +69,29 @@ func TestExport_HasValidEventsWithCorrectedTimesAndOnlyIDs(t *testing.T) {
 	require.Equal(t, want, s.exported)
 
 	s.exported = collector.Events{}
-	s.send(batch)
+	s.sendEvents(batch)
 	require.Equal(t, want, s.exported, "a retry is exported again, with the same IDs: the first attempt may have been lost")
 }
 
 func TestExport_IncludesUsersLeftOutBySampling(t *testing.T) {
 	c := newCluster(t)
-	s := startExporting(c, 20)
+	s := startExportingServer(c, 20)
 	var batch collector.Events
 	for i := range 200 {
 		user := fmt.Sprint("user-", i)
-		batch.Exposures = append(batch.Exposures, collector.Exposure{Flag: "checkout", Variant: assignedVariant(c, user), Label: label, Units: map[string]string{"targetingKey": user}})
+		batch.Exposures = append(batch.Exposures, collector.Exposure{Flag: "checkout", Variant: assignedVariant(c, user), Label: experimentLabel, Units: map[string]string{"targetingKey": user}})
 	}
-	require.Positive(t, s.send(batch)[collector.LeftOut])
+	require.Positive(t, s.sendEvents(batch)[collector.LeftOut])
 	require.Len(t, s.exported.Exposures, 200)
 }
 
 func TestExport_OwnEvaluationsOncePerUserAndAgainAfterDrop(t *testing.T) {
 	c := newCluster(t)
-	s := startExporting(c, 0)
+	s := startExportingServer(c, 0)
 	evaluate := func(users ...string) {
 		before := len(s.exported.Exposures)
 		for _, user := range users {
-			s.Exposed(dev, "checkout", &evaluator.Result{Variant: assignedVariant(c, user), Label: label}, &evaluator.Context{TargetingKey: user})
+			s.Exposed(dev, "checkout", &evaluator.Result{Variant: assignedVariant(c, user), Label: experimentLabel}, &evaluator.Context{TargetingKey: user})
 		}
 		require.Len(t, s.exported.Exposures, before, "an evaluation must not call the exporter")
 		s.IngestQueued()

@@ -13,34 +13,34 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-// tick advances the clock by one interval of Run, and lets every server record.
-func (c *cluster) tick() {
+// advanceAndRecord advances the clock by one interval of Run, and lets every server record.
+func (c *cluster) advanceAndRecord() {
 	c.now = c.now.Add(10 * time.Second)
-	for _, s := range c.readers {
+	for _, s := range c.servers {
 		s.Record(c.t.Context())
 	}
 }
 
 func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 	c := newCluster(t)
-	leader, follower := c.leader(), c.start()
+	leader, follower := c.startLeader(), c.startServer()
 	c.now = c.now.Add(time.Minute)
-	leader.send(collector.Events{Exposures: []collector.Exposure{shown(1, "off"), shown(2, "on"), shown(3, "on"), shown(9, "blue")},
-		Outcomes: []collector.Outcome{{Event: "checkout-opened", Units: user(1)}, {Event: "purchase"}}})
-	follower.send(collector.Events{Exposures: []collector.Exposure{shown(1, "on"), shown(2, "on")}, Outcomes: []collector.Outcome{
-		{Event: "purchase", Units: user(2), ID: "1"},
-		{Event: "purchase", Units: user(2), ID: "1"},
-		{Event: "purchase", Units: user(4)},
-		{Event: "purchase", Units: user(5)},
-		{Event: "purchase", Units: user(1), At: start.Add(-time.Hour)},
-		{Event: "answer", Units: user(1), Value: 0.1},
-		{Event: "answer", Units: user(1), Value: -1},
-		{Event: "answer", Units: user(3), Value: 1, At: start},
-		{Event: "Purchased", Units: user(1)},
-		{Event: "\x1b\u202e" + strings.Repeat("é", 5000), Units: user(1)},
+	leader.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "off"), exposureOf(2, "on"), exposureOf(3, "on"), exposureOf(9, "blue")},
+		Outcomes: []collector.Outcome{{Event: "checkout-opened", Units: userUnits(1)}, {Event: "purchase"}}})
+	follower.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(1, "on"), exposureOf(2, "on")}, Outcomes: []collector.Outcome{
+		{Event: "purchase", Units: userUnits(2), ID: "1"},
+		{Event: "purchase", Units: userUnits(2), ID: "1"},
+		{Event: "purchase", Units: userUnits(4)},
+		{Event: "purchase", Units: userUnits(5)},
+		{Event: "purchase", Units: userUnits(1), At: startTime.Add(-time.Hour)},
+		{Event: "answer", Units: userUnits(1), Value: 0.1},
+		{Event: "answer", Units: userUnits(1), Value: -1},
+		{Event: "answer", Units: userUnits(3), Value: 1, At: startTime},
+		{Event: "Purchased", Units: userUnits(1)},
+		{Event: "\x1b\u202e" + strings.Repeat("é", 5000), Units: userUnits(1)},
 	}})
 	sent := c.now
-	c.tick()
+	c.advanceAndRecord()
 	want := &model.Intake{Exposed: []int64{1, 2}, TwoVariants: 1,
 		Outcomes: []model.OutcomeIntake{{Matched: 1, Unmatched: 2, Rejected: 2}, {Matched: 1, Unmatched: 2, Rejected: 2}, {BelowThreshold: 1, Rejected: 2}},
 		Rejected: []model.Rejection{{Reason: "bad_value", Events: 1}, {Reason: "before_exposure", Events: 1}, {Reason: "no_unit", Events: 2}, {Reason: "too_old", Events: 2},
@@ -48,57 +48,57 @@ func TestRecord_ReportsTheIntakeOfAllServers(t *testing.T) {
 	require.Equal(t, want, c.experiment().Intake)
 	require.Contains(t, c.results().Notes, "users exposed to more than one variant: 1; each counts for the assigned variant only")
 
-	late := shown(4, "off")
+	late := exposureOf(4, "off")
 	late.At = sent
-	leader.send(collector.Events{Exposures: []collector.Exposure{late}})
-	c.tick()
+	leader.sendEvents(collector.Events{Exposures: []collector.Exposure{late}})
+	c.advanceAndRecord()
 	want.Exposed[0], want.Outcomes[0], want.Outcomes[1] = 2, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}, model.OutcomeIntake{Matched: 2, Unmatched: 1, Rejected: 2}
 	require.Equal(t, want, c.experiment().Intake, "an exposure arrived after its outcome")
 
 	before := c.index
-	leader.leads, leader.down = false, true
-	c.leader()
-	c.tick()
+	leader.isLeader, leader.down = false, true
+	c.startLeader()
+	c.advanceAndRecord()
 	require.Equal(t, before, c.index, "a new leader reads the journal and has nothing to add")
 }
 
 func TestRecord_StoresAnUnprintableEventNameAsText(t *testing.T) {
 	c := newCluster(t)
-	c.leader().send(collector.Events{Outcomes: []collector.Outcome{{Event: "\x1b\u202epurchase_" + strings.Repeat("é", 5000)}}})
-	c.tick()
+	c.startLeader().sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "\x1b\u202epurchase_" + strings.Repeat("é", 5000)}}})
+	c.advanceAndRecord()
 	require.Equal(t, "purchase_"+strings.Repeat("é", 33), c.experiment().Intake.Rejected[0].Event)
 }
 
-func TestWatch_NamesTheMisspeltEvent(t *testing.T) {
+func TestRolloutResultOf_NamesTheMisspeltEvent(t *testing.T) {
 	c := newCluster(t)
-	id := c.comparing(`[{setWeight: 50}, {hold: 1h}]`)
-	events := c.shownIn(id, 1, "on")
-	events.Outcomes = []collector.Outcome{{Event: "eror", Units: user(1)}}
-	c.leader().send(events)
-	c.tick()
+	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	events := c.rolloutExposure(id, 1, "on")
+	events.Outcomes = []collector.Outcome{{Event: "eror", Units: userUnits(1)}}
+	c.startLeader().sendEvents(events)
+	c.advanceAndRecord()
 	require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words,
 		`exposed: 0 stable, 1 candidate, 0 in two variants; 0 outcomes matched, 0 unmatched; rejected: 1 unknown_event (of all their names, "eror" is nearest to "error")`)
 }
 
 // Every user converts 50 ms after the evaluation.
-func TestTake_ToleratesImpreciseTimestamps(t *testing.T) {
+func TestIngest_ToleratesImpreciseTimestamps(t *testing.T) {
 	const users = 200
 	for behind, want := range map[time.Duration]collector.Result{0: collector.Counted, 2 * time.Second: collector.Counted, 5 * time.Second: collector.BeforeExposure} {
 		t.Run(fmt.Sprint("whole seconds of a clock that is behind by ", behind), func(t *testing.T) {
 			c := newCluster(t)
-			s := c.leader()
+			s := c.startLeader()
 			c.now = c.now.Add(time.Minute)
 			for i := range users {
 				c.now = c.now.Add(87 * time.Millisecond)
-				s.send(collector.Events{Exposures: []collector.Exposure{shown(i, []string{"off", "on"}[i%2])}})
+				s.sendEvents(collector.Events{Exposures: []collector.Exposure{exposureOf(i, []string{"off", "on"}[i%2])}})
 				c.now = c.now.Add(50 * time.Millisecond)
-				outcome := collector.Outcome{Event: "purchase", Units: user(i), At: c.now.Add(-behind).Truncate(time.Second)}
-				require.Equal(t, map[collector.Result]int{want: 2}, s.send(collector.Events{Outcomes: []collector.Outcome{outcome}}))
+				outcome := collector.Outcome{Event: "purchase", Units: userUnits(i), At: c.now.Add(-behind).Truncate(time.Second)}
+				require.Equal(t, map[collector.Result]int{want: 2}, s.sendEvents(collector.Events{Outcomes: []collector.Outcome{outcome}}))
 			}
-			c.now = start.Add(8*time.Minute + 10*time.Second) // the first slot can be counted
+			c.now = startTime.Add(8*time.Minute + 10*time.Second) // the first slot can be counted
 			s.Record(t.Context())
 			c.now = c.now.Add(time.Hour)
-			c.leader().Record(t.Context()) // and a restarted server counts the rest
+			c.startLeader().Record(t.Context()) // and a restarted server counts the rest
 			x := c.experiment()
 			if converted := x.Metrics[0].Arms[0].Events + x.Metrics[0].Arms[1].Events; want == collector.Counted {
 				require.EqualValues(t, users, converted)

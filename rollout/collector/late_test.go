@@ -13,23 +13,23 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// restartWith replaces the running experiment by one with a rate and a mean of purchases, and returns its exposure of a user.
-func (c *cluster) restartWith(window, grace time.Duration) (shownAt func(i int, at time.Time) collector.Exposure) {
+// restartWithWindow replaces the running experiment by one with a rate and a mean of purchases, and returns its exposure of a user.
+func (c *cluster) restartWithWindow(window, grace time.Duration) (shownAt func(i int, at time.Time) collector.Exposure) {
 	for key, kind := range map[string]model.OutcomeKind{"purchases": model.OutcomeRate, "revenue": model.OutcomeMean} {
-		c.apply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: kind, Event: "purchase", Good: model.GoodUp,
+		c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: key, Kind: kind, Event: "purchase", Good: model.GoodUp,
 			Window: model.Duration(window.Milliseconds()), Grace: model.Duration(grace.Milliseconds())}})
 	}
 	plan := c.experiment().ExperimentPlan
 	plan.Key, plan.Guardrails = "late", []string{"revenue"}
-	c.transition(model.ExperimentKeep)
-	c.apply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-	c.apply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
+	c.transitionExperiment(model.ExperimentKeep)
+	c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
+	c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: plan.Key, Move: model.ExperimentStart})
 	return func(i int, at time.Time) collector.Exposure {
-		return collector.Exposure{Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: "experiment/late", Units: user(i), At: at}
+		return collector.Exposure{Flag: "checkout", Variant: []string{"off", "on"}[i%2], Label: "experiment/late", Units: userUnits(i), At: at}
 	}
 }
 
-// lateTotals returns the counted users, buyers and revenue of the experiment of restartWith.
+// lateTotals returns the counted users, buyers and revenue of the experiment of restartWithWindow.
 func (c *cluster) lateTotals() (totals [3]int64) {
 	env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 	x, _ := env.Experiment("late")
@@ -41,11 +41,11 @@ func (c *cluster) lateTotals() (totals [3]int64) {
 	return totals
 }
 
-func purchase(i int, at time.Time) collector.Events {
-	return collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: user(i), Value: 3, At: at, ID: fmt.Sprint(i)}}}
+func purchaseEvents(i int, at time.Time) collector.Events {
+	return collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(i), Value: 3, At: at, ID: fmt.Sprint(i)}}}
 }
 
-func TestTake_LateOutcome(t *testing.T) {
+func TestIngest_LateOutcome(t *testing.T) {
 	for _, step := range []struct {
 		name                     string
 		grace, occurred, arrives time.Duration // after the exposure; the window is an hour
@@ -61,14 +61,14 @@ func TestTake_LateOutcome(t *testing.T) {
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			c := newCluster(t)
-			shownAt := c.restartWith(time.Hour, step.grace)
-			s := c.leader()
-			s.expose(shownAt(0, start), shownAt(1, start))
-			c.now = start.Add(step.arrives)
+			shownAt := c.restartWithWindow(time.Hour, step.grace)
+			s := c.startLeader()
+			s.sendExposures(shownAt(0, startTime), shownAt(1, startTime))
+			c.now = startTime.Add(step.arrives)
 			s.Record(t.Context())
-			require.Equal(t, tally{step.want: 2}, s.send(purchase(1, start.Add(step.occurred))))
+			require.Equal(t, resultCounts{step.want: 2}, s.sendEvents(purchaseEvents(1, startTime.Add(step.occurred))))
 			c.now = c.now.Add(7 * time.Hour)
-			c.leader().Record(t.Context())
+			c.startLeader().Record(t.Context())
 			require.Equal(t, map[bool][3]int64{true: {2, 1, 3}, false: {2, 0, 0}}[step.want == collector.Counted], c.lateTotals())
 		})
 	}
@@ -78,22 +78,22 @@ func TestTake_LateOutcome(t *testing.T) {
 func TestRecord_CountsEveryAcceptedLateEvent(t *testing.T) {
 	const users, minutes = 1000, 240
 	c, random := newCluster(t), rand.New(rand.NewPCG(3, 4))
-	shownAt := c.restartWith(30*time.Minute, 20*time.Minute)
-	servers := []*server{c.leader(), c.start()}
+	shownAt := c.restartWithWindow(30*time.Minute, 20*time.Minute)
+	servers := []*server{c.startLeader(), c.startServer()}
 	var exposed, bought [users]bool
 	var arrivals [minutes][]func()
 	for i := range users {
 		seen := random.IntN(60)
-		buys, at := seen+random.IntN(30), func(minute int) time.Time { return start.Add(time.Duration(minute) * time.Minute) }
+		buys, at := seen+random.IntN(30), func(minute int) time.Time { return startTime.Add(time.Duration(minute) * time.Minute) }
 		first, second := seen+random.IntN(60), buys+random.IntN(40)
 		arrivals[first] = append(arrivals[first], func() {
-			exposed[i] = servers[i%2].expose(shownAt(i, at(seen)))[collector.Counted] == 1
+			exposed[i] = servers[i%2].sendExposures(shownAt(i, at(seen)))[collector.Counted] == 1
 			require.Equal(t, first-seen <= 50, exposed[i])
 		})
-		arrivals[second] = append(arrivals[second], func() { bought[i] = servers[i/2%2].send(purchase(i, at(buys)))[collector.Counted] == 2 })
+		arrivals[second] = append(arrivals[second], func() { bought[i] = servers[i/2%2].sendEvents(purchaseEvents(i, at(buys)))[collector.Counted] == 2 })
 	}
 	for minute, due := range arrivals {
-		c.now = start.Add(time.Duration(minute) * time.Minute)
+		c.now = startTime.Add(time.Duration(minute) * time.Minute)
 		for _, s := range servers {
 			s.Record(t.Context())
 		}
@@ -115,29 +115,29 @@ func TestRecord_CountsEveryAcceptedLateEvent(t *testing.T) {
 	require.Greater(t, want[1], int64(users/2))
 }
 
-func TestTake_RejectsLateExposureWhoseOutcomesWereDropped(t *testing.T) {
+func TestIngest_RejectsLateExposureWhoseOutcomesWereDropped(t *testing.T) {
 	c := newCluster(t)
-	shownAt := c.restartWith(time.Hour, 0)
-	s := c.startWith(200) // 10 outcomes may wait
+	shownAt := c.restartWithWindow(time.Hour, 0)
+	s := c.startServerWithCapacity(200) // 10 outcomes may wait
 	for i := range 20 {
-		c.now = start.Add(time.Duration(i) * time.Minute)
-		s.send(purchase(i, c.now))
+		c.now = startTime.Add(time.Duration(i) * time.Minute)
+		s.sendEvents(purchaseEvents(i, c.now))
 		s.Record(t.Context())
 	}
-	require.Equal(t, tally{collector.TooOld: 1}, s.expose(shownAt(3, start.Add(3*time.Minute))))
-	require.Equal(t, tally{collector.Counted: 1}, s.expose(shownAt(16, start.Add(16*time.Minute))))
+	require.Equal(t, resultCounts{collector.TooOld: 1}, s.sendExposures(shownAt(3, startTime.Add(3*time.Minute))))
+	require.Equal(t, resultCounts{collector.Counted: 1}, s.sendExposures(shownAt(16, startTime.Add(16*time.Minute))))
 }
 
-func TestTake_AcceptsLateExposureFromBeforePause(t *testing.T) {
+func TestIngest_AcceptsLateExposureFromBeforePause(t *testing.T) {
 	c := newCluster(t)
-	s, e := c.start(), shown(1, "on")
-	c.now = start.Add(time.Minute)
-	c.transition(model.ExperimentPause)
-	c.now, e.At = start.Add(4*time.Minute), start.Add(time.Second)
-	require.Equal(t, tally{collector.Counted: 1, collector.NotCompared: 1}, s.expose(e, shown(2, "off")))
+	s, e := c.startServer(), exposureOf(1, "on")
+	c.now = startTime.Add(time.Minute)
+	c.transitionExperiment(model.ExperimentPause)
+	c.now, e.At = startTime.Add(4*time.Minute), startTime.Add(time.Second)
+	require.Equal(t, resultCounts{collector.Counted: 1, collector.NotCompared: 1}, s.sendExposures(e, exposureOf(2, "off")))
 }
 
-func TestTake_BatchResentWithOriginalSentAt(t *testing.T) {
+func TestIngest_BatchResentWithOriginalSentAt(t *testing.T) {
 	for _, step := range []struct {
 		name      string
 		occurred  time.Duration // after the exposure; the window is an hour
@@ -156,20 +156,20 @@ func TestTake_BatchResentWithOriginalSentAt(t *testing.T) {
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			c := newCluster(t)
-			shownAt := c.restartWith(time.Hour, 6*time.Hour)
-			first, second := c.leader(), c.start()
-			c.now = start.Add(10 * time.Minute)
-			first.expose(shownAt(0, c.now), shownAt(1, c.now))
-			batch := purchase(1, c.now.Add(step.occurred))
+			shownAt := c.restartWithWindow(time.Hour, 6*time.Hour)
+			first, second := c.startLeader(), c.startServer()
+			c.now = startTime.Add(10 * time.Minute)
+			first.sendExposures(shownAt(0, c.now), shownAt(1, c.now))
+			batch := purchaseEvents(1, c.now.Add(step.occurred))
 			c.now = c.now.Add(max(step.occurred, 0) + time.Second)
 			if batch.SentAt = c.now; step.delivered {
-				first.send(batch)
+				first.sendEvents(batch)
 			}
 			c.now = c.now.Add(step.delay)
-			c.tick()
-			require.Equal(t, tally{step.want: 2}, second.send(batch))
+			c.advanceAndRecord()
+			require.Equal(t, resultCounts{step.want: 2}, second.sendEvents(batch))
 			c.now = c.now.Add(8 * time.Hour)
-			c.tick()
+			c.advanceAndRecord()
 			require.Equal(t, [3]int64{2, step.buyers, 3 * step.buyers}, c.lateTotals())
 		})
 	}

@@ -20,26 +20,26 @@ func liveHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-func TestTake_ExperimentsAndRolloutsShareOneBudget(t *testing.T) {
+func TestIngest_ExperimentsAndRolloutsShareOneBudget(t *testing.T) {
 	const budget = 2 << 20
 	c := newCluster(t)
-	c.budget = func(int64) int64 { return budget }
-	id := c.comparing(`[{setWeight: 50}, {hold: 1h}]`)
-	s, before, leftOut := c.leader(), liveHeap(), 0
+	c.memoryBudget = func(int64) int64 { return budget }
+	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	s, before, leftOut := c.startLeader(), liveHeap(), 0
 	for i := 0; i < 100_000; {
 		var batch collector.Events
 		for end := i + 500; i < end; i++ {
-			batch.Exposures = append(batch.Exposures, shown(i, "on"), c.shownIn(id, i, "on").Exposures[0])
-			batch.Outcomes = append(batch.Outcomes, collector.Outcome{Event: "error", Units: user(-i)})
+			batch.Exposures = append(batch.Exposures, exposureOf(i, "on"), c.rolloutExposure(id, i, "on").Exposures[0])
+			batch.Outcomes = append(batch.Outcomes, collector.Outcome{Event: "error", Units: userUnits(-i)})
 		}
-		leftOut += s.send(batch)[collector.LeftOut]
+		leftOut += s.sendEvents(batch)[collector.LeftOut]
 		c.records = nil
 		if i%20_000 == 0 {
 			require.Less(t, liveHeap()-before, int64(budget), "after %d users", i)
 		}
 	}
 	require.Positive(t, leftOut)
-	c.tick()
+	c.advanceAndRecord()
 	require.Regexp(t, `only 1 in \d+ users is counted`, strings.Join(c.results().Notes, "\n"))
 	require.Regexp(t, `only 1 in \d+ users is counted`, experiment.RolloutResultOf(c.rollout(id), "errors").Words)
 }
@@ -48,22 +48,22 @@ func TestTake_ExperimentsAndRolloutsShareOneBudget(t *testing.T) {
 func TestRecord_AllServersAdoptTheSmallestSample(t *testing.T) {
 	const users = 4000
 	c := newCluster(t)
-	leader := c.leader()
-	c.budget = func(int64) int64 { return 100 << 10 }
-	small := c.start()
-	c.budget = nil
+	leader := c.startLeader()
+	c.memoryBudget = func(int64) int64 { return 100 << 10 }
+	small := c.startServer()
+	c.memoryBudget = nil
 	c.now = c.now.Add(time.Hour) // reports are slow by now
-	c.tick()
+	c.advanceAndRecord()
 	for i := range users {
-		leader.expose(shown(i, []string{"off", "on"}[i%2]))
-		small.send(purchase(i, c.now))
+		leader.sendExposures(exposureOf(i, []string{"off", "on"}[i%2]))
+		small.sendEvents(purchaseEvents(i, c.now))
 	}
-	c.tick()
+	c.advanceAndRecord()
 	halvings := c.experiment().Intake.Halvings
 	require.Positive(t, halvings)
-	require.Positive(t, c.start().expose(shown(1, "on"), shown(3, "on"), shown(5, "on"), shown(7, "on"), shown(9, "on"))[collector.LeftOut], "a restarted server")
+	require.Positive(t, c.startServer().sendExposures(exposureOf(1, "on"), exposureOf(3, "on"), exposureOf(5, "on"), exposureOf(7, "on"), exposureOf(9, "on"))[collector.LeftOut], "a restarted server")
 	c.now = c.now.Add(time.Hour)
-	c.tick()
+	c.advanceAndRecord()
 	for _, arm := range c.experiment().Metrics[0].Arms {
 		require.InEpsilon(t, users/2>>halvings, arm.People, 0.2)
 		require.Equal(t, arm.People, arm.Events)
@@ -72,22 +72,22 @@ func TestRecord_AllServersAdoptTheSmallestSample(t *testing.T) {
 
 func TestRecord_ReportsLostUsersAfterRestore(t *testing.T) {
 	c := newCluster(t)
-	id := c.comparing(`[{setWeight: 50}, {hold: 1h}]`)
-	s := c.leader()
-	s.burst("checkout", label, "purchase", [2]int{50, 50}, [2]int{5, 5})
-	s.burst("banner", c.rollout(id).Label(), "error", [2]int{50, 50}, [2]int{5, 5})
-	s.leads = false
-	c.leader()
-	c.tick()
+	id := c.startOutcomeRollout(`[{setWeight: 50}, {hold: 1h}]`)
+	s := c.startLeader()
+	s.sendBurst("checkout", experimentLabel, "purchase", [2]int{50, 50}, [2]int{5, 5})
+	s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{50, 50}, [2]int{5, 5})
+	s.isLeader = false
+	c.startLeader()
+	c.advanceAndRecord()
 	require.Zero(t, c.experiment().Intake.UsersLostAt, "a restart keeps the journal")
 
-	c.records, c.readers = nil, nil // a new cluster has only the state
-	require.Equal(t, tally{collector.Counted: 1}, c.leader().expose(shown(1, "off")))
-	c.tick()
+	c.records, c.servers = nil, nil // a new cluster has only the state
+	require.Equal(t, resultCounts{collector.Counted: 1}, c.startLeader().sendExposures(exposureOf(1, "off")))
+	c.advanceAndRecord()
 	lostAt := c.now
 	c.now = c.now.Add(time.Hour)
-	c.tick()
-	c.transition(model.ExperimentKeep)
+	c.advanceAndRecord()
+	c.transitionExperiment(model.ExperimentKeep)
 	caveat := "returning users count twice since " + lostAt.Format(time.RFC3339)
 	require.Contains(t, c.results().Words, "some users may be counted twice")
 	require.Contains(t, strings.Join(c.results().Notes, "\n"), caveat)

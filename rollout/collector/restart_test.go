@@ -19,17 +19,17 @@ import (
 	"github.com/hoistflags/hoist/rollout/collector"
 )
 
-// counting is the collector of one cluster member's process, with its journal files.
-type counting struct {
+// memberCollector is the collector of one cluster member's process, with its journal files.
+type memberCollector struct {
 	*collector.Collector
 	dir     string
 	journal *journal.Journal
 	stop    func()
 }
 
-func count(t *testing.T, m *clustertest.Member, dir string) *counting {
+func startMemberCollector(t *testing.T, m *clustertest.Member, dir string) *memberCollector {
 	node, store := m.Running()
-	c := &counting{Collector: collector.New(collector.Config{Store: store, Cluster: node}), dir: dir}
+	c := &memberCollector{Collector: collector.New(collector.Config{Store: store, Cluster: node}), dir: dir}
 	var err error
 	c.journal, err = node.OpenEvents(dir, c.Received)
 	require.NoError(t, err)
@@ -41,8 +41,8 @@ func count(t *testing.T, m *clustertest.Member, dir string) *counting {
 	return c
 }
 
-// killed returns a directory with the files that a killed process would leave.
-func (c *counting) killed(t *testing.T) (dir string) {
+// copyFilesAsIfKilled returns a directory with the files that a killed process would leave.
+func (c *memberCollector) copyFilesAsIfKilled(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	files, err := filepath.Glob(filepath.Join(c.dir, "*"))
 	require.NoError(t, err)
@@ -68,12 +68,12 @@ func TestCollector_RestartsAndLeaderLossCountUsersOnce(t *testing.T) {
 		c.Wait("the state version of experiments", time.Minute, func() bool {
 			return c.WaitLeader().State().ClusterVersion() >= fsm.StateVersion
 		})
-		for _, command := range setup(t, time.Minute) {
-			write(t, c, command)
+		for _, command := range experimentSetupCommands(t, time.Minute) {
+			mustPropose(t, c, command)
 		}
-		all := map[*clustertest.Member]*counting{}
+		all := map[*clustertest.Member]*memberCollector{}
 		for _, m := range c.Members() {
-			all[m] = count(t, m, t.TempDir())
+			all[m] = startMemberCollector(t, m, t.TempDir())
 		}
 		defer func() {
 			for _, one := range all {
@@ -90,8 +90,8 @@ func TestCollector_RestartsAndLeaderLossCountUsersOnce(t *testing.T) {
 				if all[boughtAt] == nil {
 					boughtAt = shownAt
 				}
-				take(t, all[shownAt], collector.Events{Exposures: []collector.Exposure{evaluated(leaderState, "checkout", next)}})
-				take(t, all[boughtAt], collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: user(next), Value: 1, ID: fmt.Sprint(next)}}})
+				mustIngest(t, all[shownAt], collector.Events{Exposures: []collector.Exposure{evaluatedExposure(leaderState, "checkout", next)}})
+				mustIngest(t, all[boughtAt], collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", Units: userUnits(next), Value: 1, ID: fmt.Sprint(next)}}})
 				next++
 				sent++
 				time.Sleep(200 * time.Millisecond)
@@ -106,26 +106,26 @@ func TestCollector_RestartsAndLeaderLossCountUsersOnce(t *testing.T) {
 			send(50)
 			c.Restart(m)
 			c.WaitLeader()
-			all[m] = count(t, m, dir)
+			all[m] = startMemberCollector(t, m, dir)
 			send(50)
 		}
 		time.Sleep(2 * time.Minute) // some are counted by now
 		send(100)
 		before := sent
 		leader := c.WaitLeader()
-		dir := all[leader].killed(t)
+		dir := all[leader].copyFilesAsIfKilled(t)
 		delete(all, leader)
 		c.Crash(leader)
 		for i := range next { // all users return, at other servers
 			for _, one := range all {
-				take(t, one, collector.Events{Exposures: []collector.Exposure{evaluated(leaderState, "checkout", i)}})
+				mustIngest(t, one, collector.Events{Exposures: []collector.Exposure{evaluatedExposure(leaderState, "checkout", i)}})
 			}
 		}
 		c.WaitLeader()
 		send(50)
 		c.Restart(leader)
 		c.WaitLeader()
-		all[leader] = count(t, leader, dir)
+		all[leader] = startMemberCollector(t, leader, dir)
 		time.Sleep(4 * time.Minute)
 		_, x := experimentOf(t, c.WaitLeader().State())
 		arms := x.Metrics[0].Arms
@@ -137,12 +137,12 @@ func TestCollector_RestartsAndLeaderLossCountUsersOnce(t *testing.T) {
 	})
 }
 
-func take(t *testing.T, c *counting, events collector.Events) {
+func mustIngest(t *testing.T, c *memberCollector, events collector.Events) {
 	_, err := c.Ingest(dev, events)
 	require.NoError(t, err)
 }
 
-func write(t *testing.T, c *clustertest.Cluster, command fsm.Command) {
+func mustPropose(t *testing.T, c *clustertest.Cluster, command fsm.Command) {
 	encoded, err := fsm.EncodeCommand(command)
 	require.NoError(t, err)
 	_, err = c.WaitLeader().Node().Propose(t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("setup-", time.Now().UnixNano()),

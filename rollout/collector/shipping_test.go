@@ -15,32 +15,32 @@ import (
 // shippingRun is an experiment on purchases, with a leader that counts its users.
 type shippingRun struct {
 	*server
-	current func() *model.Experiment
+	currentExperiment func() *model.Experiment
 }
 
 func newShippingRun(t *testing.T, plan model.ExperimentPlan, guardrails ...model.OutcomeMetric) shippingRun {
 	c := newCluster(t)
 	plan.Metric = "purchases"
 	for _, m := range guardrails {
-		c.apply(fsm.PutMetric{Scope: dev, Metric: &m})
+		c.mustApply(fsm.PutMetric{Scope: dev, Metric: &m})
 		plan.Guardrails = append(plan.Guardrails, m.Key)
 	}
-	current := c.analyse(plan)
-	return shippingRun{c.leader(), current}
+	current := c.restartWithAnalysis(plan)
+	return shippingRun{c.startLeader(), current}
 }
 
-// buy counts users for each variant, of whom some buy. It takes 11 minutes.
-func (r shippingRun) buy(users, control, treatment int) experiment.Results {
-	r.burst("checkout", analysedLabel, "purchase", [2]int{users, users}, [2]int{control, treatment})
+// countPurchases counts users for each variant, of whom some buy. It takes 11 minutes.
+func (r shippingRun) countPurchases(users, control, treatment int) experiment.Results {
+	r.sendBurst("checkout", analysedLabel, "purchase", [2]int{users, users}, [2]int{control, treatment})
 	return r.results()
 }
 
 func (r shippingRun) results() experiment.Results {
-	return experiment.Of(r.current(), r.cluster.now.UnixMilli())
+	return experiment.Of(r.currentExperiment(), r.cluster.now.UnixMilli())
 }
 
-func (r shippingRun) transition(m model.ExperimentAction) {
-	r.cluster.apply(fsm.TransitionExperiment{Scope: dev, Key: "analysed", Move: m})
+func (r shippingRun) transitionExperiment(m model.ExperimentAction) {
+	r.cluster.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "analysed", Move: m})
 }
 
 func requireBlockers(t *testing.T, r experiment.Results, want ...string) {
@@ -58,70 +58,70 @@ const oneHour = model.Duration(3600 * 1000)
 func TestMinDuration_WithholdsPositiveVerdicts(t *testing.T) {
 	t.Run("a novelty effect never latches", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		early := r.buy(500, 50, 150)
+		early := r.countPurchases(500, 50, 150)
 		require.Regexp(t, `^not decided yet; the results do not cover the minimum duration of 1h0m0s \(about 5\d minutes left\)$`, early.Words)
 		requireBlockers(t, early, "min_duration")
-		require.Equal(t, experiment.Undecided, experiment.History(r.current(), 0)[0].Arms[1].Difference.Verdict)
-		r.buy(500, 150, 50)
+		require.Equal(t, experiment.Undecided, experiment.History(r.currentExperiment(), 0)[0].Arms[1].Difference.Verdict)
+		r.countPurchases(500, 150, 50)
 		r.cluster.now = r.cluster.now.Add(time.Hour)
-		requireBlockers(t, r.buy(50, 5, 5), "not_better")
+		requireBlockers(t, r.countPurchases(50, 5, 5), "not_better")
 	})
 	t.Run("pauses do not count", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		r.buy(500, 50, 150)
-		r.transition(model.ExperimentPause)
+		r.countPurchases(500, 50, 150)
+		r.transitionExperiment(model.ExperimentPause)
 		r.cluster.now = r.cluster.now.Add(5 * time.Hour)
 		requireBlockers(t, r.results(), "min_duration")
-		r.transition(model.ExperimentResume)
-		requireBlockers(t, r.buy(50, 5, 15), "min_duration")
+		r.transitionExperiment(model.ExperimentResume)
+		requireBlockers(t, r.countPurchases(50, 5, 15), "min_duration")
 		r.cluster.now = r.cluster.now.Add(40 * time.Minute)
-		requireBlockers(t, r.buy(50, 5, 15))
-		require.Len(t, r.current().Metrics[0].Decisions, 1)
+		requireBlockers(t, r.countPurchases(50, 5, 15))
+		require.Len(t, r.currentExperiment().Metrics[0].Decisions, 1)
 	})
 	t.Run("without later users it ends by the clock", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		r.buy(500, 50, 150)
+		r.countPurchases(500, 50, 150)
 		r.cluster.now = r.cluster.now.Add(2 * time.Hour)
 		requireBlockers(t, r.results())
 	})
 	t.Run("an early end stays without a verdict", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour})
-		r.buy(500, 50, 150)
-		r.transition(model.ExperimentKeep)
+		r.countPurchases(500, 50, 150)
+		r.transitionExperiment(model.ExperimentKeep)
 		r.cluster.now = r.cluster.now.Add(2 * time.Hour)
 		require.Equal(t, "ended without a verdict; the results do not cover the minimum duration of 1h0m0s", r.results().Words)
 	})
 	t.Run("harm is reported at once", func(t *testing.T) {
-		require.Equal(t, experiment.Worse, newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour}).buy(500, 150, 50).Verdict)
+		require.Equal(t, experiment.Worse, newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour}).countPurchases(500, 150, 50).Verdict)
 	})
 	t.Run("the planned end waits", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{MinDuration: oneHour, PlannedUsers: 200, PlannedEnd: true})
-		require.Zero(t, r.buy(500, 50, 150).PlannedEndAt)
+		require.Zero(t, r.countPurchases(500, 50, 150).PlannedEndAt)
 		r.cluster.now = r.cluster.now.Add(time.Hour)
-		require.Regexp(t, `^on is better: .*, at the planned end$`, r.buy(50, 5, 15).Words)
+		require.Regexp(t, `^on is better: .*, at the planned end$`, r.countPurchases(50, 5, 15).Words)
 	})
 }
 
 func TestResults_FadedVerdicts(t *testing.T) {
 	t.Run("better", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{})
-		requireBlockers(t, r.buy(300, 30, 100))
-		requireBlockers(t, r.buy(1000, 100, 130)) // smaller, but still significant
-		faded := r.buy(2000, 280, 200)
+		requireBlockers(t, r.countPurchases(300, 30, 100))
+		requireBlockers(t, r.countPurchases(1000, 100, 130)) // smaller, but still significant
+		faded := r.countPurchases(2000, 280, 200)
 		require.Equal(t, experiment.Better, faded.Verdict)
 		requireBlockers(t, faded, "faded")
 		require.Regexp(t, `latest: \+4.9 % \(-.*; not safe to ship: the effect on purchases has faded$`, faded.Words)
 	})
 	t.Run("worse", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{})
-		r.buy(300, 100, 30)
-		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.buy(2000, 200, 260).Words)
+		r.countPurchases(300, 100, 30)
+		require.Regexp(t, `^on is worse: .*; the effect has faded$`, r.countPurchases(2000, 200, 260).Words)
 	})
 	t.Run("margin", func(t *testing.T) {
 		r := newShippingRun(t, model.ExperimentPlan{}, model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Event: "error", Good: model.GoodDown, Window: 300_000, Margin: 500})
-		r.burst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{60, 5})
-		requireBlockers(t, r.buy(500, 20, 100))
-		r.burst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{5, 75})
+		r.sendBurst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{60, 5})
+		requireBlockers(t, r.countPurchases(500, 20, 100))
+		r.sendBurst("checkout", analysedLabel, "error", [2]int{500, 500}, [2]int{5, 75})
 		require.Contains(t, r.results().Words, "guardrail errors was within its margin earlier, but its estimate is now beyond it")
 		requireBlockers(t, r.results(), "faded")
 	})
@@ -130,40 +130,40 @@ func TestResults_FadedVerdicts(t *testing.T) {
 func TestResults_PlannedEndFollowsAnEarlierVerdict(t *testing.T) {
 	begin := func() shippingRun {
 		r := newShippingRun(t, model.ExperimentPlan{PlannedUsers: 2000, PlannedEnd: true})
-		requireBlockers(t, r.buy(300, 30, 75))
+		requireBlockers(t, r.countPurchases(300, 30, 75))
 		return r
 	}
-	confirmed := begin().buy(700, 70, 140)
+	confirmed := begin().countPurchases(700, 70, 140)
 	require.Regexp(t, `; better at the planned end: purchases \+115.0 % \(`, confirmed.Words)
 	requireBlockers(t, confirmed)
 
 	r := begin()
-	r.buy(700, 100, 60)
-	require.Regexp(t, `; no significant difference at the planned end: purchases \+3.8 % .*; not safe to ship`, r.buy(100, 10, 10).Words)
+	r.countPurchases(700, 100, 60)
+	require.Regexp(t, `; no significant difference at the planned end: purchases \+3.8 % .*; not safe to ship`, r.countPurchases(100, 10, 10).Words)
 }
 
 func TestResults_GuardrailsBlockShipping(t *testing.T) {
 	refunds := model.OutcomeMetric{Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000}
 	refund := func(r shippingRun, control, treatment int) {
-		r.burst("checkout", analysedLabel, "refund", [2]int{100, 100}, [2]int{control, treatment})
+		r.sendBurst("checkout", analysedLabel, "refund", [2]int{100, 100}, [2]int{control, treatment})
 	}
 	t.Run("its window is open", func(t *testing.T) {
 		slow := refunds
 		slow.Window = 168 * oneHour
-		got := newShippingRun(t, model.ExperimentPlan{}, slow).buy(500, 50, 150)
+		got := newShippingRun(t, model.ExperimentPlan{}, slow).countPurchases(500, 50, 150)
 		require.Equal(t, experiment.Better, got.Verdict)
 		require.Contains(t, got.Words, "; not safe to ship: guardrail refunds has no result")
 		requireBlockers(t, got, "no_result")
 	})
 	t.Run("its event never arrived", func(t *testing.T) {
-		requireBlockers(t, newShippingRun(t, model.ExperimentPlan{}, refunds).buy(500, 50, 150), "no_events")
+		requireBlockers(t, newShippingRun(t, model.ExperimentPlan{}, refunds).countPurchases(500, 50, 150), "no_events")
 	})
 	t.Run("its margin is open", func(t *testing.T) {
 		strict := refunds
 		strict.Margin = 100
 		r := newShippingRun(t, model.ExperimentPlan{}, strict)
 		refund(r, 5, 5)
-		requireBlockers(t, r.buy(500, 50, 150), "margin_not_proven")
+		requireBlockers(t, r.countPurchases(500, 50, 150), "margin_not_proven")
 	})
 	for _, kind := range []model.OutcomeKind{model.OutcomeRate, model.OutcomeTally} {
 		t.Run("the treatment reports with another ID: "+string(kind), func(t *testing.T) {
@@ -171,26 +171,26 @@ func TestResults_GuardrailsBlockShipping(t *testing.T) {
 			m.Kind = kind
 			r := newShippingRun(t, model.ExperimentPlan{}, m)
 			refund(r, 2, 0)
-			requireBlockers(t, r.buy(500, 50, 150)) // a treatment may simply have no refunds
+			requireBlockers(t, r.countPurchases(500, 50, 150)) // a treatment may simply have no refunds
 			for i := range 30 {
-				r.send(collector.Events{Outcomes: []collector.Outcome{{Event: "refund", Units: user(1_000_000 + i)}}})
+				r.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "refund", Units: userUnits(1_000_000 + i)}}})
 			}
-			requireBlockers(t, r.buy(50, 5, 15), "unusable_outcomes")
+			requireBlockers(t, r.countPurchases(50, 5, 15), "unusable_outcomes")
 		})
 	}
 }
 
 func TestResults_NothingPositiveLatchesUntilTheEvidenceIsReady(t *testing.T) {
 	c := newCluster(t)
-	c.apply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000, Margin: 5000}})
-	current := c.analyse(model.ExperimentPlan{Metric: "refunds"})
-	r := shippingRun{c.leader(), current}
+	c.mustApply(fsm.PutMetric{Scope: dev, Metric: &model.OutcomeMetric{Key: "refunds", Kind: model.OutcomeRate, Event: "refund", Good: model.GoodDown, Window: 300_000, Margin: 5000}})
+	current := c.restartWithAnalysis(model.ExperimentPlan{Metric: "refunds"})
+	r := shippingRun{c.startLeader(), current}
 	refund := func(users, control, treatment int) experiment.Results {
-		r.burst("checkout", analysedLabel, "refund", [2]int{users, users}, [2]int{control, treatment})
+		r.sendBurst("checkout", analysedLabel, "refund", [2]int{users, users}, [2]int{control, treatment})
 		return r.results()
 	}
 	for i := range 200 {
-		r.send(collector.Events{Outcomes: []collector.Outcome{{Event: "refund", Units: user(1_000_000 + i)}}})
+		r.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: "refund", Units: userUnits(1_000_000 + i)}}})
 	}
 	for _, got := range []experiment.Results{refund(500, 100, 0), refund(10, 2, 1)} {
 		require.Equal(t, experiment.Undecided, got.Verdict)
@@ -207,10 +207,10 @@ func TestResults_SampleRatioOfExposuresDoesNotWaitForTheWindow(t *testing.T) {
 	var events collector.Events
 	for i := range 2000 {
 		if i%4 != 1 {
-			events.Exposures = append(events.Exposures, described(i, nil))
+			events.Exposures = append(events.Exposures, exposureWithAttributes(i, nil))
 		}
 	}
-	r.send(events)
+	r.sendEvents(events)
 	r.cluster.now = r.cluster.now.Add(10 * time.Second)
 	r.Record(t.Context())
 	got := r.results()
@@ -227,9 +227,9 @@ func TestResults_SampleRatioOfEachBreakdownGroup(t *testing.T) {
 		if i < 400 && i%2 == 0 || i < 100 {
 			browser = "rare"
 		}
-		events.Exposures = append(events.Exposures, described(i, map[string]string{"browser": browser}))
+		events.Exposures = append(events.Exposures, exposureWithAttributes(i, map[string]string{"browser": browser}))
 	}
-	r.send(events)
+	r.sendEvents(events)
 	r.cluster.now = r.cluster.now.Add(10 * time.Minute)
 	r.Record(t.Context())
 	got := r.results()
@@ -243,8 +243,8 @@ func TestResults_SampleRatioOfEachBreakdownGroup(t *testing.T) {
 func TestIntake_SuggestsOnlySimilarEventNames(t *testing.T) {
 	for event, want := range map[string]string{"typo_error": "", "Purchas": "purchase", "purchase_completed": "purchase"} {
 		r := newShippingRun(t, model.ExperimentPlan{})
-		r.send(collector.Events{Outcomes: []collector.Outcome{{Event: event, Units: user(1)}}})
+		r.sendEvents(collector.Events{Outcomes: []collector.Outcome{{Event: event, Units: userUnits(1)}}})
 		r.Record(t.Context())
-		require.Equal(t, want, r.current().Intake.Rejected[0].Nearest, event)
+		require.Equal(t, want, r.currentExperiment().Intake.Rejected[0].Nearest, event)
 	}
 }

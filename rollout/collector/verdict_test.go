@@ -14,13 +14,13 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-// burst exposes new users to "off" and "on" in one instant, and sends the event for some of them.
-func (s *server) burst(flag, label, event string, users, withEvent [2]int) {
+// sendBurst exposes new users to "off" and "on" in one instant, and sends the event for some of them.
+func (s *server) sendBurst(flag, label, event string, users, withEvent [2]int) {
 	var events collector.Events
 	for arm, variant := range []string{"off", "on"} {
 		for i := range users[arm] {
 			s.cluster.users++
-			units := user(s.cluster.users)
+			units := userUnits(s.cluster.users)
 			events.Exposures = append(events.Exposures, collector.Exposure{Flag: flag, Variant: variant, Label: label, Units: units})
 			if i < withEvent[arm] {
 				events.Outcomes = append(events.Outcomes, collector.Outcome{Event: event, Units: units, Value: 1})
@@ -28,14 +28,14 @@ func (s *server) burst(flag, label, event string, users, withEvent [2]int) {
 		}
 	}
 	s.cluster.now = s.cluster.now.Add(time.Minute)
-	s.send(events)
+	s.sendEvents(events)
 	s.cluster.now = s.cluster.now.Add(10 * time.Minute)
 	s.Record(s.cluster.t.Context())
 }
 
-func (c *cluster) leader() *server {
-	s := c.start()
-	s.leads = true
+func (c *cluster) startLeader() *server {
+	s := c.startServer()
+	s.isLeader = true
 	return s
 }
 
@@ -52,15 +52,15 @@ func atEachVersion(t *testing.T, test func(t *testing.T, c *cluster, version int
 func TestRecord_BurstDecidesAnExperiment(t *testing.T) {
 	atEachVersion(t, func(t *testing.T, c *cluster, version int) {
 		const decided = "on is better: purchases +50.0 % (33.5 to 68.8) at 95 % confidence"
-		s := c.leader()
-		s.burst("checkout", label, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
+		s := c.startLeader()
+		s.sendBurst("checkout", experimentLabel, "purchase", [2]int{10_000, 10_000}, [2]int{1000, 1500})
 		require.Equal(t, decided+`; not safe to ship: guardrail slow: this environment has never accepted the event "answer"; check its name`, c.results().Words)
 		require.Len(t, c.experiment().Metrics[0].Decisions, version-3)
 
 		if version == 3 {
-			c.apply(fsm.RaiseVersion{Version: model.VersionTotals})
+			c.mustApply(fsm.RaiseVersion{Version: model.VersionTotals})
 		}
-		s.burst("checkout", label, "purchase", [2]int{1000, 1000}, [2]int{600, 100})
+		s.sendBurst("checkout", experimentLabel, "purchase", [2]int{1000, 1000}, [2]int{600, 100})
 		require.Regexp(t, `; latest: 0 % \(-\d`, c.results().Words)
 		require.Contains(t, c.results().Words, decided)
 	})
@@ -71,10 +71,10 @@ func TestRecord_PlannedUsersTuneTheTest(t *testing.T) {
 		c := newCluster(t)
 		plan := c.experiment().ExperimentPlan
 		plan.Key, plan.PlannedUsers, plan.Guardrails = "small", planned, nil
-		c.transition(model.ExperimentKeep)
-		c.apply(fsm.PutExperiment{Scope: dev, Plan: &plan})
-		c.apply(fsm.TransitionExperiment{Scope: dev, Key: "small", Move: model.ExperimentStart})
-		c.leader().burst("checkout", "experiment/small", "purchase", [2]int{200, 200}, [2]int{40, 72})
+		c.transitionExperiment(model.ExperimentKeep)
+		c.mustApply(fsm.PutExperiment{Scope: dev, Plan: &plan})
+		c.mustApply(fsm.TransitionExperiment{Scope: dev, Key: "small", Move: model.ExperimentStart})
+		c.startLeader().sendBurst("checkout", "experiment/small", "purchase", [2]int{200, 200}, [2]int{40, 72})
 		env, _ := c.store.State().Environment(dev.Tenant, dev.Environment)
 		x, _ := env.Experiment("small")
 		require.Equal(t, want, experiment.Of(x, 0).Verdict)
@@ -84,8 +84,8 @@ func TestRecord_PlannedUsersTuneTheTest(t *testing.T) {
 
 func TestRecord_BurstShowsTheHarmOfARollout(t *testing.T) {
 	atEachVersion(t, func(t *testing.T, c *cluster, _ int) {
-		id := c.comparing(`[{setWeight: 10}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
-		c.leader().burst("banner", c.rollout(id).Label(), "error", [2]int{2700, 300}, [2]int{43, 87})
+		id := c.startOutcomeRollout(`[{setWeight: 10}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
+		c.startLeader().sendBurst("banner", c.rollout(id).Label(), "error", [2]int{2700, 300}, [2]int{43, 87})
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		require.Equal(t, experiment.Worse, w.Verdict)
 		require.Regexp(t, `^errors: 1720.9 % more, [\d.]+ to [\d.]+ at 98 % confidence(; 130 outcomes matched, 0 unmatched)?$`, w.Words)
@@ -95,15 +95,15 @@ func TestRecord_BurstShowsTheHarmOfARollout(t *testing.T) {
 // Neither weight shows the harm alone. A rollout that started at version 3 has no totals of earlier weights.
 func TestRecord_RolloutCombinesItsWeights(t *testing.T) {
 	atEachVersion(t, func(t *testing.T, c *cluster, version int) {
-		id := c.comparing(`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
-		s := c.leader()
-		s.burst("banner", c.rollout(id).Label(), "error", [2]int{4000, 1000}, [2]int{200, 72})
+		id := c.startOutcomeRollout(`[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`)
+		s := c.startLeader()
+		s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{4000, 1000}, [2]int{200, 72})
 		require.Equal(t, experiment.Harmless, experiment.RolloutResultOf(c.rollout(id), "errors").Verdict)
 		for range 2 {
-			c.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+			c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
 		}
 		require.Equal(t, model.Percent(50_000), c.rollout(id).Weight)
-		s.burst("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{100, 144})
+		s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{100, 144})
 		w := experiment.RolloutResultOf(c.rollout(id), "errors")
 		if version == 3 {
 			require.Equal(t, experiment.Harmless, w.Verdict)
@@ -112,7 +112,7 @@ func TestRecord_RolloutCombinesItsWeights(t *testing.T) {
 		}
 		require.Equal(t, experiment.Worse, w.Verdict)
 		require.Contains(t, w.Words, "errors: 44.0 % more")
-		s.burst("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{200, 100})
+		s.sendBurst("banner", c.rollout(id).Label(), "error", [2]int{1000, 1000}, [2]int{200, 100})
 		interval, _, _ := strings.Cut(w.Words, ";")
 		require.Contains(t, experiment.RolloutResultOf(c.rollout(id), "errors").Words, interval, "the verdict latches with its interval")
 	})

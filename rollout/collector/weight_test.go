@@ -14,22 +14,22 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-const twoWeights = `[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`
+const increasingWeightSteps = `[{setWeight: 20}, {hold: 1h}, {setWeight: 50}, {hold: 1h}, {setWeight: 100}, {hold: 1h}]`
 
 func (c *cluster) raiseWeight(id string) {
 	for weight := c.rollout(id).Weight; c.rollout(id).Weight == weight; {
-		c.apply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
+		c.mustApply(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromote, Reason: "test"})
 	}
 }
 
-// regularUsers returns the exposures of the same 400 users, and an error for each user of the candidate if it fails.
-func (c *cluster) regularUsers(fails bool) (events collector.Events) {
+// returningUserEvents returns the exposures of the same 400 users, and an error for each user of the candidate if it fails.
+func (c *cluster) returningUserEvents(fails bool) (events collector.Events) {
 	live, _ := c.store.Live(dev.Tenant, dev.Environment)
 	for i := range 400 {
 		r := live.Snapshot().Evaluate("banner", evaluator.NewContext(fmt.Sprint("user-", i)))
-		events.Exposures = append(events.Exposures, collector.Exposure{Flag: "banner", Variant: r.Variant, Label: r.Label, Units: user(i)})
+		events.Exposures = append(events.Exposures, collector.Exposure{Flag: "banner", Variant: r.Variant, Label: r.Label, Units: userUnits(i)})
 		if fails && r.Variant == "on" {
-			events.Outcomes = append(events.Outcomes, collector.Outcome{Event: "error", Units: user(i)})
+			events.Outcomes = append(events.Outcomes, collector.Outcome{Event: "error", Units: userUnits(i)})
 		}
 	}
 	return events
@@ -40,13 +40,13 @@ func (c *cluster) usersAtWeight(id string) int64 {
 	return arms[0].People + arms[1].People
 }
 
-// secondWeight starts a rollout, counts the regular users at its first weight, and raises the weight a minute before it returns.
-func secondWeight(t *testing.T, version int) (c *cluster, s *server, id string) {
+// rolloutAtSecondWeight starts a rollout, counts the regular users at its first weight, and raises the weight a minute before it returns.
+func rolloutAtSecondWeight(t *testing.T, version int) (c *cluster, s *server, id string) {
 	c = newClusterAt(t, version)
 	c.checksAssignments = true
-	id, s = c.comparing(twoWeights), c.leader()
+	id, s = c.startOutcomeRollout(increasingWeightSteps), c.startLeader()
 	c.now = c.now.Add(time.Minute)
-	s.send(c.regularUsers(false))
+	s.sendEvents(c.returningUserEvents(false))
 	c.now = c.now.Add(time.Hour)
 	s.Record(t.Context())
 	c.raiseWeight(id)
@@ -58,14 +58,14 @@ func TestRecord_CountsReturningUsersAtEachWeight(t *testing.T) {
 	for name, leader := range map[string]func(c *cluster, before, follower *server) *server{
 		"the server that received them":                          func(_ *cluster, before, _ *server) *server { return before },
 		"a follower that learned of the weight after its events": func(_ *cluster, _, follower *server) *server { return follower },
-		"a restarted server":                                     func(c *cluster, _, _ *server) *server { return c.start() },
+		"a restarted server":                                     func(c *cluster, _, _ *server) *server { return c.startServer() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
 			c.checksAssignments = true
-			id, s, follower := c.comparing(twoWeights), c.leader(), c.start()
+			id, s, follower := c.startOutcomeRollout(increasingWeightSteps), c.startLeader(), c.startServer()
 			c.now = c.now.Add(time.Minute)
-			s.send(c.regularUsers(false))
+			s.sendEvents(c.returningUserEvents(false))
 			c.now = c.now.Add(time.Hour)
 			s.Record(t.Context())
 			require.Equal(t, int64(400), c.usersAtWeight(id))
@@ -73,11 +73,11 @@ func TestRecord_CountsReturningUsersAtEachWeight(t *testing.T) {
 			require.Zero(t, c.usersAtWeight(id))
 
 			c.now = c.now.Add(time.Minute)
-			events := c.regularUsers(true)
-			require.Equal(t, map[collector.Result]int{collector.Counted: 400 + len(events.Outcomes)}, s.send(events))
+			events := c.returningUserEvents(true)
+			require.Equal(t, map[collector.Result]int{collector.Counted: 400 + len(events.Outcomes)}, s.sendEvents(events))
 			c.now = c.now.Add(10 * time.Minute)
 			s = leader(c, s, follower)
-			s.leads = true
+			s.isLeader = true
 			s.Record(t.Context())
 			s.Record(t.Context())
 			r, failed := c.rollout(id), int64(len(events.Outcomes))
@@ -94,35 +94,35 @@ func TestRecord_CountsReturningUsersAtEachWeight(t *testing.T) {
 
 // An SDK reports the users whose variant has changed at once, and the others up to ten minutes later.
 func TestRecord_SDKDeduplicationDoesNotFavourTheCandidate(t *testing.T) {
-	c, s, id := secondWeight(t, fsm.StateVersion)
+	c, s, id := rolloutAtSecondWeight(t, fsm.StateVersion)
 	moved := collector.Events{SentAt: c.now}
-	for _, e := range c.regularUsers(false).Exposures {
+	for _, e := range c.returningUserEvents(false).Exposures {
 		if e.Variant == "on" {
 			moved.Exposures = append(moved.Exposures, e)
 		}
 	}
-	s.send(moved)
+	s.sendEvents(moved)
 	c.now = c.now.Add(10 * time.Minute)
 	s.Record(t.Context())
 	require.Zero(t, c.usersAtWeight(id))
 	require.False(t, experiment.RolloutResultOf(c.rollout(id), "errors").ExposureMismatch)
 
-	all := c.regularUsers(false)
+	all := c.returningUserEvents(false)
 	all.SentAt = c.now
-	s.send(all)
+	s.sendEvents(all)
 	c.now = c.now.Add(10 * time.Minute)
 	s.Record(t.Context())
 	require.Equal(t, int64(400), c.usersAtWeight(id))
 }
 
 func TestRecord_RolloutOfVersion4KeepsItsTest(t *testing.T) {
-	c, s, id := secondWeight(t, model.VersionTotals)
-	s.send(c.regularUsers(true)) // after their windows, which version 4 cannot store by metric
+	c, s, id := rolloutAtSecondWeight(t, model.VersionTotals)
+	s.sendEvents(c.returningUserEvents(true)) // after their windows, which version 4 cannot store by metric
 	c.now = c.now.Add(time.Minute)
 	s.Record(t.Context())
-	c.apply(fsm.RaiseVersion{Version: fsm.StateVersion})
+	c.mustApply(fsm.RaiseVersion{Version: fsm.StateVersion})
 	c.checksAssignments, c.users = false, 1000
-	c.leader().burst("banner", c.rollout(id).Label(), "error", [2]int{500, 500}, [2]int{10, 150})
+	c.startLeader().sendBurst("banner", c.rollout(id).Label(), "error", [2]int{500, 500}, [2]int{10, 150})
 	w := experiment.RolloutResultOf(c.rollout(id), "errors")
 	require.Nil(t, c.rollout(id).AtWeight)
 	require.Equal(t, experiment.Worse, w.Verdict)

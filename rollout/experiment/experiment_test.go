@@ -12,14 +12,14 @@ import (
 	"github.com/hoistflags/hoist/rollout/experiment"
 )
 
-const hour = 3600 * 1000
+const hourMillis = 3600 * 1000
 
-func metric(key string, kind model.OutcomeKind, good model.Direction) model.OutcomeMetric {
+func outcomeMetric(key string, kind model.OutcomeKind, good model.Direction) model.OutcomeMetric {
 	return model.OutcomeMetric{Key: key, Kind: kind, Event: key, Good: good, Window: 60_000}
 }
 
-// running returns an experiment that compares red with other colours, at equal weights.
-func running(metrics []model.OutcomeMetric, variants ...string) *model.Experiment {
+// runningExperiment returns an experiment that compares red with other colours, at equal weights.
+func runningExperiment(metrics []model.OutcomeMetric, variants ...string) *model.Experiment {
 	x := &model.Experiment{State: model.ExperimentRunning}
 	for _, v := range append([]string{"red"}, variants...) {
 		x.Arms = append(x.Arms, model.ExperimentArm{Variant: v, Weight: model.All / model.Percent(len(variants)+1)})
@@ -31,8 +31,8 @@ func running(metrics []model.OutcomeMetric, variants ...string) *model.Experimen
 	return x
 }
 
-// count adds a block to a metric, as the cluster does.
-func count(t testing.TB, x *model.Experiment, metric int, arms ...model.OutcomeCount) {
+// addBlock adds a block to a metric, as the cluster does.
+func addBlock(t testing.TB, x *model.Experiment, metric int, arms ...model.OutcomeCount) {
 	b := model.OutcomeBlock{Seq: x.Metrics[metric].Seq + 1, Until: x.Metrics[metric].Until + 1, Arms: arms}
 	experiment.Evidence(x.Metrics[metric], &b)
 	next, ok := x.Metrics[metric].With(b, 0)
@@ -43,12 +43,12 @@ func count(t testing.TB, x *model.Experiment, metric int, arms ...model.OutcomeC
 	}
 }
 
-func yes(users, events int64) model.OutcomeCount {
+func rateCount(users, events int64) model.OutcomeCount {
 	return model.OutcomeCount{People: users, Events: events}
 }
 
 func TestOf_SummaryMatchesVerdict(t *testing.T) {
-	sales, errors := metric("sales", model.OutcomeRate, model.GoodUp), metric("errors", model.OutcomeRate, model.GoodDown)
+	sales, errors := outcomeMetric("sales", model.OutcomeRate, model.GoodUp), outcomeMetric("errors", model.OutcomeRate, model.GoodDown)
 	for name, c := range map[string]struct {
 		metrics []model.OutcomeMetric
 		blocks  int
@@ -57,24 +57,24 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 		words   string
 	}{
 		"nobody":      {[]model.OutcomeMetric{sales}, 0, nil, experiment.NoUsers, "no users counted yet: users enter the results 3 minutes after their first exposure"},
-		"better":      {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{yes(1000, 100), yes(1000, 130)}}, experiment.Better, "blue is better: sales +30.0 % (4.3 to 62.5) at 95 % confidence; latest: +30.0 % (22.8 to 37.7)"},
-		"worse":       {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{yes(1000, 130), yes(1000, 100)}}, experiment.Worse, "blue is worse: sales -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)"},
-		"fewer":       {[]model.OutcomeMetric{errors}, 50, [][]model.OutcomeCount{{yes(1000, 130), yes(1000, 100)}}, experiment.Better, "blue is better: errors -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)"},
-		"undecided":   {[]model.OutcomeMetric{sales}, 10, [][]model.OutcomeCount{{yes(1000, 100), yes(1000, 108)}}, experiment.Undecided, "not decided yet; about 4 days at this rate"},
-		"equal":       {[]model.OutcomeMetric{sales}, 10, [][]model.OutcomeCount{{yes(1000, 100), yes(1000, 100)}}, experiment.Undecided, "not decided yet; at this rate it takes more than 90 days, because the variants hardly differ"},
-		"few":         {[]model.OutcomeMetric{sales}, 1, [][]model.OutcomeCount{{yes(9, 9), yes(9, 0)}}, experiment.Undecided, "not decided yet; too few users to estimate how long it takes"},
-		"wrong split": {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{yes(1040, 100), yes(960, 130)}}, experiment.Untrusted, "do not trust this: users are split 52:48 instead of 50:50"},
-		"guardrail": {[]model.OutcomeMetric{sales, errors}, 50, [][]model.OutcomeCount{{yes(1000, 100), yes(1000, 130)}, {yes(1000, 10), yes(1000, 20)}}, experiment.Worse,
+		"better":      {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}}, experiment.Better, "blue is better: sales +30.0 % (4.3 to 62.5) at 95 % confidence; latest: +30.0 % (22.8 to 37.7)"},
+		"worse":       {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}}, experiment.Worse, "blue is worse: sales -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)"},
+		"fewer":       {[]model.OutcomeMetric{errors}, 50, [][]model.OutcomeCount{{rateCount(1000, 130), rateCount(1000, 100)}}, experiment.Better, "blue is better: errors -23.1 % (-38.5 to -4.1) at 95 % confidence; latest: -23.1 % (-27.4 to -18.5)"},
+		"undecided":   {[]model.OutcomeMetric{sales}, 10, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 108)}}, experiment.Undecided, "not decided yet; about 4 days at this rate"},
+		"equal":       {[]model.OutcomeMetric{sales}, 10, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 100)}}, experiment.Undecided, "not decided yet; at this rate it takes more than 90 days, because the variants hardly differ"},
+		"few":         {[]model.OutcomeMetric{sales}, 1, [][]model.OutcomeCount{{rateCount(9, 9), rateCount(9, 0)}}, experiment.Undecided, "not decided yet; too few users to estimate how long it takes"},
+		"wrong split": {[]model.OutcomeMetric{sales}, 50, [][]model.OutcomeCount{{rateCount(1040, 100), rateCount(960, 130)}}, experiment.Untrusted, "do not trust this: users are split 52:48 instead of 50:50"},
+		"guardrail": {[]model.OutcomeMetric{sales, errors}, 50, [][]model.OutcomeCount{{rateCount(1000, 100), rateCount(1000, 130)}, {rateCount(1000, 10), rateCount(1000, 20)}}, experiment.Worse,
 			"blue is worse: errors +100.0 % (9.4 to 282.3) at 90 % confidence; latest: +100.0 % (70.3 to 135.6)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := running(c.metrics, "blue")
+			x := runningExperiment(c.metrics, "blue")
 			for range c.blocks {
 				for i, arms := range c.arms {
-					count(t, x, i, arms...)
+					addBlock(t, x, i, arms...)
 				}
 			}
-			got := experiment.Of(x, 48*hour)
+			got := experiment.Of(x, 48*hourMillis)
 			require.Equal(t, c.verdict, got.Verdict)
 			require.Equal(t, c.words, got.Words)
 		})
@@ -82,15 +82,15 @@ func TestOf_SummaryMatchesVerdict(t *testing.T) {
 }
 
 func TestOf_MeansNeedAHundredUsersPerVariant(t *testing.T) {
-	x := running([]model.OutcomeMetric{metric("revenue", model.OutcomeMean, model.GoodUp)}, "blue")
+	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("revenue", model.OutcomeMean, model.GoodUp)}, "blue")
 	spent := func(users int64, mean float64) model.OutcomeCount { // with a standard deviation of 5
 		return model.OutcomeCount{People: users, Events: users, Sum: float64(users) * mean, Squares: float64(users) * (mean*mean + 25)}
 	}
-	count(t, x, 0, spent(99, 10), spent(99, 20))
-	require.Equal(t, experiment.Undecided, experiment.Of(x, hour).Verdict)
-	require.Nil(t, difference(x), "an interval would contradict the missing verdict")
-	count(t, x, 0, spent(1, 10), spent(1, 20))
-	require.Contains(t, experiment.Of(x, hour).Words, "blue is better: revenue +100.0 %")
+	addBlock(t, x, 0, spent(99, 10), spent(99, 20))
+	require.Equal(t, experiment.Undecided, experiment.Of(x, hourMillis).Verdict)
+	require.Nil(t, treatmentDifference(x), "an interval would contradict the missing verdict")
+	addBlock(t, x, 0, spent(1, 10), spent(1, 20))
+	require.Contains(t, experiment.Of(x, hourMillis).Words, "blue is better: revenue +100.0 %")
 }
 
 // Without an effect and with a look after every block, at most 5 % of experiments may raise a false alarm, for any metric and any number of
@@ -102,23 +102,23 @@ func TestOf_FalseAlarmRateWithoutEffect_Long(t *testing.T) {
 		variants []string
 		users    int64
 	}{
-		"a rate":                   {[]model.OutcomeMetric{metric("m", model.OutcomeRate, model.GoodUp)}, []string{"blue"}, 200},
-		"a mean":                   {[]model.OutcomeMetric{metric("m", model.OutcomeMean, model.GoodUp)}, []string{"blue"}, 200},
-		"three treatments":         {[]model.OutcomeMetric{metric("m", model.OutcomeRate, model.GoodUp)}, []string{"a", "b", "c"}, 100},
-		"with a guardrail besides": {[]model.OutcomeMetric{metric("m", model.OutcomeRate, model.GoodUp), metric("g", model.OutcomeRate, model.GoodDown)}, []string{"blue"}, 200},
+		"a rate":                   {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp)}, []string{"blue"}, 200},
+		"a mean":                   {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeMean, model.GoodUp)}, []string{"blue"}, 200},
+		"three treatments":         {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp)}, []string{"a", "b", "c"}, 100},
+		"with a guardrail besides": {[]model.OutcomeMetric{outcomeMetric("m", model.OutcomeRate, model.GoodUp), outcomeMetric("g", model.OutcomeRate, model.GoodDown)}, []string{"blue"}, 200},
 	} {
 		t.Run(name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(7, 7))
 			alarms := 0
 			for range runs {
-				x := running(c.metrics, c.variants...)
+				x := runningExperiment(c.metrics, c.variants...)
 				for range 50 {
 					for i, m := range c.metrics {
 						arms := make([]model.OutcomeCount, len(x.Arms))
 						for j := range arms {
 							arms[j] = randomCount(random, m.Kind, c.users)
 						}
-						count(t, x, i, arms...)
+						addBlock(t, x, i, arms...)
 					}
 					if v := experiment.Of(x, 0).Verdict; v == experiment.Better || v == experiment.Worse {
 						alarms++
@@ -151,28 +151,28 @@ func randomCount(random *rand.Rand, kind model.OutcomeKind, users int64) model.O
 }
 
 func TestOf_ForecastsDecisionInMinutes(t *testing.T) {
-	x := running([]model.OutcomeMetric{metric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 	for range 10 {
-		count(t, x, 0, yes(1000, 100), yes(1000, 108))
+		addBlock(t, x, 0, rateCount(1000, 100), rateCount(1000, 108))
 	}
-	require.Regexp(t, `about 1\d minutes at this rate`, experiment.Of(x, hour/6).Words)
+	require.Regexp(t, `about 1\d minutes at this rate`, experiment.Of(x, hourMillis/6).Words)
 }
 
 func TestOf_PrefersATreatmentWhoseEffectLasts(t *testing.T) {
-	x := running([]model.OutcomeMetric{metric("sales", model.OutcomeRate, model.GoodUp)}, "blue", "green")
-	count(t, x, 0, yes(500, 50), yes(500, 200), yes(500, 50))
-	count(t, x, 0, yes(20_000, 2000), yes(20_000, 1900), yes(20_000, 2400))
-	got := experiment.Of(x, hour)
+	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue", "green")
+	addBlock(t, x, 0, rateCount(500, 50), rateCount(500, 200), rateCount(500, 50))
+	addBlock(t, x, 0, rateCount(20_000, 2000), rateCount(20_000, 1900), rateCount(20_000, 2400))
+	got := experiment.Of(x, hourMillis)
 	require.Equal(t, "green", got.Variant)
 	require.True(t, got.SafeToShip)
 	require.Equal(t, "not safe to ship: the effect on sales has faded", got.ShipWarning("blue"))
 }
 
 func TestOf_EndedWithoutAVerdict(t *testing.T) {
-	x := running([]model.OutcomeMetric{metric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
-	count(t, x, 0, yes(500, 50), yes(500, 50))
+	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	addBlock(t, x, 0, rateCount(500, 50), rateCount(500, 50))
 	x.State = model.ExperimentArchived
-	require.Equal(t, "ended without a verdict", experiment.Of(x, hour).Words)
+	require.Equal(t, "ended without a verdict", experiment.Of(x, hourMillis).Words)
 }
 
 func TestSpan_UsesSecondsBelowAMinute(t *testing.T) {
@@ -181,8 +181,8 @@ func TestSpan_UsesSecondsBelowAMinute(t *testing.T) {
 }
 
 func TestOf_ForecastsPlannedEndWithFewEvents(t *testing.T) {
-	x := running([]model.OutcomeMetric{metric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
+	x := runningExperiment([]model.OutcomeMetric{outcomeMetric("sales", model.OutcomeRate, model.GoodUp)}, "blue")
 	x.PlannedEnd, x.PlannedUsers = true, 10_000
-	count(t, x, 0, yes(1000, 0), yes(1000, 1))
-	require.Contains(t, experiment.Of(x, hour).Words, "the planned end is in about")
+	addBlock(t, x, 0, rateCount(1000, 0), rateCount(1000, 1))
+	require.Contains(t, experiment.Of(x, hourMillis).Words, "the planned end is in about")
 }

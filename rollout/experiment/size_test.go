@@ -10,7 +10,7 @@ import (
 )
 
 // From 1 % to 1.5 % a fixed-horizon test needs 7,750 users per variant. The simulation in package sequential checks the power.
-func TestQuestion_SampleSizeAndSmallestChange(t *testing.T) {
+func TestSampleSizeInput_UsersAndSmallestChange(t *testing.T) {
 	q := experiment.SampleSizeInput{Rate: 0.01, Change: 0.5, UsersPerDay: 1000}
 	users, err := q.UsersPerVariant()
 	require.NoError(t, err)
@@ -25,7 +25,7 @@ func TestQuestion_SampleSizeAndSmallestChange(t *testing.T) {
 	require.ErrorContains(t, err, "plan more days")
 }
 
-func TestQuestion_InvalidInput(t *testing.T) {
+func TestSampleSizeInput_RejectsInvalidInput(t *testing.T) {
 	for want, q := range map[string]experiment.SampleSizeInput{
 		"invalid correlation":         {Rate: 0.1, Change: 0.1, Correlation: 60},
 		"need a mean":                 {Rate: 0.1, Change: 0.1, Cap: 5},
@@ -41,7 +41,7 @@ func TestQuestion_InvalidInput(t *testing.T) {
 }
 
 // A fixed-horizon test with 80:20 needs 0.25 / (0.8 × 0.2) times the users of 50:50.
-func TestQuestion_WithWeights(t *testing.T) {
+func TestSampleSizeInput_WithWeights(t *testing.T) {
 	equal := experiment.SampleSizeInput{Rate: 0.1, Change: 0.05, PlannedEnd: true}
 	unequal, err := equal.WithWeights([]float64{80, 20})
 	require.NoError(t, err)
@@ -56,7 +56,7 @@ func TestQuestion_WithWeights(t *testing.T) {
 	}
 }
 
-func TestQuestion_RejectsRateOfZeroOrOne(t *testing.T) {
+func TestSampleSizeInput_RejectsRateOfZeroOrOne(t *testing.T) {
 	for _, rate := range []float64{0, 1} {
 		_, err := experiment.SampleSizeInput{Rate: rate, Change: -0.1}.UsersPerVariant()
 		require.EqualError(t, err, "the rate must be between 0 % and 100 %", "rate %v", rate)

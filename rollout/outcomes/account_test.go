@@ -15,23 +15,23 @@ import (
 )
 
 var (
-	start   = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
-	bought  = outcomes.Metric{Window: 5 * time.Minute}
-	revenue = outcomes.Metric{Window: 8 * time.Minute, Sums: true}
+	startTime      = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
+	purchaseMetric = outcomes.Metric{Window: 5 * time.Minute}
+	revenueMetric  = outcomes.Metric{Window: 8 * time.Minute, Sums: true}
 )
 
-// at rounds to nanoseconds. Truncation would move a time such as 525.8 s into the account's previous tick.
-func at(seconds float64) time.Time {
-	return start.Add(time.Duration(math.Round(seconds * float64(time.Second))))
+// atSecond rounds to nanoseconds. Truncation would move a time such as 525.8 s into the account's previous tick.
+func atSecond(seconds float64) time.Time {
+	return startTime.Add(time.Duration(math.Round(seconds * float64(time.Second))))
 }
 
 func newAccount(capacity int) *outcomes.Account {
-	return outcomes.New(outcomes.Config{Start: start, Arms: 2, Metrics: []outcomes.Metric{bought, revenue}, Room: capacity})
+	return outcomes.New(outcomes.Config{Start: startTime, Arms: 2, Metrics: []outcomes.Metric{purchaseMetric, revenueMetric}, Room: capacity})
 }
 
-// total returns the totals of all users of the first hours.
-func total(a *outcomes.Account, metric int) []outcomes.Count {
-	blocks := a.Blocks(metric, outcomes.TimeRange{From: start, Until: at(36000), Ends: true})
+// metricTotals returns the totals of all users of the first hours.
+func metricTotals(a *outcomes.Account, metric int) []outcomes.Count {
+	blocks := a.Blocks(metric, outcomes.TimeRange{From: startTime, Until: atSecond(36000), Ends: true})
 	sum := make([]outcomes.Count, 2)
 	for _, b := range blocks {
 		for i, c := range b.Arms {
@@ -47,10 +47,10 @@ func total(a *outcomes.Account, metric int) []outcomes.Count {
 func TestAccount_AttributionRules(t *testing.T) {
 	const million = 1_000_000
 	expose := func(user uint64, arm int, seconds float64) outcomes.Exposure {
-		return outcomes.Exposure{Person: user, Arm: arm, At: at(seconds)}
+		return outcomes.Exposure{Person: user, Arm: arm, At: atSecond(seconds)}
 	}
 	happen := func(user uint64, metric int, seconds float64, value int64, event uint32) outcomes.Outcome {
-		return outcomes.Outcome{Person: user, Metric: metric, At: at(seconds), Value: value, Event: event}
+		return outcomes.Outcome{Person: user, Metric: metric, At: atSecond(seconds), Value: value, Event: event}
 	}
 	for name, c := range map[string]struct {
 		events []any
@@ -76,26 +76,26 @@ func TestAccount_AttributionRules(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := newAccount(0)
 			for _, e := range c.events {
-				add(a, e)
+				addEvent(a, e)
 			}
-			require.Equal(t, c.want, total(a, c.metric))
+			require.Equal(t, c.want, metricTotals(a, c.metric))
 		})
 	}
 }
 
-func add(a *outcomes.Account, event any) outcomes.Effect {
+func addEvent(a *outcomes.Account, event any) outcomes.Effect {
 	if e, ok := event.(outcomes.Exposure); ok {
 		return a.Expose(e)
 	}
 	return a.RecordOutcome(event.(outcomes.Outcome))
 }
 
-// someEvents returns random exposures and outcomes over half an hour. Some users are exposed repeatedly, some to two arms, and some never.
-func someEvents(random *rand.Rand, users, n int) []any {
+// randomEvents returns random exposures and outcomes over half an hour. Some users are exposed repeatedly, some to two arms, and some never.
+func randomEvents(random *rand.Rand, users, n int) []any {
 	events := make([]any, n)
 	for i := range events {
 		user := outcomes.Outcome{Person: uint64(random.IntN(users)+1) * 0x9E3779B97F4A7C15}.Person
-		when := at(float64(random.IntN(18000)) / 10)
+		when := atSecond(float64(random.IntN(18000)) / 10)
 		if random.IntN(3) == 0 {
 			events[i] = outcomes.Exposure{Person: user, Arm: random.IntN(2), At: when}
 		} else {
@@ -105,8 +105,8 @@ func someEvents(random *rand.Rand, users, n int) []any {
 	return events
 }
 
-// naive is a reference implementation of the counting rules that keeps all events in memory.
-func naive(events []any, metric int, counted func(user uint64) bool) []outcomes.Count {
+// referenceCounts is a reference implementation of the counting rules that keeps all events in memory.
+func referenceCounts(events []any, metric int, counted func(user uint64) bool) []outcomes.Count {
 	first := map[uint64]outcomes.Exposure{}
 	for _, event := range events {
 		if e, ok := event.(outcomes.Exposure); ok {
@@ -117,7 +117,7 @@ func naive(events []any, metric int, counted func(user uint64) bool) []outcomes.
 		}
 	}
 	values, occurred := map[uint64]int64{}, map[uint64]bool{}
-	rule := []outcomes.Metric{bought, revenue}[metric]
+	rule := []outcomes.Metric{purchaseMetric, revenueMetric}[metric]
 	for _, event := range events {
 		o, ok := event.(outcomes.Outcome)
 		e, exposed := first[o.Person]
@@ -157,20 +157,20 @@ func requireNear(t *testing.T, want, got []outcomes.Count) {
 func TestAccount_IgnoresOrderAndDuplicates(t *testing.T) {
 	for _, seed := range proptest.Seeds(t, 40) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		events := someEvents(random, 200, 2000)
+		events := randomEvents(random, 200, 2000)
 		var before [][]outcomes.Block
 		for range 3 {
 			a := newAccount(0)
 			for _, e := range events {
-				add(a, e)
+				addEvent(a, e)
 				if random.IntN(4) == 0 {
-					add(a, events[random.IntN(len(events))]) // out of order, or a duplicate
+					addEvent(a, events[random.IntN(len(events))]) // out of order, or a duplicate
 				}
 			}
 			var now [][]outcomes.Block
 			for metric := range 2 {
-				requireNear(t, naive(events, metric, func(uint64) bool { return true }), total(a, metric))
-				now = append(now, a.Blocks(metric, outcomes.TimeRange{From: start, Until: at(1800)}))
+				requireNear(t, referenceCounts(events, metric, func(uint64) bool { return true }), metricTotals(a, metric))
+				now = append(now, a.Blocks(metric, outcomes.TimeRange{From: startTime, Until: atSecond(1800)}))
 			}
 			if before != nil {
 				require.Equal(t, before, now, "seed %d", seed)
@@ -185,15 +185,15 @@ func TestAccount_IgnoresOrderAndDuplicates(t *testing.T) {
 func TestBlocks_IndependentOfCallTimes(t *testing.T) {
 	for _, seed := range proptest.Seeds(t, 20) {
 		random := rand.New(rand.NewPCG(seed, 2))
-		events := someEvents(random, 150, 600)
+		events := randomEvents(random, 150, 600)
 		slices.SortFunc(events, func(a, b any) int { return timeOf(a).Compare(timeOf(b)) })
 		often, once := newAccount(0), newAccount(0)
 		for _, e := range events {
-			add(once, e)
+			addEvent(once, e)
 		}
-		counted := []time.Time{start, start}
+		counted := []time.Time{startTime, startTime}
 		got := make([][]outcomes.Block, 2)
-		now := start
+		now := startTime
 		look := func() {
 			for metric := range 2 {
 				blocks := often.Blocks(metric, outcomes.TimeRange{From: counted[metric], Until: often.Ready(metric, now)})
@@ -209,12 +209,12 @@ func TestBlocks_IndependentOfCallTimes(t *testing.T) {
 				now = now.Add(time.Duration(random.IntN(60)+1) * time.Second)
 				look()
 			}
-			add(often, e)
+			addEvent(often, e)
 		}
-		now = at(3600)
+		now = atSecond(3600)
 		look()
 		for metric := range 2 {
-			require.Equal(t, once.Blocks(metric, outcomes.TimeRange{From: start, Until: once.Ready(metric, now)}), got[metric], "seed %d", seed)
+			require.Equal(t, once.Blocks(metric, outcomes.TimeRange{From: startTime, Until: once.Ready(metric, now)}), got[metric], "seed %d", seed)
 		}
 		require.Empty(t, often.Blocks(0, outcomes.TimeRange{From: counted[0], Until: now, Ends: true}), "no user is counted twice")
 	}
@@ -229,36 +229,36 @@ func timeOf(event any) time.Time {
 
 func TestAccount_SamplesAllArmsEquallyWhenFull(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 3))
-	events := someEvents(random, 5000, 20000)
+	events := randomEvents(random, 5000, 20000)
 	a := newAccount(2000)
 	for _, e := range events {
-		add(a, e)
+		addEvent(a, e)
 	}
 	share := a.SampleRate()
 	require.Less(t, share, 0.5)
 	counted := func(user uint64) bool { return float64(user) <= share*(1<<64) }
 	for metric := range 2 {
-		requireNear(t, naive(events, metric, counted), total(a, metric))
+		requireNear(t, referenceCounts(events, metric, counted), metricTotals(a, metric))
 	}
-	arms := total(a, 0)
+	arms := metricTotals(a, 0)
 	require.InDelta(t, 1, float64(arms[0].People)/float64(arms[1].People), 0.25)
 }
 
 func TestBlocks_WaitForEveryArmUpToLimit(t *testing.T) {
 	a := newAccount(0)
 	for i := range 100 { // one arm only, every 10 s
-		a.Expose(outcomes.Exposure{Person: uint64(i + 1), At: at(float64(i * 10))})
+		a.Expose(outcomes.Exposure{Person: uint64(i + 1), At: atSecond(float64(i * 10))})
 	}
-	a.Expose(outcomes.Exposure{Person: 1000, Arm: 1, At: at(655)})
-	blocks := a.Blocks(0, outcomes.TimeRange{From: start, Until: at(1000)})
+	a.Expose(outcomes.Exposure{Person: 1000, Arm: 1, At: atSecond(655)})
+	blocks := a.Blocks(0, outcomes.TimeRange{From: startTime, Until: atSecond(1000)})
 	require.Len(t, blocks, 2, "the last one still waits")
-	require.Equal(t, at(600), blocks[0].Until)
+	require.Equal(t, atSecond(600), blocks[0].Until)
 	require.Equal(t, []outcomes.Count{{People: 60}, {}}, blocks[0].Arms)
-	require.Equal(t, at(660), blocks[1].Until)
+	require.Equal(t, atSecond(660), blocks[1].Until)
 	require.Equal(t, []outcomes.Count{{People: 6}, {People: 1}}, blocks[1].Arms)
-	rest := a.Blocks(0, outcomes.TimeRange{From: blocks[1].Until, Until: at(1000), Ends: true})
+	rest := a.Blocks(0, outcomes.TimeRange{From: blocks[1].Until, Until: atSecond(1000), Ends: true})
 	require.Len(t, rest, 1, "the weights changed, so it waits no longer")
-	require.Equal(t, at(1000), rest[0].Until)
+	require.Equal(t, atSecond(1000), rest[0].Until)
 }
 
 // BenchmarkAccount measures the time per event and the memory per user.
@@ -277,7 +277,7 @@ func BenchmarkAccount(b *testing.B) {
 		b.StartTimer()
 		a := newAccount(0)
 		for i, user := range hashes {
-			when := at(float64(i) / 1000)
+			when := atSecond(float64(i) / 1000)
 			a.Expose(outcomes.Exposure{Person: user, Arm: i % 2, At: when})
 			if i%10 == 0 {
 				a.RecordOutcome(outcomes.Outcome{Person: user, At: when.Add(time.Second)})
@@ -288,7 +288,7 @@ func BenchmarkAccount(b *testing.B) {
 		runtime.ReadMemStats(&after)
 		b.ReportMetric(float64(after.HeapAlloc-before.HeapAlloc)/users, "B/person")
 		began := time.Now()
-		a.Blocks(0, outcomes.TimeRange{From: start, Until: at(10)})
+		a.Blocks(0, outcomes.TimeRange{From: startTime, Until: atSecond(10)})
 		b.ReportMetric(float64(time.Since(began).Microseconds())/1000, "ms/look")
 		runtime.KeepAlive(a)
 		b.StartTimer()

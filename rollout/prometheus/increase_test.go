@@ -49,7 +49,7 @@ func TestRealPrometheus_IncreaseCountsEveryRequestOnce(t *testing.T) {
 	output, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"), filepath.Join(dir, "data")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	source := prometheus.New(http.DefaultTransport)
-	c := model.Counters{Address: start(t, binary, dir, ""), Events: `sum(bad{pod=~"a{1}|\\)"}) by (v)`, Total: "sum by (v) (all)"}
+	c := model.Counters{Address: startPrometheus(t, binary, dir, ""), Events: `sum(bad{pod=~"a{1}|\\)"}) by (v)`, Total: "sum by (v) (all)"}
 	require.Eventually(t, func() bool { _, _, err := source.Increase(t.Context(), c, minute(0), minute(1)); return err == nil }, time.Minute, 100*time.Millisecond)
 
 	for _, step := range []int{1, 2} {

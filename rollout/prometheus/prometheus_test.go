@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/rollout/prometheus"
 )
 
-func fake(t *testing.T, status int, body string) string {
+func startFakePrometheus(t *testing.T, status int, body string) string {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.FormValue("query") != "q" {
@@ -33,19 +33,19 @@ func fake(t *testing.T, status int, body string) string {
 	return s.URL
 }
 
-const vector = `{"status":"success","data":{"resultType":"vector","result":[%s]}}`
+const vectorResponseFormat = `{"status":"success","data":{"resultType":"vector","result":[%s]}}`
 
 func TestQuery_ConvertsResults(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string
 		want any
 	}{
-		"a vector":        {fmt.Sprintf(vector, `{"metric":{},"value":[1,"0.25"]},{"metric":{"a":"b"},"value":[1,"3"]}`), []float64{0.25, 3}},
-		"an empty vector": {fmt.Sprintf(vector, ""), []float64{}},
+		"a vector":        {fmt.Sprintf(vectorResponseFormat, `{"metric":{},"value":[1,"0.25"]},{"metric":{"a":"b"},"value":[1,"3"]}`), []float64{0.25, 3}},
+		"an empty vector": {fmt.Sprintf(vectorResponseFormat, ""), []float64{}},
 		"a scalar":        {`{"status":"success","data":{"resultType":"scalar","result":[1,"7"]}}`, 7.0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: fake(t, 200, c.body), Text: "q"})
+			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: startFakePrometheus(t, 200, c.body), Text: "q"})
 			require.NoError(t, err)
 			require.Equal(t, c.want, got.Value)
 			require.NotEmpty(t, got.Raw)
@@ -53,7 +53,7 @@ func TestQuery_ConvertsResults(t *testing.T) {
 	}
 }
 
-const histogram = `{"metric":{"a":"b"},"histogram":[0,{"count":"100","sum":"99","buckets":[[0,"0.5","2","100"]]}]}`
+const histogramSample = `{"metric":{"a":"b"},"histogram":[0,{"count":"100","sum":"99","buckets":[[0,"0.5","2","100"]]}]}`
 
 // Warnings and infos are returned with the value, and warnings are stored with the raw response.
 func TestQuery_KeepsWarningsAndInfos(t *testing.T) {
@@ -71,7 +71,7 @@ func TestQuery_KeepsWarningsAndInfos(t *testing.T) {
 		"a hint":           {`,"infos":["PromQL info: metric might not be a counter"]`, "", "might not be a counter"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: fake(t, 200, fmt.Sprintf(response, c.more)), Text: "q"})
+			got, err := prometheus.New(http.DefaultTransport).Query(t.Context(), rollout.Query{Address: startFakePrometheus(t, 200, fmt.Sprintf(response, c.more)), Text: "q"})
 			require.NoError(t, err)
 			require.Equal(t, []float64{0.25}, got.Value)
 			require.Contains(t, got.Partial, c.partial)
@@ -93,17 +93,17 @@ func TestQuery_InvalidResponseIsError(t *testing.T) {
 	broken := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer broken.Close()
 	for name, address := range map[string]string{
-		"garbage":     fake(t, 200, "<html>"),
-		"a bad query": fake(t, 400, `{"status":"error","errorType":"bad_data","error":"parse error"}`),
-		"other JSON":  fake(t, 200, `{"errorRate": 0}`),
-		"null data":   fake(t, 200, `{"status":"success","data":null}`),
-		"null sample": fake(t, 200, fmt.Sprintf(vector, "null")),
-		"a 500":       fake(t, 500, `oops`),
-		"a redirect":  fake(t, 302, ``),
-		"a matrix":    fake(t, 200, `{"status":"success","data":{"resultType":"matrix","result":[]}}`),
-		"a string":    fake(t, 200, `{"status":"success","data":{"resultType":"string","result":[1,"0"]}}`),
-		"a histogram": fake(t, 200, fmt.Sprintf(vector, histogram)),
-		"one of two":  fake(t, 200, fmt.Sprintf(vector, `{"metric":{},"value":[1,"0"]},`+histogram)),
+		"garbage":     startFakePrometheus(t, 200, "<html>"),
+		"a bad query": startFakePrometheus(t, 400, `{"status":"error","errorType":"bad_data","error":"parse error"}`),
+		"other JSON":  startFakePrometheus(t, 200, `{"errorRate": 0}`),
+		"null data":   startFakePrometheus(t, 200, `{"status":"success","data":null}`),
+		"null sample": startFakePrometheus(t, 200, fmt.Sprintf(vectorResponseFormat, "null")),
+		"a 500":       startFakePrometheus(t, 500, `oops`),
+		"a redirect":  startFakePrometheus(t, 302, ``),
+		"a matrix":    startFakePrometheus(t, 200, `{"status":"success","data":{"resultType":"matrix","result":[]}}`),
+		"a string":    startFakePrometheus(t, 200, `{"status":"success","data":{"resultType":"string","result":[1,"0"]}}`),
+		"a histogram": startFakePrometheus(t, 200, fmt.Sprintf(vectorResponseFormat, histogramSample)),
+		"one of two":  startFakePrometheus(t, 200, fmt.Sprintf(vectorResponseFormat, `{"metric":{},"value":[1,"0"]},`+histogramSample)),
 		"nobody":      broken.URL,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -40,7 +40,7 @@ func TestRealPrometheus_SelectsOneCohort(t *testing.T) {
 		}
 	}))
 	defer app.Close()
-	address := start(t, binary, t.TempDir(), app.Listener.Addr().String())
+	address := startPrometheus(t, binary, t.TempDir(), app.Listener.Addr().String())
 	source := prometheus.New(http.DefaultTransport)
 	ratio := func(selector string) (float64, bool) {
 		text := fmt.Sprintf(`sum(increase(http_requests_total{%scode=~"5.."}[10s])) / sum(increase(http_requests_total{%s}[10s]))`, selector+",", selector)
@@ -81,7 +81,7 @@ func TestRealPrometheus_BudgetWithLabelledErrors(t *testing.T) {
 		fmt.Fprintf(w, "requests_total{pod=\"b\",code=\"200\"} %d\n", 2*requests)
 	}))
 	defer app.Close()
-	address := start(t, binary, t.TempDir(), app.Listener.Addr().String())
+	address := startPrometheus(t, binary, t.TempDir(), app.Listener.Addr().String())
 	sources := rollout.Sources{Prometheus: prometheus.New(http.DefaultTransport)}
 	const bad, total = `(rate(requests_total{code=~"5.."}[{{window}}]))`, `(rate(requests_total[{{window}}]))`
 	for name, c := range map[string]struct{ bad, total, spent string }{
@@ -126,7 +126,7 @@ func TestRealPrometheus_RetentionShorterThanBudgetPeriod(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "samples"), []byte(samples.String()), 0o600))
 	output, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", filepath.Join(dir, "samples"), filepath.Join(dir, "data")).CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	address := start(t, binary, dir, "")
+	address := startPrometheus(t, binary, dir, "")
 	sources := rollout.Sources{Prometheus: prometheus.New(http.DefaultTransport)}
 	for period, words := range map[model.Duration]string{96 * 3_600_000: `of 4 days for 99% spent, counted over about (1.9|2|2.1) days:`, 45 * 3_600_000: "of 1.9 days for 99% spent; burn"} {
 		budget := &model.Budget{Objective: 0.99, Period: period, Address: address, Bad: "0 * rate(requests_total[{{window}}])", Total: "rate(requests_total[{{window}}])"}
@@ -138,8 +138,8 @@ func TestRealPrometheus_RetentionShorterThanBudgetPeriod(t *testing.T) {
 	}
 }
 
-// start runs a Prometheus that scrapes target, unless it is empty.
-func start(t *testing.T, binary, dir, target string) string {
+// startPrometheus runs a Prometheus that scrapes target, unless it is empty.
+func startPrometheus(t *testing.T, binary, dir, target string) string {
 	t.Helper()
 	config, text := filepath.Join(dir, "prometheus.yml"), ""
 	if target != "" {

@@ -17,20 +17,20 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// upstream is a fake server with the route shop, which stores one output.
-type upstream struct {
-	mu      sync.Mutex
-	route   model.Route
-	stored  []model.RouteOutput // every reported output that differed from the previous one
-	refusal error               // returned for reports
+// fakeUpstream is a fake server with the route shop, which stores one output.
+type fakeUpstream struct {
+	mu          sync.Mutex
+	route       model.Route
+	stored      []model.RouteOutput // every reported output that differed from the previous one
+	reportError error               // returned for reports
 }
 
-func (u *upstream) exchange(_ context.Context, reports []fsm.RouteReport) ([]Route, error) {
+func (u *fakeUpstream) exchange(_ context.Context, reports []fsm.RouteReport) ([]Route, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	for _, r := range reports {
-		if u.refusal != nil {
-			return nil, u.refusal
+		if u.reportError != nil {
+			return nil, u.reportError
 		}
 		if len(u.stored) == 0 || !u.route.Outputs[0].Same(r.RouteOutput) {
 			r.At = int64(len(u.stored) + 1)
@@ -40,16 +40,16 @@ func (u *upstream) exchange(_ context.Context, reports []fsm.RouteReport) ([]Rou
 	return []Route{{Route: new(u.route)}}, nil
 }
 
-// put sets the canary's target.
-func (u *upstream) put(revision uint64, canary string) {
+// setCanaryTarget sets the canary's target.
+func (u *fakeUpstream) setCanaryTarget(revision uint64, canary string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.route.Revision, u.route.RoutePlan = revision, model.RoutePlan{Key: "shop", Flag: "checkout", User: "cookie:uid",
 		Targets: []model.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: canary}}}
 }
 
-// after lets time pass, and returns what was stored until then.
-func (u *upstream) after(d time.Duration) []model.RouteOutput {
+// storedOutputsAfter lets time pass, and returns what was stored until then.
+func (u *fakeUpstream) storedOutputsAfter(d time.Duration) []model.RouteOutput {
 	time.Sleep(d) // virtual time
 	synctest.Wait()
 	u.mu.Lock()
@@ -57,8 +57,8 @@ func (u *upstream) after(d time.Duration) []model.RouteOutput {
 	return slices.Clone(u.stored)
 }
 
-// edge runs a Reconciler for a proxy named web-1 until ctx is done.
-func (u *upstream) edge(ctx context.Context, live *evaluator.Live, at Output) {
+// runReconciler runs a Reconciler for a proxy named web-1 until ctx is done.
+func (u *fakeUpstream) runReconciler(ctx context.Context, live *evaluator.Live, at Output) {
 	k := &Reconciler{Proxies: []Proxy{{Name: "web-1", output: at}}, Live: live, Current: func() bool { return true },
 		Logger: slog.New(slog.DiscardHandler), Exchange: u.exchange}
 	go k.Run(ctx)
@@ -67,13 +67,13 @@ func (u *upstream) edge(ctx context.Context, live *evaluator.Live, at Output) {
 // An edge receives flags immediately but polls for routes, so a split can combine a new flag with an old route.
 func TestExchange_SkipsSplitOfOutdatedRoute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, live := &upstream{}, evaluator.NewLive(serving(t, "one", 3, "stable"))
-		u.put(2, "v2")
-		u.edge(t.Context(), live, &shelf{lines: map[string]string{}})
-		require.Len(t, u.after(exchangeInterval/4), 1)
-		u.put(4, "v3")
-		live.Publish(serving(t, "one", 5, "canary"))
-		stored := u.after(time.Minute)
+		u, live := &fakeUpstream{}, evaluator.NewLive(snapshotServing(t, "one", 3, "stable"))
+		u.setCanaryTarget(2, "v2")
+		u.runReconciler(t.Context(), live, &memoryOutput{lines: map[string]string{}})
+		require.Len(t, u.storedOutputsAfter(exchangeInterval/4), 1)
+		u.setCanaryTarget(4, "v3")
+		live.Publish(snapshotServing(t, "one", 5, "canary"))
+		stored := u.storedOutputsAfter(time.Minute)
 		require.Equal(t, "v3 100%", sharesText(stored[1].Shares))
 		require.Empty(t, stored[1].Note, "the proxy was not edited")
 		require.Len(t, stored, 2)
@@ -82,12 +82,12 @@ func TestExchange_SkipsSplitOfOutdatedRoute(t *testing.T) {
 
 func TestExchange_FetchesRoutesWhileReportsAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, at := &upstream{refusal: errors.New("no leader")}, &shelf{lines: map[string]string{}}
-		u.put(2, "v2")
-		u.edge(t.Context(), evaluator.NewLive(serving(t, "one", 3, "canary")), at)
-		u.after(time.Minute)
-		u.put(4, "v3")
-		u.after(time.Minute)
+		u, at := &fakeUpstream{reportError: errors.New("no leader")}, &memoryOutput{lines: map[string]string{}}
+		u.setCanaryTarget(2, "v2")
+		u.runReconciler(t.Context(), evaluator.NewLive(snapshotServing(t, "one", 3, "canary")), at)
+		u.storedOutputsAfter(time.Minute)
+		u.setCanaryTarget(4, "v3")
+		u.storedOutputsAfter(time.Minute)
 		states, err := at.Read(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, "v3 100%", sharesText(states["shop"].Shares))
@@ -97,19 +97,19 @@ func TestExchange_FetchesRoutesWhileReportsAreRejected(t *testing.T) {
 // One proxies file was copied to two machines. The healthy proxy must not mask the failing one.
 func TestExchange_ReportsNameConflict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u, live := &upstream{}, evaluator.NewLive(serving(t, "one", 3, "canary"))
-		u.put(2, "v2")
-		u.edge(t.Context(), live, &shelf{lines: map[string]string{}})
-		u.after(exchangeInterval / 4)
+		u, live := &fakeUpstream{}, evaluator.NewLive(snapshotServing(t, "one", 3, "canary"))
+		u.setCanaryTarget(2, "v2")
+		u.runReconciler(t.Context(), live, &memoryOutput{lines: map[string]string{}})
+		u.storedOutputsAfter(exchangeInterval / 4)
 		second, stop := context.WithCancel(t.Context())
-		u.edge(second, live, &shelf{broken: errors.New("no backend v2")})
-		noticed := len(u.after(2 * exchangeInterval))
-		later := u.after(10 * time.Minute)[noticed-1:]
+		u.runReconciler(second, live, &memoryOutput{failure: errors.New("no backend v2")})
+		noticed := len(u.storedOutputsAfter(2 * exchangeInterval))
+		later := u.storedOutputsAfter(10 * time.Minute)[noticed-1:]
 		for _, o := range later {
 			require.Contains(t, o.Problem, "another edge reports as web-1")
 		}
 		stop()
-		stored := u.after(10 * time.Minute)
+		stored := u.storedOutputsAfter(10 * time.Minute)
 		require.Empty(t, stored[len(stored)-1].Problem)
 	})
 }

@@ -19,15 +19,15 @@ import (
 )
 
 const (
-	quarter     = "7|one|cookie:uid|6869|v1|0,v1,3221225472,v2|X-Canary,always,v2"
-	quarterJSON = `{"route": "shop", "epoch": "one", "revision": 7, "targets": ["v1", "v2"], "weights": {"v1": 75000, "v2": 25000},
+	quarterSplitLine = "7|one|cookie:uid|6869|v1|0,v1,3221225472,v2|X-Canary,always,v2"
+	quarterSplitJSON = `{"route": "shop", "epoch": "one", "revision": 7, "targets": ["v1", "v2"], "weights": {"v1": 75000, "v2": 25000},
 		"user": "cookie:uid", "salt": "hi", "anonymous": "v1", "ranges": [{"from": 0, "target": "v1"}, {"from": 3221225472, "target": "v2"}],
 		"matches": [{"on": "X-Canary", "value": "always", "target": "v2"}]}`
 )
 
 func TestParseLine_RejectsDamagedLine(t *testing.T) {
-	require.Equal(t, quarter, line(t, quarter).Line())
-	for _, text := range []string{"", quarter + ",x", quarter + "|x", "7|one|u||v1|5,v1", "7|one|u||v1|0,v1,0,v2", "7|one|u||v1|0,", "7|one|u|z|v1|0,v1"} {
+	require.Equal(t, quarterSplitLine, mustParseLine(t, quarterSplitLine).Line())
+	for _, text := range []string{"", quarterSplitLine + ",x", quarterSplitLine + "|x", "7|one|u||v1|5,v1", "7|one|u||v1|0,v1,0,v2", "7|one|u||v1|0,", "7|one|u|z|v1|0,v1"} {
 		_, err := ParseLine("shop", text)
 		require.Error(t, err, text)
 	}
@@ -35,12 +35,12 @@ func TestParseLine_RejectsDamagedLine(t *testing.T) {
 
 func TestFolder_StoresAndCorrectsSplit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "shop.json")
-	r := reconciling(Folder(filepath.Dir(path)))
+	r := newTestReconciler(Folder(filepath.Dir(path)))
 	for _, corrected := range []bool{false, true} {
-		require.Equal(t, corrected, strings.Contains(r.bring(t, line(t, quarter)).Note, "corrected"))
+		require.Equal(t, corrected, strings.Contains(r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Note, "corrected"))
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
-		require.JSONEq(t, quarterJSON, string(text))
+		require.JSONEq(t, quarterSplitJSON, string(text))
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(text), "25000", "1", 1)), 0o600))
 	}
 }
@@ -52,7 +52,7 @@ func TestWebhook_SendsSignedSplitUntilAccepted(t *testing.T) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		assert.NoError(t, webhook.Verify([][]byte{[]byte(secret)}, r.Header, body, time.Now()))
-		assert.JSONEq(t, quarterJSON, string(body))
+		assert.JSONEq(t, quarterSplitJSON, string(body))
 		assert.Regexp(t, "^one-7-shop-[0-9a-f]{8}$", r.Header.Get(webhook.HeaderID), "two splits of one revision have two ids")
 		if calls.Add(1) == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -63,17 +63,17 @@ func TestWebhook_SendsSignedSplitUntilAccepted(t *testing.T) {
 	start := func() *reconciler {
 		output, err := openWebhook(settings)
 		require.NoError(t, err)
-		return reconciling(output)
+		return newTestReconciler(output)
 	}
 	r := start()
-	require.Equal(t, "the webhook failed: the receiver returned 503", r.bring(t, line(t, quarter)).Problem)
+	require.Equal(t, "the webhook failed: the receiver returned 503", r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Problem)
 	for range 2 {
-		require.Equal(t, "v1 75%, v2 25%", sharesText(r.bring(t, line(t, quarter)).Shares))
+		require.Equal(t, "v1 75%, v2 25%", sharesText(r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Shares))
 		require.EqualValues(t, 2, calls.Load())
 	}
 	r = start()
-	require.Contains(t, r.bring(t, line(t, "6|one|cookie:uid||v1|0,v1")).Problem, "revision 7 already")
-	require.Empty(t, r.bring(t, line(t, quarter)).Problem)
+	require.Contains(t, r.reconcileSplit(t, mustParseLine(t, "6|one|cookie:uid||v1|0,v1")).Problem, "revision 7 already")
+	require.Empty(t, r.reconcileSplit(t, mustParseLine(t, quarterSplitLine)).Problem)
 	require.EqualValues(t, 3, calls.Load(), "once more after a restart, since the receiver may be another one")
 }
 

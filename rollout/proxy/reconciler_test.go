@@ -18,30 +18,30 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// shelf is an in-memory Output.
-type shelf struct {
-	mu     sync.Mutex
-	lines  map[string]string
-	broken error
+// memoryOutput is an in-memory Output.
+type memoryOutput struct {
+	mu      sync.Mutex
+	lines   map[string]string
+	failure error
 }
 
-func (s *shelf) Read(context.Context) (map[string]State, error) {
+func (s *memoryOutput) Read(context.Context) (map[string]State, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return statesOf(s.lines, model.KeepsUsers), nil
 }
 
-func (s *shelf) Write(_ context.Context, split *Split) error {
+func (s *memoryOutput) Write(_ context.Context, split *Split) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.broken == nil {
+	if s.failure == nil {
 		s.lines[split.Route] = split.Line()
 	}
-	return s.broken
+	return s.failure
 }
 
-// serving returns a snapshot in which all users get one variant of the flag checkout.
-func serving(t *testing.T, epoch string, revision uint64, variant string) *evaluator.Snapshot {
+// snapshotServing returns a snapshot in which all users get one variant of the flag checkout.
+func snapshotServing(t *testing.T, epoch string, revision uint64, variant string) *evaluator.Snapshot {
 	t.Helper()
 	flag, err := evaluator.DecodeFlag([]byte(`{"key":"checkout","type":"string","enabled":true,"variants":[{"key":"stable","value":"s"},{"key":"canary","value":"c"}],"default":{"variant":"` + variant + `"}}`))
 	require.NoError(t, err)
@@ -50,8 +50,8 @@ func serving(t *testing.T, epoch string, revision uint64, variant string) *evalu
 	return evaluator.EmptySnapshot(epoch).With(evaluator.Changes{Revision: revision, Flags: []*evaluator.Compiled{compiled}})
 }
 
-// afterReset returns s as an edge has it after replacing its state with a snapshot of another history.
-func afterReset(s *evaluator.Snapshot) *evaluator.Snapshot {
+// snapshotAfterReset returns s as an edge has it after replacing its state with a snapshot of another history.
+func snapshotAfterReset(s *evaluator.Snapshot) *evaluator.Snapshot {
 	parts := s.Parts()
 	parts.Branch++
 	return evaluator.RestoreSnapshot(parts)
@@ -67,20 +67,20 @@ func TestReconciler_WritesOnlyNewerSplits(t *testing.T) {
 		then        string
 		problem     string
 	}{
-		{name: "nothing there", serves: serving(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
-		{name: "older there", there: old, serves: serving(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
-		{name: "newer there", there: old, serves: serving(t, "one", 4, "stable"), then: old, problem: "it has the split of revision 5 already, and this edge knows revision 4 so far"},
-		{name: "disks rolled back", there: old, serves: afterReset(serving(t, "one", 4, "stable")), then: "4|one|cookie:uid||v1|0,v1"},
-		{name: "restored", there: old, serves: serving(t, "two", 3, "stable"), then: "3|two|cookie:uid||v1|0,v1"},
-		{name: "another epoch, from a file", there: old, serves: serving(t, "two", 3, "stable"), stale: true, then: old, problem: "its split is from another cluster or restore; it stays until this edge reaches a server"},
-		{name: "garbage there", there: "x", serves: serving(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
+		{name: "nothing there", serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
+		{name: "older there", there: old, serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
+		{name: "newer there", there: old, serves: snapshotServing(t, "one", 4, "stable"), then: old, problem: "it has the split of revision 5 already, and this edge knows revision 4 so far"},
+		{name: "disks rolled back", there: old, serves: snapshotAfterReset(snapshotServing(t, "one", 4, "stable")), then: "4|one|cookie:uid||v1|0,v1"},
+		{name: "restored", there: old, serves: snapshotServing(t, "two", 3, "stable"), then: "3|two|cookie:uid||v1|0,v1"},
+		{name: "another epoch, from a file", there: old, serves: snapshotServing(t, "two", 3, "stable"), stale: true, then: old, problem: "its split is from another cluster or restore; it stays until this edge reaches a server"},
+		{name: "garbage there", there: "x", serves: snapshotServing(t, "one", 7, "stable"), then: "7|one|cookie:uid||v1|0,v1"},
 		{name: "a flag that is gone", there: old, serves: evaluator.EmptySnapshot("one"), then: old, problem: `flag "checkout" is missing, so the last split stays`},
-		{name: "a proxy that rejects the split", there: old, serves: serving(t, "one", 7, "stable"), broken: errors.New("no backend v1"), then: old, problem: "no backend v1"},
+		{name: "a proxy that rejects the split", there: old, serves: snapshotServing(t, "one", 7, "stable"), broken: errors.New("no backend v1"), then: old, problem: "no backend v1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			at := &shelf{lines: map[string]string{}, broken: c.broken}
+			at := &memoryOutput{lines: map[string]string{}, failure: c.broken}
 			if c.there != "" {
 				at.lines["shop"] = c.there
 			}
@@ -102,19 +102,19 @@ func TestReconciler_WritesOnlyNewerSplits(t *testing.T) {
 	}
 }
 
-func line(t *testing.T, text string) *Split {
+func mustParseLine(t *testing.T, text string) *Split {
 	t.Helper()
 	split, err := ParseLine("shop", text)
 	require.NoError(t, err)
 	return split
 }
 
-func reconciling(output Output) *reconciler {
+func newTestReconciler(output Output) *reconciler {
 	return newReconciler(&Reconciler{Current: func() bool { return true }, Logger: slog.New(slog.DiscardHandler)}, Proxy{output: output})
 }
 
-// bring reconciles one split and returns the resulting report.
-func (r *reconciler) bring(t *testing.T, want *Split) model.RouteOutput {
+// reconcileSplit reconciles one split and returns the resulting report.
+func (r *reconciler) reconcileSplit(t *testing.T, want *Split) model.RouteOutput {
 	t.Helper()
 	states, err := r.read(t.Context())
 	require.NoError(t, err)
@@ -124,30 +124,30 @@ func (r *reconciler) bring(t *testing.T, want *Split) model.RouteOutput {
 
 // Two clusters that manage one proxy must not overwrite each other in a loop. Each writes only a new split, and both report the conflict.
 func TestReconciler_ReportsOtherClusterOnSameProxy(t *testing.T) {
-	at := &shelf{lines: map[string]string{}}
-	first, second := reconciling(at), reconciling(at)
-	one, two := line(t, "7|one|cookie:uid||v1|0,v1"), line(t, "9|two|cookie:uid||v2|0,v2")
-	require.Empty(t, first.bring(t, one).Problem)
-	require.Contains(t, second.bring(t, two).Note, "replaced a split of epoch one")
-	require.Contains(t, first.bring(t, one).Problem, "another hoist, of epoch two, writes to it too")
+	at := &memoryOutput{lines: map[string]string{}}
+	first, second := newTestReconciler(at), newTestReconciler(at)
+	one, two := mustParseLine(t, "7|one|cookie:uid||v1|0,v1"), mustParseLine(t, "9|two|cookie:uid||v2|0,v2")
+	require.Empty(t, first.reconcileSplit(t, one).Problem)
+	require.Contains(t, second.reconcileSplit(t, two).Note, "replaced a split of epoch one")
+	require.Contains(t, first.reconcileSplit(t, one).Problem, "another hoist, of epoch two, writes to it too")
 	require.Equal(t, two.Line(), at.lines["shop"])
 
-	kill := line(t, "8|one|cookie:uid||v1|0,v1")
-	require.Contains(t, first.bring(t, kill).Note, "replaced a split of epoch two", "the other one may be long gone")
-	require.Contains(t, second.bring(t, two).Problem, "another hoist, of epoch one")
+	kill := mustParseLine(t, "8|one|cookie:uid||v1|0,v1")
+	require.Contains(t, first.reconcileSplit(t, kill).Note, "replaced a split of epoch two", "the other one may be long gone")
+	require.Contains(t, second.reconcileSplit(t, two).Problem, "another hoist, of epoch one")
 	require.Equal(t, kill.Line(), at.lines["shop"])
 }
 
 func TestReconciler_ReportsCorrectionUntilNextSplit(t *testing.T) {
-	at := &shelf{lines: map[string]string{}}
-	r, want := reconciling(at), line(t, "7|one|cookie:uid||v1|0,v1")
-	require.Empty(t, r.bring(t, want).Note)
+	at := &memoryOutput{lines: map[string]string{}}
+	r, want := newTestReconciler(at), mustParseLine(t, "7|one|cookie:uid||v1|0,v1")
+	require.Empty(t, r.reconcileSplit(t, want).Note)
 	at.lines["shop"] = "5|one|cookie:uid||v2|0,v2"
 	for range 2 {
-		require.Equal(t, "corrected after a restart or an edit: it had v2 100%", r.bring(t, want).Note)
+		require.Equal(t, "corrected after a restart or an edit: it had v2 100%", r.reconcileSplit(t, want).Note)
 	}
 	want.Revision++
-	require.Empty(t, r.bring(t, want).Note)
+	require.Empty(t, r.reconcileSplit(t, want).Note)
 }
 
 func TestParse_ReportsInvalidSettings(t *testing.T) {
@@ -198,16 +198,16 @@ func TestFile_SelectsProxiesOfEnvironment(t *testing.T) {
 	require.Equal(t, []string{"c"}, names("qa", false))
 }
 
-// countingShelf is a shelf that also reports request counts.
-type countingShelf struct{ shelf }
+// countingOutput is a shelf that also reports request counts.
+type countingOutput struct{ memoryOutput }
 
-func (*countingShelf) Count(context.Context) (map[string]Count, error) {
+func (*countingOutput) Count(context.Context) (map[string]Count, error) {
 	return map[string]Count{"v1": {Requests: 5}}, nil
 }
 
 // Each report with new counts is a log entry.
 func TestReconciler_CountsRequestsOnlyOnDemand(t *testing.T) {
-	r, split := reconciling(&countingShelf{shelf{lines: map[string]string{}}}), line(t, "7|one|cookie:uid||v1|0,v1")
+	r, split := newTestReconciler(&countingOutput{memoryOutput{lines: map[string]string{}}}), mustParseLine(t, "7|one|cookie:uid||v1|0,v1")
 	route := desiredRoute{Route: Route{Route: &model.Route{RoutePlan: model.RoutePlan{Key: "shop"}}}, split: split}
 	require.Nil(t, r.count(t.Context(), route, State{}))
 	route.CountEvery = time.Second

@@ -11,11 +11,11 @@ import (
 	"github.com/hoistflags/hoist/rollout/statistics"
 )
 
-var runs = flag.Int("runs", 400, "runs of each simulated experiment; the table in the docs has 20000")
+var simulationRuns = flag.Int("runs", 400, "runs of each simulated experiment; the table in the docs has 20000")
 
 // The reference values come from an independent simulation with 20,000 runs of 100 looks each.
 func TestSimulate_MatchesReferenceErrorRates(t *testing.T) {
-	size := func(control, treatment int64) statistics.Block { return block(control, 0, treatment, 0) }
+	size := func(control, treatment int64) statistics.Block { return newBlock(control, 0, treatment, 0) }
 	for _, c := range []struct {
 		name               string
 		claim              statistics.Claim
@@ -42,27 +42,27 @@ func TestSimulate_MatchesReferenceErrorRates(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			near := func(want, got float64) string {
 				chance := math.Max(math.Min(want, .999), .001)
-				require.InDelta(t, want, got, 3*math.Sqrt(chance*(1-chance)*(1/float64(*runs)+1./20000))+.0005)
+				require.InDelta(t, want, got, 3*math.Sqrt(chance*(1-chance)*(1/float64(*simulationRuns)+1./20000))+.0005)
 				return fmt.Sprintf("%.1f %%", 100*got)
 			}
 			design := statistics.Design{Claim: c.claim, Control: c.control, Treatment: c.treatment, Block: c.block, Looks: 100, Alpha: .05}
-			got := design.Simulate(*runs, 1)
+			got := design.Simulate(*simulationRuns, 1)
 			var looks, z, interval string
 			if c.looks > 0 {
-				require.InDelta(t, c.looks, got.Looks, math.Max(1, 60/math.Sqrt(float64(*runs))))
+				require.InDelta(t, c.looks, got.Looks, math.Max(1, 60/math.Sqrt(float64(*simulationRuns))))
 				looks = fmt.Sprint(got.Looks)
 			}
 			if c.z > 0 {
-				z = near(c.z, design.Peeking(*runs, func(e statistics.Effect) bool { return e.Estimate > 1.645*e.Error }))
-				interval = near(c.interval, design.Peeking(*runs, func(e statistics.Effect) bool { return e.Low > 0 }))
+				z = near(c.z, design.Peeking(*simulationRuns, func(e statistics.Effect) bool { return e.Estimate > 1.645*e.Error }))
+				interval = near(c.interval, design.Peeking(*simulationRuns, func(e statistics.Effect) bool { return e.Low > 0 }))
 			}
 			t.Logf("| %s | %d:%d | %s | %s | %s | %s |", c.name, c.block.Control.People, c.block.Treatment.People, near(c.proven, got.Proven), looks, z, interval)
 		})
 	}
 }
 
-func TestJudge(t *testing.T) {
-	users := block(1000, 10, 1000, 10)
+func TestDecide_GuardrailVerdicts(t *testing.T) {
+	users := newBlock(1000, 10, 1000, 10)
 	ln := func(e float64) float64 { return math.Log(e) }
 	safe := func(harm, safe float64) statistics.Guardrail {
 		return statistics.Guardrail{People: users, Harm: ln(harm), Safe: ln(safe)}
@@ -80,8 +80,8 @@ func TestJudge(t *testing.T) {
 		"one of two needs twice as much":    {[]statistics.Guardrail{safe(1, 0), safe(30, 0)}, statistics.Undecided, 1},
 		"one of two with twice as much":     {[]statistics.Guardrail{safe(1, 0), safe(40, 0)}, statistics.Harmful, 1},
 		"each must be safe":                 {[]statistics.Guardrail{safe(1, 21), safe(1, 19)}, statistics.Undecided, 0},
-		"too few users for harm":            {[]statistics.Guardrail{{People: block(1000, 1, 19, 19), Harm: 99}}, statistics.Undecided, -1},
-		"too few users for safety":          {[]statistics.Guardrail{safe(1, 21), {People: block(19, 0, 1000, 0), Safe: 99}}, statistics.Undecided, 0},
+		"too few users for harm":            {[]statistics.Guardrail{{People: newBlock(1000, 1, 19, 19), Harm: 99}}, statistics.Undecided, -1},
+		"too few users for safety":          {[]statistics.Guardrail{safe(1, 21), {People: newBlock(19, 0, 1000, 0), Safe: 99}}, statistics.Undecided, 0},
 		"the first has too few users, no 2": {[]statistics.Guardrail{{Harm: 99}, safe(50, 0)}, statistics.Harmful, 1},
 	} {
 		t.Run(name, func(t *testing.T) {

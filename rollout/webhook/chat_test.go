@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/webhook"
 )
 
-// posted returns the body that a receiver with a format gets.
-func posted(t *testing.T, format string, n *fsm.Notification) string {
+// deliveredBody returns the body that a receiver with a format gets.
+func deliveredBody(t *testing.T, format string, n *fsm.Notification) string {
 	t.Helper()
 	var body []byte
 	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -41,12 +41,12 @@ func TestChat_FormatsMessages(t *testing.T) {
 	killed := changeNotification("flag.killed", "flag/checkout", `{"severity":"critical","count":1,"changes":[{"type":"flag.killed","subject":"flag/checkout","reason":"errors rise"}]}`)
 	require.JSONEq(t, `{"text":"🔴 Flag checkout killed in production","mrkdwn":false,"blocks":[{"type":"rich_text","elements":[{"type":"rich_text_section","elements":[
 		{"type":"text","text":"🔴 Flag checkout killed in production","style":{"bold":true}},{"type":"text","text":"\nBy ada@example.com: errors rise"}]}]}]}`,
-		posted(t, "slack", killed))
+		deliveredBody(t, "slack", killed))
 	require.JSONEq(t, `{"type":"message","attachments":[{"contentType":"application/vnd.microsoft.card.adaptive","content":{
 		"$schema":"http://adaptivecards.io/schemas/adaptive-card.json","type":"AdaptiveCard","version":"1.4","body":[
 		{"type":"RichTextBlock","inlines":[{"type":"TextRun","text":"🔴 Flag checkout killed in production","weight":"Bolder"}]},
 		{"type":"RichTextBlock","spacing":"Small","inlines":[{"type":"TextRun","text":"By ada@example.com: errors rise"}]}]}}]}`,
-		posted(t, "teams", killed))
+		deliveredBody(t, "teams", killed))
 
 	ofAcme := func(kind, subject, env string) *fsm.Notification {
 		n := changeNotification(kind, subject, `{"count":1,"changes":[]}`)
@@ -68,7 +68,7 @@ func TestChat_FormatsMessages(t *testing.T) {
 		{changeNotification("environment.frozen", "environment/production", `{"count":1,"changes":[]}`), []string{"🟠 Environment production frozen"}},
 	} {
 		for _, format := range []string{"slack", "teams"} {
-			got := posted(t, format, x.notification)
+			got := deliveredBody(t, format, x.notification)
 			for _, words := range x.message {
 				require.Contains(t, got, words)
 			}
@@ -80,9 +80,9 @@ func TestChat_FormatsMessages(t *testing.T) {
 func TestChat_EscapesUserText(t *testing.T) {
 	n := changeNotification("flag.killed", "flag/checkout", `{"count":1,"changes":[{"type":"flag.killed","subject":"flag/checkout","reason":"<!channel> [a](http://b)\n*bold* \u202eevil"}]}`)
 	n.Environment = "<!here>"
-	require.Contains(t, posted(t, "slack", n), `{"text":"\nBy ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"text"}`)
-	require.Contains(t, posted(t, "slack", n), `"text":"🔴 Flag checkout killed in \u0026lt;!here\u0026gt;"`)
-	require.Contains(t, posted(t, "teams", n), `{"text":"By ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"TextRun"}`)
+	require.Contains(t, deliveredBody(t, "slack", n), `{"text":"\nBy ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"text"}`)
+	require.Contains(t, deliveredBody(t, "slack", n), `"text":"🔴 Flag checkout killed in \u0026lt;!here\u0026gt;"`)
+	require.Contains(t, deliveredBody(t, "teams", n), `{"text":"By ada@example.com: \u003c!channel\u003e [a](http://b) *bold* evil","type":"TextRun"}`)
 }
 
 func TestListeners_AppliesFilters(t *testing.T) {
@@ -152,7 +152,7 @@ func TestServes_RestrictsTenants(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, registry.Serves("releases", "acme"))
 	require.False(t, registry.Serves("releases", "default"))
-	require.ErrorIs(t, registry.Deliver(t.Context(), notice()), rollout.ErrRejected)
+	require.ErrorIs(t, registry.Deliver(t.Context(), pausedNotification()), rollout.ErrRejected)
 }
 
 func TestChat_ShowsSummaryTitleAndLink(t *testing.T) {
@@ -163,13 +163,13 @@ func TestChat_ShowsSummaryTitleAndLink(t *testing.T) {
 		{"type":"rich_text_section","elements":[{"type":"text","text":"Change “Pilot <!channel>” opened in production","style":{"bold":true}},
 		{"type":"text","text":"\n\u0060[a](http://b)\u0060 gets \u0060<!channel>\u0060."},{"type":"text","text":"\nflag f: name a → *b* By root"},
 		{"type":"text","text":"\nThe diff has more lines."},{"type":"text","text":"\nBy ada@example.com"},{"type":"text","text":"\n"},
-		{"type":"link","url":"https://h.example/ui/?review=01a2","text":"Open in hoist"}]}]}]}`, posted(t, "slack", opened))
-	teams := posted(t, "teams", opened)
+		{"type":"link","url":"https://h.example/ui/?review=01a2","text":"Open in hoist"}]}]}]}`, deliveredBody(t, "slack", opened))
+	teams := deliveredBody(t, "teams", opened)
 	require.Contains(t, teams, `"actions":[{"title":"Open in hoist","type":"Action.OpenUrl","url":"https://h.example/ui/?review=01a2"}]`)
 	require.Contains(t, teams, `{"text":"flag f: name a → *b* By root","type":"TextRun"}`)
 
-	rolledBack := posted(t, "slack", changeNotification("rollout.rolled_back", "rollout/r", `{"summary":"errors was 20 %.","why":"failureLimit"}`))
+	rolledBack := deliveredBody(t, "slack", changeNotification("rollout.rolled_back", "rollout/r", `{"summary":"errors was 20 %.","why":"failureLimit"}`))
 	require.Contains(t, rolledBack, "errors was 20 %.")
 	require.NotContains(t, rolledBack, "failureLimit")
-	require.Contains(t, posted(t, "slack", changeNotification("schedule.moved", "flag/sale", `{}`)), "Schedule of flag sale moved in production")
+	require.Contains(t, deliveredBody(t, "slack", changeNotification("schedule.moved", "flag/sale", `{}`)), "Schedule of flag sale moved in production")
 }

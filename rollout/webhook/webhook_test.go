@@ -24,33 +24,33 @@ import (
 	"github.com/hoistflags/hoist/rollout/webhook"
 )
 
-const secret = "0123456789abcdef0123456789abcdef"
+const signingSecret = "0123456789abcdef0123456789abcdef"
 
-func notice() *fsm.Notification {
+func pausedNotification() *fsm.Notification {
 	return &fsm.Notification{ID: "e.7", Seq: 7, To: "releases", Kind: "rollout.paused", At: 1_795_000_000_000, Tenant: "default", Environment: "dev",
 		Subject: "rollout/p-3", Revision: 12, Actor: model.Actor{Kind: "system", ID: "pilot"}, Data: []byte(`{"phase":"paused"}`)}
 }
 
-// post is one request as the receiver saw it.
-type post struct {
+// receivedRequest is one request as the receiver saw it.
+type receivedRequest struct {
 	header http.Header
 	body   []byte
 }
 
-// receiver starts a server that responds with a status and records its requests.
-func receiver(t *testing.T, status int) (registry *webhook.Registry, got *[]post) {
+// startReceiver starts a server that responds with a status and records its requests.
+func startReceiver(t *testing.T, status int) (registry *webhook.Registry, got *[]receivedRequest) {
 	t.Helper()
-	got = &[]post{}
+	got = &[]receivedRequest{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		if err == nil {
-			*got = append(*got, post{r.Header, body})
+			*got = append(*got, receivedRequest{r.Header, body})
 		}
 		w.Header().Set("Location", "/elsewhere")
 		w.WriteHeader(status)
 	}))
 	t.Cleanup(server.Close)
-	return registryWithReceiver(t, server.URL+"/hook?token=in-the-address", secret), got
+	return registryWithReceiver(t, server.URL+"/hook?token=in-the-address", signingSecret), got
 }
 
 func registryWithReceiver(t *testing.T, url, keys string) *webhook.Registry {
@@ -63,16 +63,16 @@ func registryWithReceiver(t *testing.T, url, keys string) *webhook.Registry {
 }
 
 func TestDeliver_SignatureVerifies(t *testing.T) {
-	registry, got := receiver(t, http.StatusNoContent)
-	require.NoError(t, registry.Deliver(t.Context(), notice()))
-	require.NoError(t, registry.Deliver(t.Context(), notice()))
+	registry, got := startReceiver(t, http.StatusNoContent)
+	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
+	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
 	first, second := (*got)[0], (*got)[1]
 	require.JSONEq(t, `{"type":"rollout.paused","timestamp":"2026-11-18T11:06:40Z","id":"e.7","tenant":"default","environment":"dev",
 		"subject":"rollout/p-3","revision":12,"actor":{"kind":"system","id":"pilot"},"data":{"phase":"paused"}}`, string(first.body))
 	require.Equal(t, first.body, second.body)
 	require.Equal(t, "e.7", second.header.Get(webhook.HeaderID), "a repeat has the same id")
 
-	secrets, err := webhook.ParseSecrets(secret)
+	secrets, err := webhook.ParseSecrets(signingSecret)
 	require.NoError(t, err)
 	now := time.Now()
 	require.NoError(t, webhook.Verify(secrets, first.header, first.body, now))
@@ -108,7 +108,7 @@ func TestParseSecrets_AlsoDecodesUnprefixedSecret(t *testing.T) {
 	h.Set(webhook.HeaderTimestamp, "1614265330")
 	h.Set(webhook.HeaderSignature, "v1,KQp30oI5ChkNgKNTREmOoGR0UFvztupinZfUy9XZ0FM=")
 	require.NoError(t, webhook.Verify(secrets, h, []byte(`{"test": 2432232314}`), time.Unix(1614265330, 0)))
-	for text, keys := range map[string]int{plain: 2, plain + "\n" + secret: 4, "not base64, but long enough": 1, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": 1,
+	for text, keys := range map[string]int{plain: 2, plain + "\n" + signingSecret: 4, "not base64, but long enough": 1, "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw": 1,
 		"whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 1, "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSwAA": 2} {
 		secrets, err := webhook.ParseSecrets(text)
 		require.NoError(t, err, text)
@@ -121,10 +121,10 @@ func TestSignature_VerifiesWithOpenssl(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("there is no openssl here")
 	}
-	registry, got := receiver(t, http.StatusOK)
-	require.NoError(t, registry.Deliver(t.Context(), notice()))
+	registry, got := startReceiver(t, http.StatusOK)
+	require.NoError(t, registry.Deliver(t.Context(), pausedNotification()))
 	p := (*got)[0]
-	c := exec.CommandContext(t.Context(), "openssl", "dgst", "-sha256", "-mac", "HMAC", "-macopt", "hexkey:"+hex.EncodeToString([]byte(secret)), "-binary")
+	c := exec.CommandContext(t.Context(), "openssl", "dgst", "-sha256", "-mac", "HMAC", "-macopt", "hexkey:"+hex.EncodeToString([]byte(signingSecret)), "-binary")
 	c.Stdin = strings.NewReader(p.header.Get(webhook.HeaderID) + "." + p.header.Get(webhook.HeaderTimestamp) + "." + string(p.body))
 	mac, err := c.Output()
 	require.NoError(t, err)
@@ -142,8 +142,8 @@ func TestDeliver_SignsWithBothSecrets(t *testing.T) {
 		body, _ = io.ReadAll(r.Body)
 	}))
 	t.Cleanup(server.Close)
-	require.NoError(t, registryWithReceiver(t, server.URL, secret+"\n"+strings.Repeat("n", 32)+"\n").Deliver(t.Context(), notice()))
-	for _, one := range []string{secret, strings.Repeat("n", 32)} {
+	require.NoError(t, registryWithReceiver(t, server.URL, signingSecret+"\n"+strings.Repeat("n", 32)+"\n").Deliver(t.Context(), pausedNotification()))
+	for _, one := range []string{signingSecret, strings.Repeat("n", 32)} {
 		secrets, err := webhook.ParseSecrets(one)
 		require.NoError(t, err)
 		require.NoError(t, webhook.Verify(secrets, header, body, time.Now()))
@@ -153,8 +153,8 @@ func TestDeliver_SignsWithBothSecrets(t *testing.T) {
 func TestDeliver_SucceedsOnlyOn2xx(t *testing.T) {
 	for status, final := range map[int]bool{200: false, 202: false, 302: false, 307: false, 400: true, 401: false, 404: false, 413: true,
 		422: true, 429: false, 500: false, 503: false} {
-		registry, got := receiver(t, status)
-		err := registry.Deliver(t.Context(), notice())
+		registry, got := startReceiver(t, status)
+		err := registry.Deliver(t.Context(), pausedNotification())
 		require.Len(t, *got, 1, "a redirect is not followed")
 		if status/100 == 2 {
 			require.NoError(t, err)
@@ -173,7 +173,7 @@ func TestDeliver_ReturnsRetryAfter(t *testing.T) {
 			w.Header().Set("Retry-After", after)
 			w.WriteHeader(http.StatusTooManyRequests)
 		}))
-		err := registryWithReceiver(t, server.URL, secret).Deliver(t.Context(), notice())
+		err := registryWithReceiver(t, server.URL, signingSecret).Deliver(t.Context(), pausedNotification())
 		server.Close()
 		require.ErrorContains(t, err, "the receiver returned 429")
 		got := time.Duration(0)
@@ -182,8 +182,8 @@ func TestDeliver_ReturnsRetryAfter(t *testing.T) {
 		}
 		require.Equal(t, want, got, after)
 	}
-	registry, _ := receiver(t, http.StatusGone)
-	require.ErrorIs(t, registry.Deliver(t.Context(), notice()), rollout.ErrGone)
+	registry, _ := startReceiver(t, http.StatusGone)
+	require.ErrorIs(t, registry.Deliver(t.Context(), pausedNotification()), rollout.ErrGone)
 }
 
 // Receivers reject signatures with a distant timestamp, and rarely report that as the cause.
@@ -193,7 +193,7 @@ func TestDeliver_ReportsClockSkew(t *testing.T) {
 			w.Header().Set("Date", time.Now().Add(apart).UTC().Format(http.TimeFormat))
 			w.WriteHeader(http.StatusUnauthorized)
 		}))
-		err := registryWithReceiver(t, server.URL, secret).Deliver(t.Context(), notice())
+		err := registryWithReceiver(t, server.URL, signingSecret).Deliver(t.Context(), pausedNotification())
 		server.Close()
 		require.ErrorContains(t, err, "the receiver returned 401")
 		require.Equal(t, named, strings.Contains(err.Error(), "are 1h0m0s apart"), err)
@@ -206,19 +206,19 @@ func isRejected(err error) bool { return strings.Contains(err.Error(), rollout.E
 func TestDeliver_ErrorsOmitURLAndSecret(t *testing.T) {
 	closed, err := freeport.Addresses(1) // reserved, and refuses connections
 	require.NoError(t, err)
-	registry := registryWithReceiver(t, "http://"+closed[0]+"/hook/in-the-path?token=in-the-query", secret)
-	err = registry.Deliver(t.Context(), notice())
+	registry := registryWithReceiver(t, "http://"+closed[0]+"/hook/in-the-path?token=in-the-query", signingSecret)
+	err = registry.Deliver(t.Context(), pausedNotification())
 	require.Error(t, err)
-	for _, hidden := range []string{"in-the-path", "in-the-query", secret} {
+	for _, hidden := range []string{"in-the-path", "in-the-query", signingSecret} {
 		require.NotContains(t, err.Error(), hidden)
 	}
-	unknown := notice()
+	unknown := pausedNotification()
 	unknown.To = "alerts"
 	require.ErrorContains(t, registry.Deliver(t.Context(), unknown), "does not name")
 }
 
 func TestParse_ReportsInvalidReceivers(t *testing.T) {
-	t.Setenv("HOOK_SECRET", secret)
+	t.Setenv("HOOK_SECRET", signingSecret)
 	t.Setenv("HOOK_SHORT", "short")
 	registry, err := webhook.Parse([]byte("b: {url: \"https://x.example/\", secret_env: HOOK_SECRET}\na: {url: \"http://10.0.0.1/\", secret_env: HOOK_SECRET}\n"))
 	require.NoError(t, err)

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// message is a line from a test service: a response or an event.
-type message struct {
+// serviceMessage is a line from a test service: a response or an event.
+type serviceMessage struct {
 	Error string
 
 	Value                                     any
@@ -43,45 +43,45 @@ type client struct {
 	process   *exec.Cmd
 	stdin     io.WriteCloser
 	stderr    syncBuffer
-	responses chan message  // closed at the end of stdout
-	done      chan struct{} // closed when the process has ended
-	exitErr   error         // valid after done
-	stopped   bool          // by exit or crash
-	timeoutMs any           // of ready
+	responses chan serviceMessage // closed at the end of stdout
+	done      chan struct{}       // closed when the process has ended
+	exitErr   error               // valid after done
+	stopped   bool                // by exit or crash
+	timeoutMs any                 // of ready
 
 	mu       sync.Mutex
-	events   []message
+	events   []serviceMessage
 	consumed int // the number of events that next has passed
 }
 
-// start starts a client without waiting for flags. By default it uses the scenario's proxy and token; a nil option removes a default.
+// startClient starts a client without waiting for flags. By default it uses the scenario's proxy and token; a nil option removes a default.
 // Every client must exit cleanly by the end of the test, and must not have logged a secret.
-func (s *scenario) start(options object) *client {
+func (s *scenario) startClient(options object) *client {
 	s.Helper()
-	c, response := s.tryStart(options)
+	c, response := s.tryStartClient(options)
 	require.Empty(s, response.Error)
 	return c
 }
 
-// connect starts a client and waits until it is ready.
-func (s *scenario) connect(options object) *client {
+// startReadyClient starts a client and waits until it is ready.
+func (s *scenario) startReadyClient(options object) *client {
 	s.Helper()
-	c := s.start(options)
-	require.Empty(s, c.ready().Error)
+	c := s.startClient(options)
+	require.Empty(s, c.waitForReady().Error)
 	return c
 }
 
-func (s *scenario) tryStart(options object) (*client, message) {
+func (s *scenario) tryStartClient(options object) (*client, serviceMessage) {
 	s.Helper()
-	all := object{"addr": s.proxy.url(), "token": s.token, "startTimeoutMs": patience.Milliseconds() / 2}
+	all := object{"addr": s.proxy.url(), "token": s.token, "startTimeoutMs": waitTimeout.Milliseconds() / 2}
 	if s.sdk.remote {
-		all["context"], all["units"] = user("ann"), []string{"account"}
+		all["context"], all["units"] = userContext("ann"), []string{"account"}
 	}
 	maps.Copy(all, options)
 	maps.DeleteFunc(all, func(_ string, value any) bool { return value == nil })
 
 	defer acquireCPU()()
-	c := &client{s: s, responses: make(chan message, 16), done: make(chan struct{}), timeoutMs: all["startTimeoutMs"]}
+	c := &client{s: s, responses: make(chan serviceMessage, 16), done: make(chan struct{}), timeoutMs: all["startTimeoutMs"]}
 	c.process = exec.Command(s.sdk.command[0], s.sdk.command[1:]...)
 	c.process.Dir, c.process.Stderr = s.sdk.directory(), &c.stderr
 	c.process.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME")}
@@ -91,16 +91,16 @@ func (s *scenario) tryStart(options object) (*client, message) {
 	stdout, err := c.process.StdoutPipe()
 	require.NoError(s, err)
 	require.NoError(s, c.process.Start())
-	go c.read(stdout)
-	s.Cleanup(c.finish)
-	return c, c.try("start", object{"options": all})
+	go c.readMessages(stdout)
+	s.Cleanup(c.cleanUp)
+	return c, c.tryRequest("start", object{"options": all})
 }
 
-func (c *client) read(stdout io.Reader) {
+func (c *client) readMessages(stdout io.Reader) {
 	lines := bufio.NewScanner(stdout)
 	lines.Buffer(nil, 1<<20)
 	for lines.Scan() {
-		var m message
+		var m serviceMessage
 		if !assert.NoError(c.s, json.Unmarshal(lines.Bytes(), &m), "stdout of the test service: %s", lines.Text()) {
 			continue
 		}
@@ -117,7 +117,7 @@ func (c *client) read(stdout io.Reader) {
 	close(c.done)
 }
 
-func (c *client) finish() {
+func (c *client) cleanUp() {
 	defer func() {
 		c.crash()
 		if c.s.Failed() {
@@ -151,7 +151,7 @@ func (c *client) exit() {
 	select {
 	case <-c.done:
 		require.NoError(c.s, c.exitErr)
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		c.s.Fatal("the process does not exit")
 	}
 }
@@ -163,93 +163,93 @@ func (c *client) crash() {
 	<-c.done
 }
 
-// try sends a request and returns its response, which may be an error.
-func (c *client) try(op string, fields object) message {
+// tryRequest sends a request and returns its response, which may be an error.
+func (c *client) tryRequest(op string, fields object) serviceMessage {
 	c.s.Helper()
 	request := object{"op": op}
 	maps.Copy(request, fields)
-	_, err := fmt.Fprintln(c.stdin, c.s.encode(request))
+	_, err := fmt.Fprintln(c.stdin, c.s.encodeJSON(request))
 	require.NoError(c.s, err)
 	select {
 	case response, ok := <-c.responses:
 		require.True(c.s, ok, "the process ended during %s", op)
 		return response
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		c.s.Fatalf("no response to %s", op)
-		return message{}
+		return serviceMessage{}
 	}
 }
 
-// do sends a request that must succeed.
-func (c *client) do(op string, fields object) message {
+// mustRequest sends a request that must succeed.
+func (c *client) mustRequest(op string, fields object) serviceMessage {
 	c.s.Helper()
-	response := c.try(op, fields)
+	response := c.tryRequest(op, fields)
 	require.Empty(c.s, response.Error, op)
 	return response
 }
 
-func (c *client) ready() message {
+func (c *client) waitForReady() serviceMessage {
 	c.s.Helper()
-	return c.try("ready", object{"timeoutMs": c.timeoutMs})
+	return c.tryRequest("ready", object{"timeoutMs": c.timeoutMs})
 }
 
-func (c *client) waitCurrent() {
+func (c *client) waitForCurrent() {
 	c.s.Helper()
-	c.do("waitCurrent", object{"timeoutMs": patience.Milliseconds() / 2})
+	c.mustRequest("waitCurrent", object{"timeoutMs": waitTimeout.Milliseconds() / 2})
 }
 
-func (c *client) status() message {
+func (c *client) status() serviceMessage {
 	c.s.Helper()
-	return c.do("status", nil)
+	return c.mustRequest("status", nil)
 }
 
-// defaults holds the caller's default for each type. No flag serves one of them, except for booleans.
-var defaults = object{"boolean": false, "string": "fallback", "number": -1.0, "object": object{"fallback": true}}
+// defaultsByType holds the caller's default for each type. No flag serves one of them, except for booleans.
+var defaultsByType = object{"boolean": false, "string": "fallback", "number": -1.0, "object": object{"fallback": true}}
 
-func (c *client) evaluate(flag, kind string, context object) message {
+func (c *client) evaluate(flag, kind string, context object) serviceMessage {
 	c.s.Helper()
-	request := object{"flag": flag, "type": kind, "default": defaults[kind]}
+	request := object{"flag": flag, "type": kind, "default": defaultsByType[kind]}
 	if context != nil {
 		request["context"] = context
 	}
-	return c.do("evaluate", request)
+	return c.mustRequest("evaluate", request)
 }
 
-// boolean evaluates a boolean flag for ann, who is in the segment testers.
-func (c *client) boolean(flag string) message {
+// evaluateBoolean evaluates a boolean flag for ann, who is in the segment testers.
+func (c *client) evaluateBoolean(flag string) serviceMessage {
 	c.s.Helper()
-	return c.evaluate(flag, "boolean", user("ann"))
+	return c.evaluate(flag, "boolean", userContext("ann"))
 }
 
 func (c *client) requireVariant(flag, variant string) {
 	c.s.Helper()
-	result := c.boolean(flag)
+	result := c.evaluateBoolean(flag)
 	require.Equal(c.s, variant, result.Variant, "flag %s: %+v", flag, result)
 }
 
 func (c *client) waitForVariant(flag, variant string) {
 	c.s.Helper()
-	waitFor(c.s, fmt.Sprintf("flag %s to serve %s", flag, variant), func() bool { return c.boolean(flag).Variant == variant })
+	waitFor(c.s, fmt.Sprintf("flag %s to serve %s", flag, variant), func() bool { return c.evaluateBoolean(flag).Variant == variant })
 }
 
 func (c *client) track(event string, context object, value float64) {
 	c.s.Helper()
-	c.do("track", object{"event": event, "context": context, "value": value})
+	c.mustRequest("track", object{"event": event, "context": context, "value": value})
 }
 
 // flush repeats the request until a server has accepted the events, because one attempt can time out on a loaded machine.
 func (c *client) flush() {
 	c.s.Helper()
-	waitFor(c.s, "a successful flush", func() bool { return c.do("flush", nil).Accepted })
+	waitFor(c.s, "a successful flush", func() bool { return c.mustRequest("flush", nil).Accepted })
 }
 
-// next waits for the next event of a kind, and skips the events before it.
-func (c *client) next(kind string) (event message) {
+// waitForEvent waits for the next event of a kind, and skips the events before it.
+func (c *client) waitForEvent(kind string) (event serviceMessage) {
 	c.s.Helper()
 	waitFor(c.s, "the event "+kind, func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		i := slices.IndexFunc(c.events[c.consumed:], func(m message) bool { return m.Event == kind })
+		i := slices.IndexFunc(c.events[c.consumed:], func(m serviceMessage) bool { return m.Event == kind })
 		if i >= 0 {
 			event = c.events[c.consumed+i]
 			c.consumed += i + 1
@@ -268,8 +268,8 @@ func (c *client) eventKinds() (kinds []string) {
 	return kinds
 }
 
-// logged ends the client, so that its log is complete, and returns the lines that contain text.
-func (c *client) logged(text string) []string {
+// exitAndGrepLog ends the client, so that its log is complete, and returns the lines that contain text.
+func (c *client) exitAndGrepLog(text string) []string {
 	c.s.Helper()
 	if !c.stopped {
 		c.exit()

@@ -33,28 +33,28 @@ func (c *client) requireServerResults(context object) {
 	for _, want := range bulk.Flags {
 		got := c.evaluate(want.Key, flagTypes[want.Key], context)
 		if want.Value == nil {
-			want.Value = defaults[flagTypes[want.Key]]
+			want.Value = defaultsByType[flagTypes[want.Key]]
 		}
 		rule, _ := want.Metadata["hoist.rule"].(string)
 		require.Equal(s, []any{want.Value, cmp.Or(want.Variant, "default"), cmp.Or(want.Reason, "ERROR"), want.ErrorCode, rule},
-			[]any{got.Value, cmp.Or(got.Variant, "default"), got.Reason, got.ErrorCode, got.RuleID}, "flag %s for %s", want.Key, s.encode(context))
+			[]any{got.Value, cmp.Or(got.Variant, "default"), got.Reason, got.ErrorCode, got.RuleID}, "flag %s for %s", want.Key, s.encodeJSON(context))
 	}
 }
 
 // The shared cases cover evaluation itself. This test covers the path from the server's records to the getters.
 func TestEvaluation_MatchesServer(t *testing.T) {
-	runAll(t, func(s *scenario) {
-		c := s.connect(nil)
+	forEachSelectedSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
 		for i := range 8 {
 			c.requireServerResults(object{"targetingKey": fmt.Sprintf("üser-%d", i), "account": i, "screen": object{"width": 300 * i}})
 		}
-		require.Empty(s, c.logged(""), "a healthy client logs nothing")
+		require.Empty(s, c.exitAndGrepLog(""), "a healthy client logs nothing")
 	})
 }
 
 func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
-	runAll(t, func(s *scenario) {
-		c := s.connect(nil)
+	forEachSelectedSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
 		failures := []struct{ flag, kind, code string }{
 			{"layuot", "object", "FLAG_NOT_FOUND"},
 			{"button", "number", "TYPE_MISMATCH"},
@@ -63,21 +63,21 @@ func TestEvaluation_ErrorsServeDefaultAndAreLoggedOnce(t *testing.T) {
 		}
 		for range 3 {
 			for _, f := range failures {
-				require.Equal(s, message{Value: defaults[f.kind], Reason: "ERROR", ErrorCode: f.code}, c.evaluate(f.flag, f.kind, object{"email": privateValue}))
+				require.Equal(s, serviceMessage{Value: defaultsByType[f.kind], Reason: "ERROR", ErrorCode: f.code}, c.evaluate(f.flag, f.kind, object{"email": privateValue}))
 			}
 		}
 		c.evaluate("typo\nforged line", "boolean", nil)
 		for _, f := range failures {
-			require.Len(s, c.logged(f.flag), 1, f.flag)
+			require.Len(s, c.exitAndGrepLog(f.flag), 1, f.flag)
 		}
-		require.Len(s, c.logged(""), len(failures)+1, "a key cannot add a line")
+		require.Len(s, c.exitAndGrepLog(""), len(failures)+1, "a key cannot add a line")
 	})
 }
 
 func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
-	runAll(t, func(s *scenario) {
+	forEachSelectedSDK(t, func(s *scenario) {
 		s.startExperiment("--split-by account")
-		c := s.connect(nil)
+		c := s.startReadyClient(nil)
 		var want, got []string
 		for id := range uint64(12) { // a float64 cannot tell these apart
 			id += 1<<63 - 20
@@ -98,13 +98,13 @@ func TestEvaluation_LongIntegerIsExactKey(t *testing.T) {
 }
 
 func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
-	run(t, func(s *scenario) {
+	forEachLocalSDK(t, func(s *scenario) {
 		s.startExperiment("")
 		s.proxy.closePort()
-		c := s.start(nil)
-		require.Contains(s, []string{"", "null"}, string(c.do("clientFlags", object{"context": user("ann")}).Result), "not ready")
-		s.proxy.heal()
-		require.Empty(s, c.ready().Error)
+		c := s.startClient(nil)
+		require.Contains(s, []string{"", "null"}, string(c.mustRequest("clientFlags", object{"context": userContext("ann")}).Result), "not ready")
+		s.proxy.clearFaults()
+		require.Empty(s, c.waitForReady().Error)
 
 		// summary keeps the fields that must be equal. Error messages and revisions may differ.
 		summary := func(response []byte) (flags []object) {
@@ -122,22 +122,22 @@ func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
 		}
 		token := s.createToken("cli")
 		compare := func(context object) {
-			got := c.do("clientFlags", object{"context": context}).Result
+			got := c.mustRequest("clientFlags", object{"context": context}).Result
 			require.Len(s, summary(got), 3)
 			require.Equal(s, summary(s.serverFlags(token, context)), summary(got))
 			require.NotContains(s, string(got), privateValue)
 		}
-		for _, context := range []object{user("ann"), user("bob"), user("cy"), user("dee"), {}} {
+		for _, context := range []object{userContext("ann"), userContext("bob"), userContext("cy"), userContext("dee"), {}} {
 			compare(context)
 		}
 		killed, err := s.api.Flags.Kill(s.Context(), &hoistv1.KillRequest{Key: "payments"})
 		require.NoError(s, err)
 		c.waitForVariant("payments", "off")
-		compare(user("ann"))
+		compare(userContext("ann"))
 		var page struct{ Metadata json.RawMessage }
-		require.NoError(s, json.Unmarshal(c.do("clientFlags", object{"context": user("ann")}).Result, &page))
+		require.NoError(s, json.Unmarshal(c.mustRequest("clientFlags", object{"context": userContext("ann")}).Result, &page))
 		position := object{"hoist.epoch": killed.GetReceipt().GetEpoch(), "hoist.revision": killed.GetReceipt().GetRevision()}
-		require.JSONEq(s, s.encode(position), string(page.Metadata), "the browser needs it to reject older flags")
+		require.JSONEq(s, s.encodeJSON(position), string(page.Metadata), "the browser needs it to reject older flags")
 		c.flush()
 		exposures, _ := s.sentEvents()
 		require.Empty(s, exposures)
@@ -145,24 +145,24 @@ func TestClientFlags_MatchServerAndRecordNoExposure(t *testing.T) {
 }
 
 func TestOffline_ServesExportedFile(t *testing.T) {
-	run(t, func(s *scenario) {
-		s.kill("search")
-		file, exported := s.tempFile(), s.hoist("export --format sdk")
+	forEachLocalSDK(t, func(s *scenario) {
+		s.killFlag("search")
+		file, exported := s.tempFilePath(), s.runCLI("export --format sdk")
 		require.NoError(s, os.WriteFile(file, []byte(exported), 0o600))
 		offline := object{"offlineFile": file, "addr": nil, "token": nil}
-		c := s.connect(offline)
-		c.next("READY")
+		c := s.startReadyClient(offline)
+		c.waitForEvent("READY")
 		c.requireServerResults(object{"targetingKey": "ann", "account": 1})
-		require.False(s, c.boolean("search").Stale)
+		require.False(s, c.evaluateBoolean("search").Stale)
 		require.False(s, c.status().Connected)
-		c.track("purchase", user("ann"), 1)
-		require.True(s, c.do("flush", nil).Accepted)
-		require.Contains(s, c.try("waitCurrent", object{"timeoutMs": 10 * patience.Milliseconds()}).Error, "offline")
-		require.Empty(s, c.logged(""))
+		c.track("purchase", userContext("ann"), 1)
+		require.True(s, c.mustRequest("flush", nil).Accepted)
+		require.Contains(s, c.tryRequest("waitCurrent", object{"timeoutMs": 10 * waitTimeout.Milliseconds()}).Error, "offline")
+		require.Empty(s, c.exitAndGrepLog(""))
 		require.Equal(s, []string{"READY"}, c.eventKinds())
 
 		require.NoError(s, os.WriteFile(file, []byte(exported[:len(exported)/2]), 0o600))
-		_, response := s.tryStart(offline)
+		_, response := s.tryStartClient(offline)
 		require.Contains(s, response.Error, file)
 	})
 }

@@ -28,28 +28,28 @@ type frame = hoistv1.FollowResponse
 // faults describes how a proxy misbehaves. The zero value forwards everything.
 type faults struct {
 	// respond replaces the server for the procedure only, or for all procedures if only is empty.
-	respond http.HandlerFunc
-	only    string
+	respond       http.HandlerFunc
+	onlyProcedure string
 	// loseResponse names a procedure whose requests reach the server, but whose responses do not reach the client.
 	loseResponse string
 	// buffer withholds a stream until the server ends it.
-	buffer bool
+	bufferStream bool
 	// editRequest changes the request of a new stream.
 	editRequest func(*hoistv1.FollowRequest)
 	// editFrame replaces each frame, also of open streams. An empty frame is sent as a frame type of a later release.
 	editFrame func(*frame) []*frame
 }
 
-func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
+func neverRespond(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
-func unavailable(w http.ResponseWriter, _ *http.Request) {
+func respondUnavailable(w http.ResponseWriter, _ *http.Request) {
 	http.Error(w, "no healthy upstream", http.StatusServiceUnavailable)
 }
 
 func dropFrames(*frame) []*frame { return nil }
 
-// ageBy makes the server appear to have been without a leader for a number of milliseconds.
-func ageBy(ms int64) func(*frame) []*frame {
+// addProgressAge makes the server appear to have been without a leader for a number of milliseconds.
+func addProgressAge(ms int64) func(*frame) []*frame {
 	return func(f *frame) []*frame {
 		if mark := f.GetProgress(); mark != nil {
 			mark.AgeMs += ms
@@ -60,62 +60,62 @@ func ageBy(ms int64) func(*frame) []*frame {
 
 const hourMs = 3_600_000
 
-var upstream = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
+var upstreamTransport = &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
 
-// proxy is a reverse proxy for the Connect protocol, in both encodings. It records the messages that pass, and injects faults.
-type proxy struct {
-	t       *testing.T
-	address string
-	target  string
-	faults  atomic.Pointer[faults]
-	web     *http.Server // nil while the port is closed
+// faultProxy is a reverse proxy for the Connect protocol, in both encodings. It records the messages that pass, and injects faults.
+type faultProxy struct {
+	t          *testing.T
+	address    string
+	target     string
+	faults     atomic.Pointer[faults]
+	httpServer *http.Server // nil while the port is closed
 
 	mu          sync.Mutex
-	connections []*connection
+	connections []*proxyConn
 	messages    []proto.Message // requests as the client sent them; responses and frames as the server sent them
 }
 
-func newProxy(t *testing.T, target string) *proxy {
+func newFaultProxy(t *testing.T, target string) *faultProxy {
 	addresses, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	p := &proxy{t: t, address: addresses[0], target: target}
-	p.heal()
+	p := &faultProxy{t: t, address: addresses[0], target: target}
+	p.clearFaults()
 	t.Cleanup(p.closePort)
 	return p
 }
 
-func (p *proxy) url() string { return "http://" + p.address }
+func (p *faultProxy) url() string { return "http://" + p.address }
 
-// inject replaces the faults, and opens the port again if it was closed.
-func (p *proxy) inject(f faults) {
+// injectFaults replaces the faults, and opens the port again if it was closed.
+func (p *faultProxy) injectFaults(f faults) {
 	p.faults.Store(&f)
-	if p.web == nil {
+	if p.httpServer == nil {
 		var listener net.Listener
 		waitFor(p.t, "the proxy's port", func() bool { // a child that is just starting may still hold the closed listener
 			listener, _ = net.Listen("tcp", p.address)
 			return listener != nil
 		})
-		p.web = &http.Server{Handler: p, ErrorLog: log.New(io.Discard, "", 0)}
+		p.httpServer = &http.Server{Handler: p, ErrorLog: log.New(io.Discard, "", 0)}
 		ready := make(chan struct{})
-		p.web.BaseContext = func(net.Listener) context.Context { close(ready); return context.Background() }
-		go p.web.Serve(&trackingListener{listener, p})
+		p.httpServer.BaseContext = func(net.Listener) context.Context { close(ready); return context.Background() }
+		go p.httpServer.Serve(&trackingListener{listener, p})
 		<-ready // from now on, Close closes the listener before it returns
 	}
 }
 
-func (p *proxy) heal() { p.inject(faults{}) }
+func (p *faultProxy) clearFaults() { p.injectFaults(faults{}) }
 
 // closePort closes the port and all connections.
-func (p *proxy) closePort() {
-	if p.web != nil {
-		p.web.Close()
-		p.web = nil
+func (p *faultProxy) closePort() {
+	if p.httpServer != nil {
+		p.httpServer.Close()
+		p.httpServer = nil
 	}
-	p.disconnect()
+	p.closeConnections()
 }
 
-// disconnect closes all connections.
-func (p *proxy) disconnect() {
+// closeConnections closes all connections.
+func (p *faultProxy) closeConnections() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.connections {
@@ -124,8 +124,8 @@ func (p *proxy) disconnect() {
 	p.connections = nil
 }
 
-// blackhole makes all connections half-open, as when a NAT gateway forgets them. New connections work.
-func (p *proxy) blackhole() {
+// blackholeConnections makes all connections half-open, as when a NAT gateway forgets them. New connections work.
+func (p *faultProxy) blackholeConnections() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.connections {
@@ -133,8 +133,8 @@ func (p *proxy) blackhole() {
 	}
 }
 
-// seen returns the recorded messages of a type. They must not be modified.
-func seen[M proto.Message](p *proxy) (found []M) {
+// recordedMessages returns the recorded messages of a type. They must not be modified.
+func recordedMessages[M proto.Message](p *faultProxy) (found []M) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, m := range p.messages {
@@ -145,22 +145,24 @@ func seen[M proto.Message](p *proxy) (found []M) {
 	return found
 }
 
-func (p *proxy) streams() []*hoistv1.FollowRequest { return seen[*hoistv1.FollowRequest](p) }
-
-// waitForStream waits for the nth request for a stream, counted from 0.
-func (p *proxy) waitForStream(n int) *hoistv1.FollowRequest {
-	p.t.Helper()
-	waitFor(p.t, "another stream", func() bool { return len(p.streams()) > n })
-	return p.streams()[n]
+func (p *faultProxy) streamRequests() []*hoistv1.FollowRequest {
+	return recordedMessages[*hoistv1.FollowRequest](p)
 }
 
-func (p *proxy) record(m proto.Message) {
+// waitForStream waits for the nth request for a stream, counted from 0.
+func (p *faultProxy) waitForStream(n int) *hoistv1.FollowRequest {
+	p.t.Helper()
+	waitFor(p.t, "another stream", func() bool { return len(p.streamRequests()) > n })
+	return p.streamRequests()[n]
+}
+
+func (p *faultProxy) record(m proto.Message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.messages = append(p.messages, proto.Clone(m))
 }
 
-func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *faultProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return // the client has disconnected
@@ -187,7 +189,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	p.record(request)
-	if f.respond != nil && (f.only == "" || f.only == procedure) {
+	if f.respond != nil && (f.onlyProcedure == "" || f.onlyProcedure == procedure) {
 		f.respond(w, r)
 	} else if follow, ok := request.(*hoistv1.FollowRequest); ok {
 		p.forwardStream(w, r, f, follow)
@@ -196,7 +198,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (p *proxy) send(ctx context.Context, r *http.Request, body []byte) (*http.Response, error) {
+func (p *faultProxy) sendUpstream(ctx context.Context, r *http.Request, body []byte) (*http.Response, error) {
 	out, err := http.NewRequestWithContext(ctx, r.Method, p.target+r.URL.RequestURI(), bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -205,12 +207,12 @@ func (p *proxy) send(ctx context.Context, r *http.Request, body []byte) (*http.R
 	for _, name := range []string{"Accept-Encoding", "Connect-Accept-Encoding", "Connect-Timeout-Ms", "Connection", "Upgrade", "Http2-Settings"} {
 		out.Header.Del(name)
 	}
-	return upstream.RoundTrip(out)
+	return upstreamTransport.RoundTrip(out)
 }
 
-func (p *proxy) forwardCall(w http.ResponseWriter, r *http.Request, body []byte, decoded proto.Message, lose bool) {
+func (p *faultProxy) forwardCall(w http.ResponseWriter, r *http.Request, body []byte, decoded proto.Message, lose bool) {
 	// A request that has arrived is completed, even if the client stops waiting.
-	response, err := p.send(context.WithoutCancel(r.Context()), r, body)
+	response, err := p.sendUpstream(context.WithoutCancel(r.Context()), r, body)
 	if err == nil {
 		defer response.Body.Close()
 		body, err = io.ReadAll(response.Body)
@@ -219,7 +221,7 @@ func (p *proxy) forwardCall(w http.ResponseWriter, r *http.Request, body []byte,
 		p.record(decoded)
 	}
 	if err != nil || lose {
-		unavailable(w, r)
+		respondUnavailable(w, r)
 		return
 	}
 	w.Header().Set("Content-Type", response.Header.Get("Content-Type"))
@@ -227,14 +229,14 @@ func (p *proxy) forwardCall(w http.ResponseWriter, r *http.Request, body []byte,
 	w.Write(body)
 }
 
-func (p *proxy) forwardStream(w http.ResponseWriter, r *http.Request, f *faults, request *hoistv1.FollowRequest) {
+func (p *faultProxy) forwardStream(w http.ResponseWriter, r *http.Request, f *faults, request *hoistv1.FollowRequest) {
 	codec := codecOf(r)
 	if f.editRequest != nil {
 		f.editRequest(request)
 	}
-	response, err := p.send(r.Context(), r, envelope(0, codec.marshal(request)))
+	response, err := p.sendUpstream(r.Context(), r, encodeEnvelope(0, codec.marshal(request)))
 	if err != nil {
-		unavailable(w, r)
+		respondUnavailable(w, r)
 		return
 	}
 	defer response.Body.Close()
@@ -252,16 +254,16 @@ func (p *proxy) forwardStream(w http.ResponseWriter, r *http.Request, f *faults,
 		}
 		received := &frame{}
 		if flags == endOfStream || codec.unmarshal(body, received) != nil {
-			w.Write(append(pending, envelope(flags, body)...))
+			w.Write(append(pending, encodeEnvelope(flags, body)...))
 			return
 		}
 		p.record(received)
 		if edit := p.faults.Load().editFrame; edit != nil {
-			pending = append(pending, codec.frames(edit(received))...)
+			pending = append(pending, codec.encodeFrames(edit(received))...)
 		} else {
-			pending = append(pending, envelope(flags, body)...)
+			pending = append(pending, encodeEnvelope(flags, body)...)
 		}
-		if !f.buffer {
+		if !f.bufferStream {
 			w.Write(pending)
 			w.(http.Flusher).Flush()
 			pending = nil
@@ -269,11 +271,11 @@ func (p *proxy) forwardStream(w http.ResponseWriter, r *http.Request, f *faults,
 	}
 }
 
-// replay returns a handler that responds to a stream request with fixed frames.
-func replay(frames ...*frame) http.HandlerFunc {
+// respondWithFrames returns a handler that responds to a stream request with fixed frames.
+func respondWithFrames(frames ...*frame) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
-		w.Write(append(codecOf(r).frames(frames), envelope(endOfStream, []byte("{}"))...))
+		w.Write(append(codecOf(r).encodeFrames(frames), encodeEnvelope(endOfStream, []byte("{}"))...))
 	}
 }
 
@@ -303,7 +305,7 @@ func (c codec) marshal(m proto.Message) []byte {
 	return data
 }
 
-func (c codec) frames(frames []*frame) (data []byte) {
+func (c codec) encodeFrames(frames []*frame) (data []byte) {
 	for _, f := range frames {
 		body := []byte{15<<3 | 2, 0} // an empty message in field 15
 		if f.GetFrame() != nil {
@@ -311,14 +313,14 @@ func (c codec) frames(frames []*frame) (data []byte) {
 		} else if c.json {
 			body = []byte(`{"later":{}}`)
 		}
-		data = append(data, envelope(0, body)...)
+		data = append(data, encodeEnvelope(0, body)...)
 	}
 	return data
 }
 
 const endOfStream = 2
 
-func envelope(flags byte, body []byte) []byte {
+func encodeEnvelope(flags byte, body []byte) []byte {
 	return append(binary.BigEndian.AppendUint32([]byte{flags}, uint32(len(body))), body...)
 }
 
@@ -334,7 +336,7 @@ func readEnvelope(r io.Reader) (flags byte, body []byte, err error) {
 
 type trackingListener struct {
 	net.Listener
-	proxy *proxy
+	proxy *faultProxy
 }
 
 func (l *trackingListener) Accept() (net.Conn, error) {
@@ -342,20 +344,20 @@ func (l *trackingListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: conn}
+	c := &proxyConn{Conn: conn}
 	l.proxy.mu.Lock()
 	defer l.proxy.mu.Unlock()
 	l.proxy.connections = append(l.proxy.connections, c)
 	return c, nil
 }
 
-// connection discards all data in both directions once it is dead, and then stays open until proxy.disconnect.
-type connection struct {
+// proxyConn discards all data in both directions once it is dead, and then stays open until proxy.disconnect.
+type proxyConn struct {
 	net.Conn
 	dead atomic.Bool
 }
 
-func (c *connection) Read(p []byte) (int, error) {
+func (c *proxyConn) Read(p []byte) (int, error) {
 	for {
 		if n, err := c.Conn.Read(p); err != nil || !c.dead.Load() {
 			return n, err
@@ -363,14 +365,14 @@ func (c *connection) Read(p []byte) (int, error) {
 	}
 }
 
-func (c *connection) Write(p []byte) (int, error) {
+func (c *proxyConn) Write(p []byte) (int, error) {
 	if c.dead.Load() {
 		return len(p), nil
 	}
 	return c.Conn.Write(p)
 }
 
-func (c *connection) Close() error {
+func (c *proxyConn) Close() error {
 	if c.dead.Load() {
 		return nil
 	}

@@ -20,12 +20,12 @@ const (
 	eventsRoute = "/api/v1/events"
 )
 
-// numericUnit matches the unit account with a number, which REST accepts and the protobuf message holds as a string.
-var numericUnit = regexp.MustCompile(`("account":)(\d+)`)
+// numericUnitPattern matches the unit account with a number, which REST accepts and the protobuf message holds as a string.
+var numericUnitPattern = regexp.MustCompile(`("account":)(\d+)`)
 
 // serveRemote serves a remotely evaluating client. It records each request as the message that other SDKs send for the same purpose, and
 // applies the faults of that procedure. A bulk evaluation counts as Follow.
-func (p *proxy) serveRemote(w http.ResponseWriter, r *http.Request, body []byte) {
+func (p *faultProxy) serveRemote(w http.ResponseWriter, r *http.Request, body []byte) {
 	f := p.faults.Load()
 	var procedure string
 	switch r.URL.Path {
@@ -39,25 +39,25 @@ func (p *proxy) serveRemote(w http.ResponseWriter, r *http.Request, body []byte)
 	case eventsRoute:
 		procedure = "Record"
 		request := &hoistv1.RecordEventsRequest{}
-		assert.NoError(p.t, protojson.Unmarshal(numericUnit.ReplaceAll(body, []byte(`$1"$2"`)), request))
+		assert.NoError(p.t, protojson.Unmarshal(numericUnitPattern.ReplaceAll(body, []byte(`$1"$2"`)), request))
 		p.record(request)
 	}
 	switch {
-	case f.respond != nil && (f.only == "" || f.only == procedure):
+	case f.respond != nil && (f.onlyProcedure == "" || f.onlyProcedure == procedure):
 		f.respond(w, r)
 	case procedure == "Record":
 		p.forwardCall(w, r, body, &hoistv1.RecordEventsResponse{}, f.loseResponse == procedure)
-	case r.Method == http.MethodGet && f.buffer: // the change events
-		hang(w, r)
+	case r.Method == http.MethodGet && f.bufferStream: // the change events
+		neverRespond(w, r)
 	default:
 		p.forwardUnchanged(w, r, body)
 	}
 }
 
-func (p *proxy) forwardUnchanged(w http.ResponseWriter, r *http.Request, body []byte) {
-	response, err := p.send(r.Context(), r, body)
+func (p *faultProxy) forwardUnchanged(w http.ResponseWriter, r *http.Request, body []byte) {
+	response, err := p.sendUpstream(r.Context(), r, body)
 	if err != nil {
-		unavailable(w, r)
+		respondUnavailable(w, r)
 		return
 	}
 	defer response.Body.Close()

@@ -13,52 +13,52 @@ import (
 // These scenarios replace those that depend on the replication stream, a cache file or in-process evaluation.
 
 func TestRemote_DeliversChanges(t *testing.T) {
-	runRemote(t, func(s *scenario) {
-		c := s.connect(nil)
-		s.hoist("segment remove testers ann")
-		require.Equal(s, []string{"checkout"}, c.next("CHANGED").Flags)
+	forEachRemoteSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		s.runCLI("segment remove testers ann")
+		require.Equal(s, []string{"checkout"}, c.waitForEvent("CHANGED").Flags)
 		c.requireVariant("checkout", "off")
 
-		s.kill("search")
-		require.Equal(s, []string{"search"}, c.next("CHANGED").Flags)
-		require.Equal(s, false, c.boolean("search").Value)
+		s.killFlag("search")
+		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
+		require.Equal(s, false, c.evaluateBoolean("search").Value)
 
-		s.hoist("flag delete search")
-		require.Equal(s, []string{"search"}, c.next("CHANGED").Flags)
-		require.Equal(s, "FLAG_NOT_FOUND", c.boolean("search").ErrorCode)
+		s.runCLI("flag delete search")
+		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
+		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBoolean("search").ErrorCode)
 	})
 }
 
 func TestRemote_BufferingProxyBeforeEdge(t *testing.T) {
-	runRemote(t, func(s *scenario) {
-		s.proxy = newProxy(s.T, s.startEdge())
-		s.proxy.inject(faults{buffer: true})
-		c := s.connect(nil)
-		s.kill("payments")
+	forEachRemoteSDK(t, func(s *scenario) {
+		s.proxy = newFaultProxy(s.T, s.startEdge())
+		s.proxy.injectFaults(faults{bufferStream: true})
+		c := s.startReadyClient(nil)
+		s.killFlag("payments")
 		c.waitForVariant("payments", "off")
 		require.True(s, c.status().Connected)
 	})
 }
 
 func TestRemote_ClusterIsRestoredFromBackup(t *testing.T) {
-	eachSDK(t, remoteSDKs(), alone(func(s *scenario) {
+	forEachSDK(t, remoteSDKs(), onOwnServer(func(s *scenario) {
 		backup := filepath.Join(s.TempDir(), "backup")
-		s.server.hoist(s.T, "cluster", "backup", backup)
-		s.kill("payments")
-		c := s.connect(nil)
+		s.server.runCLI(s.T, "cluster", "backup", backup)
+		s.killFlag("payments")
+		c := s.startReadyClient(nil)
 		c.requireVariant("payments", "off")
 
-		s.server.hoist(s.T, "cluster", "restore", backup, "--yes")
-		require.Contains(s, c.next("CHANGED").Flags, "payments")
+		s.server.runCLI(s.T, "cluster", "restore", backup, "--yes")
+		require.Contains(s, c.waitForEvent("CHANGED").Flags, "payments")
 		c.requireVariant("payments", "on")
-		s.kill("search")
+		s.killFlag("search")
 		c.waitForVariant("search", "off")
 	}))
 }
 
-// frozenServer returns a handler that keeps serving the server's current flags, with some headers replaced.
-func (s *scenario) frozenServer(replaced http.Header) http.HandlerFunc {
-	body, header := s.bulkResponse(s.token, user("ann"))
+// frozenFlagsHandler returns a handler that keeps serving the server's current flags, with some headers replaced.
+func (s *scenario) frozenFlagsHandler(replaced http.Header) http.HandlerFunc {
+	body, header := s.bulkResponse(s.token, userContext("ann"))
 	maps.Copy(header, replaced)
 	return func(w http.ResponseWriter, _ *http.Request) {
 		maps.Copy(w.Header(), header)
@@ -66,49 +66,49 @@ func (s *scenario) frozenServer(replaced http.Header) http.HandlerFunc {
 	}
 }
 
-var anHourOld = []string{fmt.Sprint(hourMs)}
+var oneHourAgeHeader = []string{fmt.Sprint(hourMs)}
 
 // The client has seen a kill, and then reaches a server that has not.
 func TestRemote_OutdatedServerDoesNotRevertKill(t *testing.T) {
 	t.Parallel()
 	for name, header := range map[string]http.Header{
 		"it lags":             nil,
-		"it missed a restore": {"Hoist-Epoch": {"earlier"}, "Hoist-Age-Ms": anHourOld},
+		"it missed a restore": {"Hoist-Epoch": {"earlier"}, "Hoist-Age-Ms": oneHourAgeHeader},
 	} {
 		t.Run(name, func(t *testing.T) {
-			runRemote(t, func(s *scenario) {
-				outdated := s.frozenServer(header)
-				s.kill("payments")
-				c := s.connect(nil)
-				s.proxy.inject(faults{respond: outdated})
-				s.proxy.disconnect()
-				c.next("STALE")
-				s.proxy.waitForStream(len(s.proxy.streams()) + 1) // the client has processed one response
+			forEachRemoteSDK(t, func(s *scenario) {
+				outdated := s.frozenFlagsHandler(header)
+				s.killFlag("payments")
+				c := s.startReadyClient(nil)
+				s.proxy.injectFaults(faults{respond: outdated})
+				s.proxy.closeConnections()
+				c.waitForEvent("STALE")
+				s.proxy.waitForStream(len(s.proxy.streamRequests()) + 1) // the client has processed one response
 				c.requireVariant("payments", "off")
-				s.proxy.heal()
-				c.next("READY")
-				require.Len(s, c.logged("older flags"), 1)
+				s.proxy.clearFaults()
+				c.waitForEvent("READY")
+				require.Len(s, c.exitAndGrepLog("older flags"), 1)
 			})
 		})
 	}
 }
 
 func TestRemote_StalenessIncludesAgeOfServer(t *testing.T) {
-	runRemote(t, func(s *scenario) {
-		s.proxy.inject(faults{respond: s.frozenServer(http.Header{"Hoist-Age-Ms": anHourOld})})
-		c := s.start(nil)
-		c.next("STALE")
-		require.Equal(s, message{Value: "röd", Variant: "red", Reason: "STALE", Stale: true}, c.evaluate("button", "string", user("ann")))
-		s.proxy.heal()
-		c.next("READY")
-		require.Equal(s, message{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", user("ann")))
+	forEachRemoteSDK(t, func(s *scenario) {
+		s.proxy.injectFaults(faults{respond: s.frozenFlagsHandler(http.Header{"Hoist-Age-Ms": oneHourAgeHeader})})
+		c := s.startClient(nil)
+		c.waitForEvent("STALE")
+		require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STALE", Stale: true}, c.evaluate("button", "string", userContext("ann")))
+		s.proxy.clearFaults()
+		c.waitForEvent("READY")
+		require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", userContext("ann")))
 	})
 }
 
 func TestRemote_ExposuresAndOutcomesAreCounted(t *testing.T) {
-	runRemote(t, func(s *scenario) {
+	forEachRemoteSDK(t, func(s *scenario) {
 		s.startExperiment("--split-by account --breakdown country,plan")
-		c := s.connect(object{"exposureAttributes": []string{"country"}})
+		c := s.startReadyClient(object{"exposureAttributes": []string{"country"}})
 		customer := func(account any) object {
 			return object{"targetingKey": "ann", "account": account, "email": privateValue, "country": "SE", "plan": "pro"}
 		}
@@ -130,10 +130,10 @@ func TestRemote_ExposuresAndOutcomesAreCounted(t *testing.T) {
 }
 
 func TestRemote_UsageIsReportedOncePerVariant(t *testing.T) {
-	runRemote(t, func(s *scenario) {
-		c := s.connect(nil)
+	forEachRemoteSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
 		for _, key := range []string{"ann", "ann", "zoe"} {
-			c.evaluate("checkout", "boolean", user(key))
+			c.evaluate("checkout", "boolean", userContext(key))
 		}
 		s.waitForUsage("checkout", map[string]uint64{"on": 1, "off": 1})
 		require.Empty(s, s.variantCounts("payments"), "a flag that is loaded but not read is not counted")

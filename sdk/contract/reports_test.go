@@ -18,15 +18,15 @@ import (
 // startExperiment splits the flag button.
 func (s *scenario) startExperiment(options string) {
 	s.Helper()
-	s.hoist("metric put sales --event purchase")
-	s.hoist("experiment create colour --flag button --split red,blue --metric sales " + options)
-	s.hoist("experiment start colour")
+	s.runCLI("metric put sales --event purchase")
+	s.runCLI("experiment create colour --flag button --split red,blue --metric sales " + options)
+	s.runCLI("experiment start colour")
 }
 
 // eventResults returns how many events the server has processed, by result.
 func (s *scenario) eventResults() map[string]int {
 	results := map[string]int{}
-	for _, response := range seen[*hoistv1.RecordEventsResponse](s.proxy) {
+	for _, response := range recordedMessages[*hoistv1.RecordEventsResponse](s.proxy) {
 		for _, r := range response.GetResults() {
 			results[r.GetResult()] += int(r.GetEvents())
 		}
@@ -49,7 +49,7 @@ func (s *scenario) waitForCountedEvents(n int) {
 
 // sentEvents returns the events that the client has sent, without retries.
 func (s *scenario) sentEvents() (exposures []*hoistv1.ExposureEvent, outcomes []*hoistv1.OutcomeEvent) {
-	for _, request := range seen[*hoistv1.RecordEventsRequest](s.proxy) {
+	for _, request := range recordedMessages[*hoistv1.RecordEventsRequest](s.proxy) {
 		exposures, outcomes = appendNew(exposures, request.GetExposures()), appendNew(outcomes, request.GetOutcomes())
 	}
 	return exposures, outcomes
@@ -68,7 +68,7 @@ func appendNew[M proto.Message](earlier, batch []M) []M {
 
 func (s *scenario) requireNoAttributeValueSent() {
 	s.Helper()
-	for _, m := range seen[proto.Message](s.proxy) {
+	for _, m := range recordedMessages[proto.Message](s.proxy) {
 		require.NotContains(s, prototext.Format(m), privateValue)
 	}
 }
@@ -77,7 +77,7 @@ func (s *scenario) requireNoAttributeValueSent() {
 func (s *scenario) variantCounts(flag string) map[string]uint64 {
 	s.Helper()
 	var usage hoistv1.GetUsageResponse
-	require.NoError(s, protojson.Unmarshal([]byte(s.hoist("flag usage -o json "+flag)), &usage))
+	require.NoError(s, protojson.Unmarshal([]byte(s.runCLI("flag usage -o json "+flag)), &usage))
 	return usage.GetFlag().GetVariants()
 }
 
@@ -86,11 +86,11 @@ func (s *scenario) waitForUsage(flag string, want map[string]uint64) {
 	s.Helper()
 	var got map[string]uint64
 	waitFor(s, "a usage report", func() bool {
-		return slices.ContainsFunc(seen[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool { return r.GetUsage() != nil })
+		return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool { return r.GetUsage() != nil })
 	})
 	waitFor(s, "the usage of "+flag, func() bool {
 		got = s.variantCounts(flag)
-		return sum(got) >= sum(want)
+		return sumCounts(got) >= sumCounts(want)
 	})
 	require.Equal(s, want, got)
 }
@@ -98,10 +98,10 @@ func (s *scenario) waitForUsage(flag string, want map[string]uint64) {
 // waitForStatusReport waits until the server knows the client, so that a wait for confirmations includes it.
 func (s *scenario) waitForStatusReport() {
 	s.Helper()
-	waitFor(s, "the first status", func() bool { return len(seen[*hoistv1.ReportUseResponse](s.proxy)) > 0 })
+	waitFor(s, "the first status", func() bool { return len(recordedMessages[*hoistv1.ReportUseResponse](s.proxy)) > 0 })
 }
 
-func sum(counts map[string]uint64) (total uint64) {
+func sumCounts(counts map[string]uint64) (total uint64) {
 	for _, n := range counts {
 		total += n
 	}
@@ -109,11 +109,11 @@ func sum(counts map[string]uint64) (total uint64) {
 }
 
 func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
-	run(t, func(s *scenario) {
+	forEachLocalSDK(t, func(s *scenario) {
 		s.startExperiment("--split-by account --breakdown country,plan")
-		s.apply(`{"flags": [{"key": "dependent", "type": "string", "enabled": true, "variants": [{"key": "v", "value": "v"}],
+		s.applyDefinitions(`{"flags": [{"key": "dependent", "type": "string", "enabled": true, "variants": [{"key": "v", "value": "v"}],
 			"prerequisites": [{"flag": "button", "variants": ["red", "blue"]}], "default": {"variant": "v"}}]}`)
-		c := s.connect(object{"exposureAttributes": []string{"country", "email"}})
+		c := s.startReadyClient(object{"exposureAttributes": []string{"country", "email"}})
 		customer := func(account any) object {
 			return object{"targetingKey": "ann", "account": account, "email": privateValue, "country": "SE", "plan": "pro"}
 		}
@@ -141,17 +141,17 @@ func TestEvents_ExposuresAndOutcomesAreCounted(t *testing.T) {
 }
 
 func TestEvents_AreResentUnchanged(t *testing.T) {
-	runAll(t, func(s *scenario) {
+	forEachSelectedSDK(t, func(s *scenario) {
 		s.startExperiment("")
-		c := s.connect(nil)
-		s.proxy.inject(faults{only: "Record", respond: unavailable})
-		c.evaluate("button", "string", user("ann"))
-		c.track("purchase", user("ann"), 1)
-		require.False(s, c.do("flush", nil).Accepted)
+		c := s.startReadyClient(nil)
+		s.proxy.injectFaults(faults{onlyProcedure: "Record", respond: respondUnavailable})
+		c.evaluate("button", "string", userContext("ann"))
+		c.track("purchase", userContext("ann"), 1)
+		require.False(s, c.mustRequest("flush", nil).Accepted)
 
-		s.proxy.inject(faults{loseResponse: "Record"})
+		s.proxy.injectFaults(faults{loseResponse: "Record"})
 		s.waitForCountedEvents(2)
-		s.proxy.heal()
+		s.proxy.clearFaults()
 		c.flush()
 		results := s.eventResults()
 		require.GreaterOrEqual(s, results["counted"]+results["repeated"], 4, "both events arrive again: %v", results)
@@ -160,16 +160,16 @@ func TestEvents_AreResentUnchanged(t *testing.T) {
 }
 
 func TestUsage_IsReportedPeriodically(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(object{"application": "shop"})
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"application": "shop"})
 		for _, key := range []string{"ann", "ann", "zoe"} {
-			c.evaluate("checkout", "boolean", user(key))
+			c.evaluate("checkout", "boolean", userContext(key))
 		}
 		c.evaluate("chekout", "boolean", object{"targetingKey": "ann", "age": 30, "roles": []string{privateValue}})
 		s.waitForUsage("checkout", map[string]uint64{"on": 2, "off": 1})
 		require.Empty(s, s.variantCounts("payments"), "prerequisites are not counted")
-		require.Regexp(s, `chekout .* 1 +shop`, s.hoist("flag usage --unknown"))
-		attributes := s.hoist("flag usage --attributes")
+		require.Regexp(s, `chekout .* 1 +shop`, s.runCLI("flag usage --unknown"))
+		attributes := s.runCLI("flag usage --attributes")
 		for _, pattern := range []string{`age +number`, `email +string`, `roles +list`, `targetingKey +string`} {
 			require.Regexp(s, pattern, attributes)
 		}
@@ -178,19 +178,19 @@ func TestUsage_IsReportedPeriodically(t *testing.T) {
 }
 
 func TestUsage_RetryCountsOnce(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(nil)
-		s.proxy.inject(faults{loseResponse: "ReportUse"})
-		c.boolean("checkout")
-		c.do("flush", nil)
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		s.proxy.injectFaults(faults{loseResponse: "ReportUse"})
+		c.evaluateBoolean("checkout")
+		c.mustRequest("flush", nil)
 		s.waitForUsage("checkout", map[string]uint64{"on": 1})
-		c.evaluate("checkout", "boolean", user("zoe"))
-		s.proxy.heal()
+		c.evaluate("checkout", "boolean", userContext("zoe"))
+		s.proxy.clearFaults()
 		c.flush()
 		s.waitForUsage("checkout", map[string]uint64{"on": 1, "off": 1})
 
 		var batches []*hoistv1.UsageBatch
-		for _, report := range seen[*hoistv1.ReportUseRequest](s.proxy) {
+		for _, report := range recordedMessages[*hoistv1.ReportUseRequest](s.proxy) {
 			if report.GetUsage() != nil {
 				batches = append(batches, report.GetUsage())
 			}
@@ -200,85 +200,85 @@ func TestUsage_RetryCountsOnce(t *testing.T) {
 	})
 }
 
-func TestUsage_Options(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(object{"reportUse": false, "sampleContexts": true})
-		c.boolean("checkout")
+func TestUsage_HonorsReportingOptions(t *testing.T) {
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"reportUse": false, "sampleContexts": true})
+		c.evaluateBoolean("checkout")
 		c.flush()
 		c.exit()
-		require.Empty(s, seen[*hoistv1.ReportUseRequest](s.proxy))
-		require.Nil(s, s.proxy.streams()[0].GetClient())
-		require.False(s, s.proxy.streams()[0].GetReportsUse())
+		require.Empty(s, recordedMessages[*hoistv1.ReportUseRequest](s.proxy))
+		require.Nil(s, s.proxy.streamRequests()[0].GetClient())
+		require.False(s, s.proxy.streamRequests()[0].GetReportsUse())
 
-		c = s.connect(object{"sampleContexts": true})
-		c.boolean("checkout")
+		c = s.startReadyClient(object{"sampleContexts": true})
+		c.evaluateBoolean("checkout")
 		c.flush()
 		s.waitForUsage("checkout", map[string]uint64{"on": 1})
 		var samples [][]byte
-		for _, report := range seen[*hoistv1.ReportUseRequest](s.proxy) {
+		for _, report := range recordedMessages[*hoistv1.ReportUseRequest](s.proxy) {
 			for _, part := range report.GetUsage().GetApplications() {
 				samples = append(samples, part.GetSampledContexts()...)
 			}
 		}
 		require.NotEmpty(s, samples)
-		require.JSONEq(s, s.encode(user("ann")), string(samples[0]))
+		require.JSONEq(s, s.encodeJSON(userContext("ann")), string(samples[0]))
 	})
 }
 
 func TestDelivery_KillIsConfirmed(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(object{"application": "shop", "applicationVersion": "1.2.3", "instance": "pod-1"})
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"application": "shop", "applicationVersion": "1.2.3", "instance": "pod-1"})
 		s.waitForStatusReport()
-		s.hoist("flag kill payments --wait-for clients")
+		s.runCLI("flag kill payments --wait-for clients")
 		c.requireVariant("payments", "off")
-		require.Regexp(s, `shop.* on pod-1 .*`+s.sdk.name, s.hoist("clients"))
-		require.Equal(s, "1.2.3", s.proxy.streams()[0].GetClient().GetApplicationVersion())
+		require.Regexp(s, `shop.* on pod-1 .*`+s.sdk.name, s.runCLI("clients"))
+		require.Equal(s, "1.2.3", s.proxy.streamRequests()[0].GetClient().GetApplicationVersion())
 		if s.sdk.name != "go" { // Go reports the version of the module
-			require.Regexp(s, `^`+regexp.QuoteMeta(strings.Split(strings.TrimSpace(readFile(s.T, "VERSION")), "-")[0]), s.proxy.streams()[0].GetClient().GetSdkVersion())
+			require.Regexp(s, `^`+regexp.QuoteMeta(strings.Split(strings.TrimSpace(readRepoFile(s.T, "VERSION")), "-")[0]), s.proxy.streamRequests()[0].GetClient().GetSdkVersion())
 		}
 		c.exit()
-		waitFor(s, "the client to leave the list", func() bool { return !strings.Contains(s.hoist("clients"), "pod-1") })
+		waitFor(s, "the client to leave the list", func() bool { return !strings.Contains(s.runCLI("clients"), "pod-1") })
 	})
 }
 
 func TestExit_SendsEventsAndUsage(t *testing.T) {
-	runAll(t, func(s *scenario) {
+	forEachSelectedSDK(t, func(s *scenario) {
 		s.startExperiment("")
-		c := s.connect(nil)
-		s.proxy.inject(faults{only: "Record", respond: unavailable})
-		variant := c.evaluate("button", "string", user("ann")).Variant
+		c := s.startReadyClient(nil)
+		s.proxy.injectFaults(faults{onlyProcedure: "Record", respond: respondUnavailable})
+		variant := c.evaluate("button", "string", userContext("ann")).Variant
 		waitFor(s, "a failed attempt", func() bool { exposures, _ := s.sentEvents(); return len(exposures) > 0 })
-		s.proxy.heal()
-		c.track("purchase", user("ann"), 1)
+		s.proxy.clearFaults()
+		c.track("purchase", userContext("ann"), 1)
 		c.exit()
 		s.waitForCountedEvents(2)
 		s.waitForUsage("button", map[string]uint64{variant: 1})
 		if s.sdk.remote {
 			return // it is not listed as a client
 		}
-		reports := seen[*hoistv1.ReportUseRequest](s.proxy)
+		reports := recordedMessages[*hoistv1.ReportUseRequest](s.proxy)
 		require.True(s, slices.ContainsFunc(reports, func(r *hoistv1.ReportUseRequest) bool { return r.GetStatus().GetClosing() }))
 	})
 }
 
 func TestExit_HangingServerLogsLostEvents(t *testing.T) {
-	runAll(t, func(s *scenario) {
-		c := s.connect(nil)
-		s.proxy.inject(faults{respond: hang})
-		c.track("purchase", user("ann"), 1)
-		require.NotEmpty(s, c.logged("events"))
+	forEachSelectedSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		s.proxy.injectFaults(faults{respond: neverRespond})
+		c.track("purchase", userContext("ann"), 1)
+		require.NotEmpty(s, c.exitAndGrepLog("events"))
 	})
 }
 
 func TestClose_KeepsServingAndIsIdempotent(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(nil)
-		c.do("close", nil)
-		c.do("close", nil)
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		c.mustRequest("close", nil)
+		c.mustRequest("close", nil)
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)
-		require.NotEmpty(s, c.try("waitCurrent", object{"timeoutMs": 10 * patience.Milliseconds()}).Error)
-		c.track("purchase", user("ann"), 1)
-		require.Len(s, c.logged("closed"), 1, "the lost outcome is logged")
+		require.NotEmpty(s, c.tryRequest("waitCurrent", object{"timeoutMs": 10 * waitTimeout.Milliseconds()}).Error)
+		c.track("purchase", userContext("ann"), 1)
+		require.Len(s, c.exitAndGrepLog("closed"), 1, "the lost outcome is logged")
 	})
 }

@@ -23,7 +23,7 @@ type object = map[string]any
 // privateValue is an attribute value of every context. It must not appear in a log, or in a request unless the application opted in.
 const privateValue = "private@shop.example"
 
-func user(key string) object { return object{"targetingKey": key, "email": privateValue} }
+func userContext(key string) object { return object{"targetingKey": key, "email": privateValue} }
 
 //go:embed testdata/flags.json
 var initialFlags string
@@ -36,15 +36,15 @@ type scenario struct {
 	api         *hoistclient.Services // as an administrator, without the proxy
 	environment string
 	token       string // of kind server, or client for a remote SDK
-	proxy       *proxy
+	proxy       *faultProxy
 }
 
-var environments atomic.Int32
+var environmentCounter atomic.Int32
 
 func newScenario(t *testing.T, sdk sdk, server *server) *scenario {
-	s := &scenario{T: t, sdk: sdk, server: server, environment: fmt.Sprintf("env-%d", environments.Add(1))}
+	s := &scenario{T: t, sdk: sdk, server: server, environment: fmt.Sprintf("env-%d", environmentCounter.Add(1))}
 	var err error
-	s.api, err = hoistclient.OpenServices(hoistclient.ServicesConfig{Address: server.url(), Token: server.admin, Environment: s.environment})
+	s.api, err = hoistclient.OpenServices(hoistclient.ServicesConfig{Address: server.url(), Token: server.adminToken, Environment: s.environment})
 	require.NoError(t, err)
 	_, err = s.api.Environments.Create(t.Context(), &hoistv1.CreateEnvironmentRequest{Key: s.environment})
 	require.NoError(t, err)
@@ -53,8 +53,8 @@ func newScenario(t *testing.T, sdk sdk, server *server) *scenario {
 		kind = "cli"
 	}
 	s.token = s.createToken(kind)
-	s.apply(initialFlags)
-	s.proxy = newProxy(t, server.url())
+	s.applyDefinitions(initialFlags)
+	s.proxy = newFaultProxy(t, server.url())
 	return s
 }
 
@@ -69,8 +69,8 @@ func (s *scenario) createToken(kind string) string {
 	return created.GetSecret()
 }
 
-// apply writes the flags and segments of a JSON document. For a remote SDK, it makes the flags client-visible.
-func (s *scenario) apply(document string) {
+// applyDefinitions writes the flags and segments of a JSON document. For a remote SDK, it makes the flags client-visible.
+func (s *scenario) applyDefinitions(document string) {
 	s.Helper()
 	var definitions struct{ Flags, Segments []json.RawMessage }
 	require.NoError(s, json.Unmarshal([]byte(document), &definitions))
@@ -88,16 +88,16 @@ func (s *scenario) apply(document string) {
 	require.NoError(s, err)
 }
 
-func (s *scenario) kill(flag string) {
+func (s *scenario) killFlag(flag string) {
 	s.Helper()
 	_, err := s.api.Flags.Kill(s.Context(), &hoistv1.KillRequest{Key: flag})
 	require.NoError(s, err)
 }
 
-// hoist runs a command in the scenario's environment. The arguments are separated by spaces.
-func (s *scenario) hoist(command string) string {
+// runCLI runs a command in the scenario's environment. The arguments are separated by spaces.
+func (s *scenario) runCLI(command string) string {
 	s.Helper()
-	return s.server.hoist(s.T, append(strings.Fields(command), "--env", s.environment)...)
+	return s.server.runCLI(s.T, append(strings.Fields(command), "--env", s.environment)...)
 }
 
 // serverFlags returns the server's own results for all flags that a token can see, as an OFREP response.
@@ -110,10 +110,10 @@ func (s *scenario) serverFlags(token string, context object) []byte {
 func (s *scenario) bulkResponse(token string, context object) ([]byte, http.Header) {
 	s.Helper()
 	request, err := http.NewRequestWithContext(s.Context(), http.MethodPost, s.server.url()+bulkRoute,
-		strings.NewReader(s.encode(object{"context": context})))
+		strings.NewReader(s.encodeJSON(object{"context": context})))
 	require.NoError(s, err)
 	request.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
-	response, err := upstream.RoundTrip(request)
+	response, err := upstreamTransport.RoundTrip(request)
 	require.NoError(s, err)
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
@@ -122,20 +122,20 @@ func (s *scenario) bulkResponse(token string, context object) ([]byte, http.Head
 	return body, response.Header
 }
 
-func (s *scenario) encode(value any) string {
+func (s *scenario) encodeJSON(value any) string {
 	s.Helper()
 	text, err := json.Marshal(value)
 	require.NoError(s, err)
 	return string(text)
 }
 
-func (s *scenario) tempFile() string { return filepath.Join(s.TempDir(), "flags") }
+func (s *scenario) tempFilePath() string { return filepath.Join(s.TempDir(), "flags") }
 
-// writeCache lets a client write a cache file, and returns its path.
-func (s *scenario) writeCache() string {
+// writeCacheFile lets a client write a cache file, and returns its path.
+func (s *scenario) writeCacheFile() string {
 	s.Helper()
-	file := s.tempFile()
-	s.connect(object{"cacheFile": file}).exit()
+	file := s.tempFilePath()
+	s.startReadyClient(object{"cacheFile": file}).exit()
 	require.FileExists(s, file)
 	return file
 }

@@ -34,10 +34,10 @@ var sdks = []sdk{
 	{name: "browser", command: []string{"node", "service.js"}, remote: true},
 }
 
-// installations is a directory outside the checkout, with a subdirectory for each SDK.
-var installations string
+// installDir is a directory outside the checkout, with a subdirectory for each SDK.
+var installDir string
 
-func (s sdk) directory() string { return filepath.Join(installations, s.name) }
+func (s sdk) directory() string { return filepath.Join(installDir, s.name) }
 
 func (s sdk) install() error {
 	if err := os.Mkdir(s.directory(), 0o700); err != nil {
@@ -50,13 +50,13 @@ func (s sdk) install() error {
 }
 
 const (
-	root = "../.."
-	// patience limits every wait. Only a failing test waits this long.
-	patience = 3 * time.Minute
+	repoRoot = "../.."
+	// waitTimeout limits every wait. Only a failing test waits this long.
+	waitTimeout = 3 * time.Minute
 )
 
-// selected holds the SDKs that HOIST_CONTRACT_SDKS names.
-var selected []sdk
+// selectedSDKs holds the SDKs that HOIST_CONTRACT_SDKS names.
+var selectedSDKs []sdk
 
 func TestMain(m *testing.M) {
 	for _, name := range strings.FieldsFunc(os.Getenv("HOIST_CONTRACT_SDKS"), func(r rune) bool { return r == ',' || r == ' ' }) {
@@ -65,7 +65,7 @@ func TestMain(m *testing.M) {
 			fmt.Fprintf(os.Stderr, "SDK %q not found: add it to sdks in sdks_test.go\n", name)
 			os.Exit(2)
 		}
-		selected = append(selected, sdks[i])
+		selectedSDKs = append(selectedSDKs, sdks[i])
 	}
 	if err := installAndRun(m); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -74,13 +74,13 @@ func TestMain(m *testing.M) {
 }
 
 func installAndRun(m *testing.M) (err error) {
-	if installations, err = os.MkdirTemp("", "hoist-sdks-"); err != nil {
+	if installDir, err = os.MkdirTemp("", "hoist-sdks-"); err != nil {
 		return err
 	}
-	defer os.RemoveAll(installations)
-	needed := selected
+	defer os.RemoveAll(installDir)
+	needed := selectedSDKs
 	if local := localSDKs(); len(local) == 1 && local[0].name != sdks[0].name {
-		needed = append(sdks[:1:1], selected...) // for TestCache_FileOfAnotherSDK
+		needed = append(sdks[:1:1], selectedSDKs...) // for TestCache_FileOfAnotherSDK
 	}
 	var group errgroup.Group
 	for _, s := range needed {
@@ -96,15 +96,15 @@ func installAndRun(m *testing.M) (err error) {
 
 // localSDKs returns the selected SDKs that evaluate in process.
 func localSDKs() []sdk {
-	return slices.DeleteFunc(slices.Clone(selected), func(s sdk) bool { return s.remote })
+	return slices.DeleteFunc(slices.Clone(selectedSDKs), func(s sdk) bool { return s.remote })
 }
 
 func remoteSDKs() []sdk {
-	return slices.DeleteFunc(slices.Clone(selected), func(s sdk) bool { return !s.remote })
+	return slices.DeleteFunc(slices.Clone(selectedSDKs), func(s sdk) bool { return !s.remote })
 }
 
-// eachSDK runs a test for each of the SDKs, in parallel with all other tests.
-func eachSDK(t *testing.T, sdks []sdk, test func(*testing.T, sdk)) {
+// forEachSDK runs a test for each of the SDKs, in parallel with all other tests.
+func forEachSDK(t *testing.T, sdks []sdk, test func(*testing.T, sdk)) {
 	if len(sdks) == 0 {
 		t.Skip("no selected SDK has this scenario; run it with: make contract")
 	}
@@ -122,8 +122,8 @@ func onSharedServer(test func(*scenario)) func(*testing.T, sdk) {
 	return func(t *testing.T, s sdk) { test(newScenario(t, s, sharedServer(t))) }
 }
 
-// alone gives a scenario its own server, which it may stop or restore.
-func alone(test func(*scenario)) func(*testing.T, sdk) {
+// onOwnServer gives a scenario its own server, which it may stop or restore.
+func onOwnServer(test func(*scenario)) func(*testing.T, sdk) {
 	return func(t *testing.T, s sdk) {
 		server := startServer(t, t.TempDir())
 		t.Cleanup(server.kill)
@@ -131,13 +131,21 @@ func alone(test func(*scenario)) func(*testing.T, sdk) {
 	}
 }
 
-// run runs a scenario for the SDKs that evaluate in process, runRemote for the others, and runAll for both.
-func run(t *testing.T, test func(*scenario))       { eachSDK(t, localSDKs(), onSharedServer(test)) }
-func runRemote(t *testing.T, test func(*scenario)) { eachSDK(t, remoteSDKs(), onSharedServer(test)) }
-func runAll(t *testing.T, test func(*scenario))    { eachSDK(t, selected, onSharedServer(test)) }
+// forEachLocalSDK runs a scenario for the SDKs that evaluate in process, forEachRemoteSDK for the others, and forEachSelectedSDK for both.
+func forEachLocalSDK(t *testing.T, test func(*scenario)) {
+	forEachSDK(t, localSDKs(), onSharedServer(test))
+}
+func forEachRemoteSDK(t *testing.T, test func(*scenario)) {
+	forEachSDK(t, remoteSDKs(), onSharedServer(test))
+}
+func forEachSelectedSDK(t *testing.T, test func(*scenario)) {
+	forEachSDK(t, selectedSDKs, onSharedServer(test))
+}
 
-// runAlone is like run for scenarios that stop or restore their server.
-func runAlone(t *testing.T, test func(*scenario)) { eachSDK(t, localSDKs(), alone(test)) }
+// forEachLocalSDKOnOwnServer is like run for scenarios that stop or restore their server.
+func forEachLocalSDKOnOwnServer(t *testing.T, test func(*scenario)) {
+	forEachSDK(t, localSDKs(), onOwnServer(test))
+}
 
 var cpuSlots = make(chan struct{}, runtime.GOMAXPROCS(0))
 
@@ -150,7 +158,7 @@ func acquireCPU() (release func()) {
 // waitFor polls a condition in the test's goroutine, so the condition may fail the test.
 func waitFor(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for pause := 5 * time.Millisecond; !condition(); pause = min(2*pause, 250*time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("timed out waiting for %s", what)
@@ -163,5 +171,5 @@ func hoistBinary() string {
 	if path := os.Getenv("HOIST_BINARY"); path != "" {
 		return path
 	}
-	return filepath.Join(root, "bin", "hoist")
+	return filepath.Join(repoRoot, "bin", "hoist")
 }

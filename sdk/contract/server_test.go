@@ -16,10 +16,10 @@ import (
 
 // server is a cluster of one hoist process.
 type server struct {
-	dir       string
-	addresses []string // API, Raft and gossip
-	admin     string   // the bootstrap token
-	process   *exec.Cmd
+	dir        string
+	addresses  []string // API, Raft and gossip
+	adminToken string   // the bootstrap token
+	process    *exec.Cmd
 }
 
 func startServer(t *testing.T, dir string) *server {
@@ -27,7 +27,7 @@ func startServer(t *testing.T, dir string) *server {
 	require.NoError(t, err)
 	s := &server{dir: dir, addresses: addresses}
 	s.start(t)
-	s.admin = s.hoist(t, "token", "bootstrap")
+	s.adminToken = s.runCLI(t, "token", "bootstrap")
 	return s
 }
 
@@ -48,12 +48,12 @@ func (s *server) start(t *testing.T) {
 		}
 	}()
 	waitFor(t, "the server to lead", func() bool { return strings.Contains(log.String(), "leads the cluster") })
-	waitUntilReady(t, s.url())
+	waitForReadyz(t, s.url())
 }
 
-func waitUntilReady(t *testing.T, url string) {
+func waitForReadyz(t *testing.T, url string) {
 	waitFor(t, url+" to be ready", func() bool {
-		response, err := (&http.Client{Transport: upstream}).Get(url + "/readyz")
+		response, err := (&http.Client{Transport: upstreamTransport}).Get(url + "/readyz")
 		return err == nil && response.Body.Close() == nil && response.StatusCode == http.StatusOK
 	})
 }
@@ -73,7 +73,7 @@ func (s *scenario) startEdge() string {
 		edge.Process.Kill()
 		edge.Wait()
 	})
-	waitUntilReady(s.T, "http://"+addresses[0])
+	waitForReadyz(s.T, "http://"+addresses[0])
 	return "http://" + addresses[0]
 }
 
@@ -83,36 +83,36 @@ func (s *server) kill() {
 	s.process.Wait()
 }
 
-// hoist runs a command as an administrator, and returns its output.
-func (s *server) hoist(t *testing.T, args ...string) string {
+// runCLI runs a command as an administrator, and returns its output.
+func (s *server) runCLI(t *testing.T, args ...string) string {
 	t.Helper()
-	command := exec.Command(hoistBinary(), append(args, "--timeout", patience.String())...)
+	command := exec.Command(hoistBinary(), append(args, "--timeout", waitTimeout.String())...)
 	var stderr strings.Builder
-	command.Env, command.Stderr = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.url(), "HOIST_TOKEN=" + s.admin}, &stderr
+	command.Env, command.Stderr = []string{"HOME=" + s.dir, "HOIST_ADDR=" + s.url(), "HOIST_TOKEN=" + s.adminToken}, &stderr
 	out, err := command.Output()
 	require.NoError(t, err, "hoist %s: %s%s", strings.Join(args, " "), out, &stderr)
 	return strings.TrimSpace(string(out))
 }
 
-var shared struct {
+var sharedServerState struct {
 	sync.Mutex
 	server *server
 }
 
 // sharedServer returns the server of all scenarios that do not need their own. The first call starts it.
 func sharedServer(t *testing.T) *server {
-	shared.Lock()
-	defer shared.Unlock()
-	if shared.server == nil {
+	sharedServerState.Lock()
+	defer sharedServerState.Unlock()
+	if sharedServerState.server == nil {
 		dir, err := os.MkdirTemp("", "hoist-contract-")
 		require.NoError(t, err)
-		shared.server = startServer(t, dir)
+		sharedServerState.server = startServer(t, dir)
 	}
-	return shared.server
+	return sharedServerState.server
 }
 
 func stopSharedServer() {
-	if s := shared.server; s != nil {
+	if s := sharedServerState.server; s != nil {
 		s.kill()
 		os.RemoveAll(s.dir)
 	}

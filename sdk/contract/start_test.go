@@ -12,70 +12,70 @@ import (
 )
 
 func TestStart_WithoutServerOrCache(t *testing.T) {
-	runAll(t, func(s *scenario) {
+	forEachSelectedSDK(t, func(s *scenario) {
 		s.proxy.closePort()
-		c := s.start(object{"startTimeoutMs": 100})
-		c.next("ERROR")
-		require.Contains(s, c.ready().Error, s.proxy.address, "the error names the cause")
-		require.Equal(s, message{Value: "fallback", Reason: "ERROR", ErrorCode: "PROVIDER_NOT_READY", Stale: true}, c.evaluate("button", "string", user("ann")))
+		c := s.startClient(object{"startTimeoutMs": 100})
+		c.waitForEvent("ERROR")
+		require.Contains(s, c.waitForReady().Error, s.proxy.address, "the error names the cause")
+		require.Equal(s, serviceMessage{Value: "fallback", Reason: "ERROR", ErrorCode: "PROVIDER_NOT_READY", Stale: true}, c.evaluate("button", "string", userContext("ann")))
 		require.False(s, c.status().Connected)
 
-		s.proxy.heal()
-		c.next("READY")
+		s.proxy.clearFaults()
+		c.waitForEvent("READY")
 		c.requireVariant("checkout", "on")
 		require.True(s, c.status().Connected)
-		require.Len(s, c.logged(s.proxy.address), 1)
+		require.Len(s, c.exitAndGrepLog(s.proxy.address), 1)
 	})
 }
 
 func TestStart_AddressIsNotHoist(t *testing.T) {
-	runAll(t, func(s *scenario) {
-		s.proxy.inject(faults{respond: func(w http.ResponseWriter, r *http.Request) {
-			if len(s.proxy.streams())%2 == 0 { // another error message is still the same outage
-				unavailable(w, r)
+	forEachSelectedSDK(t, func(s *scenario) {
+		s.proxy.injectFaults(faults{respond: func(w http.ResponseWriter, r *http.Request) {
+			if len(s.proxy.streamRequests())%2 == 0 { // another error message is still the same outage
+				respondUnavailable(w, r)
 				return
 			}
 			w.Write([]byte("<html>\nPlease sign in\n</html>"))
 		}})
-		c := s.start(nil)
+		c := s.startClient(nil)
 		s.proxy.waitForStream(2)
-		c.next("ERROR")
-		require.Equal(s, "PROVIDER_NOT_READY", c.boolean("checkout").ErrorCode)
+		c.waitForEvent("ERROR")
+		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBoolean("checkout").ErrorCode)
 		lines := 1
 		if s.sdk.remote {
 			lines = 2 // one for each cause
 		}
-		require.Len(s, c.logged(s.proxy.address), lines, "repeated failures are logged once")
+		require.Len(s, c.exitAndGrepLog(s.proxy.address), lines, "repeated failures are logged once")
 		require.Equal(s, []string{"ERROR"}, c.eventKinds())
 	})
 }
 
 func TestStart_SkipsHangingAddress(t *testing.T) {
-	run(t, func(s *scenario) {
+	forEachLocalSDK(t, func(s *scenario) {
 		// The SDK chooses the first address at random, so both hang until it has chosen.
-		proxies := []*proxy{s.proxy, newProxy(s.T, s.server.url())}
+		proxies := []*faultProxy{s.proxy, newFaultProxy(s.T, s.server.url())}
 		for _, p := range proxies {
-			p.inject(faults{respond: hang})
+			p.injectFaults(faults{respond: neverRespond})
 		}
-		c := s.start(object{"addr": proxies[0].url() + "," + proxies[1].url()})
-		waitFor(s, "a stream", func() bool { return len(proxies[0].streams())+len(proxies[1].streams()) > 0 })
-		require.Equal(s, "PROVIDER_NOT_READY", c.boolean("checkout").ErrorCode, "an evaluation does not wait for the network")
-		proxies[min(1, len(proxies[0].streams()))].heal()
-		require.Empty(s, c.ready().Error)
+		c := s.startClient(object{"addr": proxies[0].url() + "," + proxies[1].url()})
+		waitFor(s, "a stream", func() bool { return len(proxies[0].streamRequests())+len(proxies[1].streamRequests()) > 0 })
+		require.Equal(s, "PROVIDER_NOT_READY", c.evaluateBoolean("checkout").ErrorCode, "an evaluation does not wait for the network")
+		proxies[min(1, len(proxies[0].streamRequests()))].clearFaults()
+		require.Empty(s, c.waitForReady().Error)
 		c.requireVariant("checkout", "on")
 	})
 }
 
 func TestStart_PrefersServerToCache(t *testing.T) {
-	run(t, func(s *scenario) {
-		file := s.writeCache()
+	forEachLocalSDK(t, func(s *scenario) {
+		file := s.writeCacheFile()
 		before, err := os.ReadFile(file)
 		require.NoError(s, err)
-		s.kill("payments")
-		c := s.connect(object{"cacheFile": file, "cacheWaitMs": patience.Milliseconds()})
+		s.killFlag("payments")
+		c := s.startReadyClient(object{"cacheFile": file, "cacheWaitMs": waitTimeout.Milliseconds()})
 		c.requireVariant("payments", "off")
 		snapshots := 0
-		for _, f := range seen[*hoistv1.FollowResponse](s.proxy) {
+		for _, f := range recordedMessages[*hoistv1.FollowResponse](s.proxy) {
 			if f.GetSnapshot().GetLast() {
 				snapshots++
 			}
@@ -88,33 +88,33 @@ func TestStart_PrefersServerToCache(t *testing.T) {
 			return !bytes.Equal(before, now)
 		})
 		c.crash()
-		require.Empty(s, c.logged("cache file"))
+		require.Empty(s, c.exitAndGrepLog("cache file"))
 		s.proxy.closePort()
-		s.connect(object{"cacheFile": file}).requireVariant("payments", "off")
+		s.startReadyClient(object{"cacheFile": file}).requireVariant("payments", "off")
 	})
 }
 
 func TestStart_FallsBackToCache(t *testing.T) {
-	run(t, func(s *scenario) {
-		file := s.writeCache()
-		s.kill("payments")
+	forEachLocalSDK(t, func(s *scenario) {
+		file := s.writeCacheFile()
+		s.killFlag("payments")
 
-		s.proxy.inject(faults{respond: hang})
-		forever := 10 * patience.Milliseconds()
+		s.proxy.injectFaults(faults{respond: neverRespond})
+		forever := 10 * waitTimeout.Milliseconds()
 		for _, options := range []object{{"cacheFile": file}, {"cacheFile": file, "cacheWaitMs": forever, "startTimeoutMs": 100}} {
-			c := s.connect(options)
+			c := s.startReadyClient(options)
 			c.requireVariant("checkout", "on")
-			require.Len(s, c.logged("from the cache file"), 1)
+			require.Len(s, c.exitAndGrepLog("from the cache file"), 1)
 		}
 
 		s.proxy.closePort() // this ends the wait at once
-		c := s.connect(object{"cacheFile": file, "cacheWaitMs": forever, "startTimeoutMs": forever})
+		c := s.startReadyClient(object{"cacheFile": file, "cacheWaitMs": forever, "startTimeoutMs": forever})
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)
-		c.next("ERROR")
-		s.proxy.heal()
-		require.Equal(s, []string{"checkout", "payments"}, c.next("CHANGED").Flags)
+		c.waitForEvent("ERROR")
+		s.proxy.clearFaults()
+		require.Equal(s, []string{"checkout", "payments"}, c.waitForEvent("CHANGED").Flags)
 		c.requireVariant("checkout", "off")
-		require.Len(s, c.logged("from the cache file"), 1)
+		require.Len(s, c.exitAndGrepLog("from the cache file"), 1)
 	})
 }

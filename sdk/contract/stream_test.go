@@ -12,65 +12,65 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-var goAway = &frame{Frame: &hoistv1.FollowResponse_GoAway{GoAway: &hoistv1.GoAway{Reason: "draining", RetryWithinMs: 100}}}
+var goAwayFrame = &frame{Frame: &hoistv1.FollowResponse_GoAway{GoAway: &hoistv1.GoAway{Reason: "draining", RetryWithinMs: 100}}}
 
 func TestStream_DeliversChanges(t *testing.T) {
-	run(t, func(s *scenario) {
+	forEachLocalSDK(t, func(s *scenario) {
 		// Frame types of later releases must be ignored.
-		s.proxy.inject(faults{editFrame: func(f *frame) []*frame { return []*frame{{}, f} }})
-		c := s.connect(object{"addr": s.proxy.address, "token": s.token + "\r\n"})
-		c.next("READY")
-		require.Equal(s, "off", c.evaluate("checkout", "boolean", user("zoe")).Variant)
+		s.proxy.injectFaults(faults{editFrame: func(f *frame) []*frame { return []*frame{{}, f} }})
+		c := s.startReadyClient(object{"addr": s.proxy.address, "token": s.token + "\r\n"})
+		c.waitForEvent("READY")
+		require.Equal(s, "off", c.evaluate("checkout", "boolean", userContext("zoe")).Variant)
 
-		s.hoist("segment add testers zoe")
-		require.Equal(s, []string{"checkout"}, c.next("CHANGED").Flags)
-		require.Equal(s, "on", c.evaluate("checkout", "boolean", user("zoe")).Variant)
+		s.runCLI("segment add testers zoe")
+		require.Equal(s, []string{"checkout"}, c.waitForEvent("CHANGED").Flags)
+		require.Equal(s, "on", c.evaluate("checkout", "boolean", userContext("zoe")).Variant)
 
-		s.kill("payments")
-		require.Equal(s, []string{"checkout", "payments"}, c.next("CHANGED").Flags)
-		require.Equal(s, message{Value: false, Variant: "off", Reason: "STATIC", Label: "kill"}, c.boolean("payments"))
-		require.Equal(s, message{Value: false, Variant: "off", Reason: "PREREQUISITE_FAILED"}, c.boolean("checkout"))
+		s.killFlag("payments")
+		require.Equal(s, []string{"checkout", "payments"}, c.waitForEvent("CHANGED").Flags)
+		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "STATIC", Label: "kill"}, c.evaluateBoolean("payments"))
+		require.Equal(s, serviceMessage{Value: false, Variant: "off", Reason: "PREREQUISITE_FAILED"}, c.evaluateBoolean("checkout"))
 
-		s.hoist("flag delete search")
-		require.Equal(s, []string{"search"}, c.next("CHANGED").Flags)
-		require.Equal(s, "FLAG_NOT_FOUND", c.boolean("search").ErrorCode)
+		s.runCLI("flag delete search")
+		require.Equal(s, []string{"search"}, c.waitForEvent("CHANGED").Flags)
+		require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBoolean("search").ErrorCode)
 	})
 }
 
 func TestStream_LargeSegmentAndItsEdits(t *testing.T) {
-	run(t, func(s *scenario) {
+	forEachLocalSDK(t, func(s *scenario) {
 		keys := make([]string, 12_000) // more than one frame holds
 		for i := range keys {
 			keys[i] = fmt.Sprintf("größere-kundin-%085d", i)
 		}
-		file := s.tempFile()
-		c := s.connect(object{"cacheFile": file})
-		c.next("READY") // the listener has seen the initial flags
-		s.apply(s.encode(object{"segments": []object{{"key": "testers", "include": keys}}}))
-		c.next("CHANGED")
+		file := s.tempFilePath()
+		c := s.startReadyClient(object{"cacheFile": file})
+		c.waitForEvent("READY") // the listener has seen the initial flags
+		s.applyDefinitions(s.encodeJSON(object{"segments": []object{{"key": "testers", "include": keys}}}))
+		c.waitForEvent("CHANGED")
 		for _, edit := range []string{"add testers zoe", "remove testers " + keys[0]} {
-			s.hoist("segment " + edit)
-			require.Equal(s, []string{"checkout"}, c.next("CHANGED").Flags)
+			s.runCLI("segment " + edit)
+			require.Equal(s, []string{"checkout"}, c.waitForEvent("CHANGED").Flags)
 		}
 		check := func(c *client) {
 			for key, variant := range map[string]string{"zoe": "on", keys[0]: "off", keys[1]: "on", keys[len(keys)-1]: "on", "ann": "off"} {
-				require.Equal(s, variant, c.evaluate("checkout", "boolean", user(key)).Variant, key)
+				require.Equal(s, variant, c.evaluate("checkout", "boolean", userContext(key)).Variant, key)
 			}
 			c.exit()
 		}
 		check(c)
-		check(s.connect(nil))
+		check(s.startReadyClient(nil))
 		s.proxy.closePort()
-		check(s.connect(object{"cacheFile": file}))
+		check(s.startReadyClient(object{"cacheFile": file}))
 	})
 }
 
 func TestStream_KillAfterALargeChangeSurvivesARestart(t *testing.T) {
-	run(t, func(s *scenario) {
-		file := s.tempFile()
-		c := s.connect(object{"cacheFile": file})
+	forEachLocalSDK(t, func(s *scenario) {
+		file := s.tempFilePath()
+		c := s.startReadyClient(object{"cacheFile": file})
 		var held []*frame
-		s.proxy.inject(faults{editFrame: func(f *frame) []*frame { // the kill arrives directly behind the change
+		s.proxy.injectFaults(faults{editFrame: func(f *frame) []*frame { // the kill arrives directly behind the change
 			held = append(held, f)
 			killed := slices.ContainsFunc(f.GetDifference().GetUpserts(), func(r *hoistv1.Record) bool { return r.GetKey() == "payments" })
 			if !killed && held[0].GetDifference() != nil {
@@ -84,51 +84,51 @@ func TestStream_KillAfterALargeChangeSurvivesARestart(t *testing.T) {
 		for i := range keys {
 			keys[i] = fmt.Sprint("user-", i)
 		}
-		s.apply(s.encode(object{"segments": []object{{"key": "testers", "include": keys}}}))
-		s.kill("payments")
+		s.applyDefinitions(s.encodeJSON(object{"segments": []object{{"key": "testers", "include": keys}}}))
+		s.killFlag("payments")
 		c.waitForVariant("payments", "off")
 		c.exit()
 		s.proxy.closePort()
-		s.connect(object{"cacheFile": file}).requireVariant("payments", "off")
+		s.startReadyClient(object{"cacheFile": file}).requireVariant("payments", "off")
 	})
 }
 
 func TestStream_GoAwayIsNotAnError(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(nil)
-		epoch, streams := c.status().Epoch, len(s.proxy.streams())
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		epoch, streams := c.status().Epoch, len(s.proxy.streamRequests())
 		var sent atomic.Bool
-		s.proxy.inject(faults{editFrame: func(f *frame) []*frame {
+		s.proxy.injectFaults(faults{editFrame: func(f *frame) []*frame {
 			if !sent.Swap(true) {
-				return []*frame{goAway}
+				return []*frame{goAwayFrame}
 			}
 			return []*frame{f}
 		}})
-		s.kill("payments")
+		s.killFlag("payments")
 		c.waitForVariant("payments", "off")
 		require.Equal(s, epoch, s.proxy.waitForStream(streams).GetEpoch(), "the client resumes")
-		require.Empty(s, c.logged(""))
+		require.Empty(s, c.exitAndGrepLog(""))
 		require.NotContains(s, c.eventKinds(), "ERROR")
 	})
 }
 
 func TestStream_GapForcesSnapshot(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(nil)
-		streams := len(s.proxy.streams())
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		streams := len(s.proxy.streamRequests())
 		var differences atomic.Int32
-		s.proxy.inject(faults{editFrame: func(f *frame) []*frame {
+		s.proxy.injectFaults(faults{editFrame: func(f *frame) []*frame {
 			if f.GetDifference() != nil {
 				differences.Add(1)
 			}
-			if differences.Load() == 1 && len(s.proxy.streams()) == streams {
+			if differences.Load() == 1 && len(s.proxy.streamRequests()) == streams {
 				return nil
 			}
 			return []*frame{f}
 		}})
-		s.kill("payments")
+		s.killFlag("payments")
 		waitFor(s, "the lost difference", func() bool { return differences.Load() > 0 })
-		s.kill("search")
+		s.killFlag("search")
 		c.waitForVariant("search", "off")
 		c.waitForVariant("payments", "off")
 		require.Empty(s, s.proxy.waitForStream(streams).GetEpoch())
@@ -136,28 +136,28 @@ func TestStream_GapForcesSnapshot(t *testing.T) {
 }
 
 func TestStream_FailsOverToNextAddress(t *testing.T) {
-	run(t, func(s *scenario) {
-		other := newProxy(s.T, s.server.url())
+	forEachLocalSDK(t, func(s *scenario) {
+		other := newFaultProxy(s.T, s.server.url())
 		other.closePort()
-		c := s.connect(object{"addr": s.proxy.url() + ", " + other.url()})
-		other.heal()
+		c := s.startReadyClient(object{"addr": s.proxy.url() + ", " + other.url()})
+		other.clearFaults()
 		s.proxy.closePort()
-		s.kill("payments")
+		s.killFlag("payments")
 		c.waitForVariant("payments", "off")
 	})
 }
 
 func TestStream_HalfOpenConnection(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(object{"staleAfterMs": 5000})
-		c.next("READY")
-		s.proxy.blackhole()
-		s.kill("payments")
-		c.next("STALE")
-		c.next("CHANGED")
-		c.next("READY")
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(object{"staleAfterMs": 5000})
+		c.waitForEvent("READY")
+		s.proxy.blackholeConnections()
+		s.killFlag("payments")
+		c.waitForEvent("STALE")
+		c.waitForEvent("CHANGED")
+		c.waitForEvent("READY")
 		c.requireVariant("payments", "off")
-		require.Len(s, c.logged(s.proxy.address), 1)
+		require.Len(s, c.exitAndGrepLog(s.proxy.address), 1)
 	})
 }
 
@@ -170,32 +170,32 @@ func (s *scenario) revokedMessage() string {
 }
 
 func TestStream_RevokedToken(t *testing.T) {
-	runAll(t, func(s *scenario) {
-		c := s.connect(nil)
-		streams := len(s.proxy.streams())
-		s.server.hoist(s.T, "token", "revoke", tokenID(s.token))
-		c.next("ERROR")
+	forEachSelectedSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		streams := len(s.proxy.streamRequests())
+		s.server.runCLI(s.T, "token", "revoke", tokenID(s.token))
+		c.waitForEvent("ERROR")
 		s.proxy.waitForStream(streams + 1)
 		c.requireVariant("checkout", "on")
 		require.False(s, c.status().Connected)
-		require.Len(s, c.logged(s.revokedMessage()), 1)
+		require.Len(s, c.exitAndGrepLog(s.revokedMessage()), 1)
 	})
 }
 
 // An outage is logged once. A rejection that follows it needs an operator's attention, and must not be hidden.
 func TestStream_RejectionAfterOutageIsLogged(t *testing.T) {
-	runAll(t, func(s *scenario) {
-		s.server.hoist(s.T, "token", "revoke", tokenID(s.token))
-		s.proxy.inject(faults{respond: unavailable})
-		c := s.start(nil)
-		c.next("ERROR")
-		s.proxy.heal()
+	forEachSelectedSDK(t, func(s *scenario) {
+		s.server.runCLI(s.T, "token", "revoke", tokenID(s.token))
+		s.proxy.injectFaults(faults{respond: respondUnavailable})
+		c := s.startClient(nil)
+		c.waitForEvent("ERROR")
+		s.proxy.clearFaults()
 		if s.sdk.remote { // its status stays ERROR
-			s.proxy.waitForStream(len(s.proxy.streams()) + 1)
+			s.proxy.waitForStream(len(s.proxy.streamRequests()) + 1)
 		} else {
-			c.next("ERROR")
+			c.waitForEvent("ERROR")
 		}
-		require.Len(s, c.logged(s.revokedMessage()), 1)
+		require.Len(s, c.exitAndGrepLog(s.revokedMessage()), 1)
 	})
 }
 
@@ -218,94 +218,94 @@ func TestStream_UnreadableFlag(t *testing.T) {
 		"unknown field":    replace(`"operator":"modulo"`, `"operator":"modulo","unless":true`),
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, func(s *scenario) {
-				s.proxy.inject(fault)
-				c := s.connect(nil)
-				s.apply(fmt.Sprintf(newer, "search"))
-				s.apply(fmt.Sprintf(newer, "added"))
-				s.kill("payments")
+			forEachLocalSDK(t, func(s *scenario) {
+				s.proxy.injectFaults(fault)
+				c := s.startReadyClient(nil)
+				s.applyDefinitions(fmt.Sprintf(newer, "search"))
+				s.applyDefinitions(fmt.Sprintf(newer, "added"))
+				s.killFlag("payments")
 				c.waitForVariant("payments", "off") // the kill may have overtaken the other changes
 				waitFor(s, "two unreadable flags", func() bool { return slices.Equal(c.status().Unreadable, []string{"added", "search"}) })
 				c.requireVariant("search", "on") // the last known definition
-				require.Equal(s, "FLAG_NOT_FOUND", c.boolean("added").ErrorCode)
-				c.waitCurrent() // every new stream causes a status report
+				require.Equal(s, "FLAG_NOT_FOUND", c.evaluateBoolean("added").ErrorCode)
+				c.waitForCurrent() // every new stream causes a status report
 				require.Equal(s, []string{"added", "search"}, c.status().Unreadable)
 				waitFor(s, "a status report that lists the flags", func() bool {
-					return slices.ContainsFunc(seen[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
+					return slices.ContainsFunc(recordedMessages[*hoistv1.ReportUseRequest](s.proxy), func(r *hoistv1.ReportUseRequest) bool {
 						return r.GetStatus().GetUnreadableCount() == 2 && slices.Contains(r.GetStatus().GetUnreadable(), "search")
 					})
 				})
 
-				s.kill("search")
+				s.killFlag("search")
 				c.waitForVariant("search", "off")
 				waitFor(s, "a readable flag", func() bool { return slices.Equal(c.status().Unreadable, []string{"added"}) })
-				require.Len(s, c.logged("search"), 1)
-				require.Len(s, c.logged("added"), 1)
+				require.Len(s, c.exitAndGrepLog("search"), 1)
+				require.Len(s, c.exitAndGrepLog("added"), 1)
 			})
 		})
 	}
 }
 
 func TestStaleness_IncludesAgeOfServer(t *testing.T) {
-	run(t, func(s *scenario) {
-		for policy, want := range map[string]message{
+	forEachLocalSDK(t, func(s *scenario) {
+		for policy, want := range map[string]serviceMessage{
 			"serve":   {Value: "röd", Variant: "red", Reason: "STATIC", Stale: true},
 			"default": {Value: "fallback", Reason: "DEFAULT", Stale: true},
 			"error":   {Value: "fallback", Reason: "ERROR", ErrorCode: "GENERAL", Stale: true},
 		} {
-			s.proxy.inject(faults{editFrame: ageBy(hourMs)})
-			c := s.connect(object{"whenStale": policy, "staleAfterMs": hourMs / 2})
-			c.next("STALE")
+			s.proxy.injectFaults(faults{editFrame: addProgressAge(hourMs)})
+			c := s.startReadyClient(object{"whenStale": policy, "staleAfterMs": hourMs / 2})
+			c.waitForEvent("STALE")
 			require.Equal(s, want, c.evaluate("button", "string", nil), policy)
 			require.True(s, c.status().Connected)
-			s.proxy.heal()
-			c.next("READY")
-			require.Equal(s, message{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", nil), policy)
+			s.proxy.clearFaults()
+			c.waitForEvent("READY")
+			require.Equal(s, serviceMessage{Value: "röd", Variant: "red", Reason: "STATIC"}, c.evaluate("button", "string", nil), policy)
 			c.exit()
 		}
 	})
 }
 
 func TestWaitCurrent_OpensNewStream(t *testing.T) {
-	run(t, func(s *scenario) {
-		c := s.connect(nil)
-		s.proxy.blackhole()
-		s.kill("payments")
-		c.waitCurrent()
+	forEachLocalSDK(t, func(s *scenario) {
+		c := s.startReadyClient(nil)
+		s.proxy.blackholeConnections()
+		s.killFlag("payments")
+		c.waitForCurrent()
 		c.requireVariant("payments", "off")
 
-		s.proxy.inject(faults{editFrame: dropFrames})
-		require.Contains(s, c.try("waitCurrent", object{"timeoutMs": 200}).Error, "not current")
+		s.proxy.injectFaults(faults{editFrame: dropFrames})
+		require.Contains(s, c.tryRequest("waitCurrent", object{"timeoutMs": 200}).Error, "not current")
 		c.requireVariant("payments", "off")
-		s.proxy.heal()
+		s.proxy.clearFaults()
 	})
 }
 
 func TestStream_BufferingProxy(t *testing.T) {
-	run(t, pollsWhileBuffered)
+	forEachLocalSDK(t, requirePollingWhileBuffered)
 }
 
 func TestStream_BufferingProxyBeforeEdge(t *testing.T) {
-	run(t, func(s *scenario) {
-		s.proxy = newProxy(s.T, s.startEdge())
-		pollsWhileBuffered(s)
+	forEachLocalSDK(t, func(s *scenario) {
+		s.proxy = newFaultProxy(s.T, s.startEdge())
+		requirePollingWhileBuffered(s)
 	})
 }
 
-func pollsWhileBuffered(s *scenario) {
-	s.proxy.inject(faults{buffer: true})
-	c := s.connect(nil)
+func requirePollingWhileBuffered(s *scenario) {
+	s.proxy.injectFaults(faults{bufferStream: true})
+	c := s.startReadyClient(nil)
 	s.waitForStatusReport()
-	s.hoist("flag kill payments --wait-for clients")
+	s.runCLI("flag kill payments --wait-for clients")
 	c.requireVariant("payments", "off")
-	s.proxy.waitForStream(len(s.proxy.streams()) + 2)
+	s.proxy.waitForStream(len(s.proxy.streamRequests()) + 2)
 	require.True(s, c.status().Connected)
-	c.waitCurrent() // it cancels a poll whose response has arrived completely
+	c.waitForCurrent() // it cancels a poll whose response has arrived completely
 
-	streams := len(s.proxy.streams())
-	s.proxy.heal()
+	streams := len(s.proxy.streamRequests())
+	s.proxy.clearFaults()
 	waitFor(s, "a return to streaming", func() bool {
-		return slices.ContainsFunc(s.proxy.streams()[streams:], func(r *hoistv1.FollowRequest) bool { return !r.GetPoll() })
+		return slices.ContainsFunc(s.proxy.streamRequests()[streams:], func(r *hoistv1.FollowRequest) bool { return !r.GetPoll() })
 	})
-	require.NotEmpty(s, c.logged("polling"))
+	require.NotEmpty(s, c.exitAndGrepLog("polling"))
 }

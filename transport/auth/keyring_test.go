@@ -22,10 +22,10 @@ import (
 	"github.com/hoistflags/hoist/transport/source"
 )
 
-// currentSource is a source.Source that has caught up.
-type currentSource struct{ source.Source }
+// caughtUpSource is a source.Source that has caught up.
+type caughtUpSource struct{ source.Source }
 
-func (currentSource) Behind() bool { return false }
+func (caughtUpSource) Behind() bool { return false }
 
 func TestKeyring_ReportsRevocationOnlyIfItIsCertain(t *testing.T) {
 	const id, revoked, unknown = "app000000000", "was revoked", "not known here"
@@ -59,7 +59,7 @@ func TestKeyring_ReportsRevocationOnlyIfItIsCertain(t *testing.T) {
 				return k
 			}
 			authenticate := func(k *Keyring) error {
-				_, err := New(k, currentSource{}, false, cfg.Logger).Authenticate(http.Header{"X-Api-Key": {secret}})
+				_, err := New(k, caughtUpSource{}, false, cfg.Logger).Authenticate(http.Header{"X-Api-Key": {secret}})
 				return err
 			}
 			c.first.Epoch, c.first.Complete, c.second.Complete = "a", true, true

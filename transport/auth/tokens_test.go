@@ -15,16 +15,16 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// someKeys is a fake TokenSource.
-type someKeys struct {
+// fakeTokenSource is a fake TokenSource.
+type fakeTokenSource struct {
 	revision uint64
 	tokens   []*fsm.Token
 }
 
-func (k *someKeys) Version() (string, uint64)              { return "e", k.revision }
-func (k *someKeys) Tokens() (string, uint64, []*fsm.Token) { return "e", k.revision, k.tokens }
+func (k *fakeTokenSource) Version() (string, uint64)              { return "e", k.revision }
+func (k *fakeTokenSource) Tokens() (string, uint64, []*fsm.Token) { return "e", k.revision, k.tokens }
 
-func (k *someKeys) add(name string, g model.Grant) http.Header {
+func (k *fakeTokenSource) addToken(name string, g model.Grant) http.Header {
 	k.revision++
 	id := (name + "000000000000")[:12]
 	text := model.FormatCredential(g.Kind, id, (name + strings.Repeat("s", 43))[:43])
@@ -35,9 +35,9 @@ func (k *someKeys) add(name string, g model.Grant) http.Header {
 
 // Authentication costs one atomic load, one map lookup and one hash.
 func TestAuthenticate_DoesNotAllocate(t *testing.T) {
-	k := &someKeys{}
+	k := &fakeTokenSource{}
 	g := New(k, source.Local{}, false, nil)
-	header := k.add("srv", model.Grant{Kind: model.TokenServer, Tenant: "default", Environments: []string{"dev"}})
+	header := k.addToken("srv", model.Grant{Kind: model.TokenServer, Tenant: "default", Environments: []string{"dev"}})
 	p, err := g.Authenticate(header)
 	require.NoError(t, err)
 	require.Equal(t, model.Scope{Tenant: "default", Environment: "dev"}, p.Scope)
@@ -50,12 +50,12 @@ func TestAuthenticate_DoesNotAllocate(t *testing.T) {
 
 // Unchanged tokens keep their precomputed data, and deleted tokens are removed.
 func TestTokenSet_TracksTokenChanges(t *testing.T) {
-	k := &someKeys{}
+	k := &fakeTokenSource{}
 	g := New(k, source.Local{}, false, nil)
-	first := k.add("first", model.Grant{Kind: model.TokenServer, Rate: 5})
+	first := k.addToken("first", model.Grant{Kind: model.TokenServer, Rate: 5})
 	p, err := g.Authenticate(first)
 	require.NoError(t, err)
-	k.add("second", model.Grant{Kind: model.TokenServer})
+	k.addToken("second", model.Grant{Kind: model.TokenServer})
 	again, err := g.Authenticate(first)
 	require.NoError(t, err)
 	require.Same(t, p, again)
@@ -68,12 +68,12 @@ func TestTokenSet_TracksTokenChanges(t *testing.T) {
 }
 
 func BenchmarkAdmit(b *testing.B) {
-	k := &someKeys{}
+	k := &fakeTokenSource{}
 	g := New(k, source.Local{}, false, nil)
 	for _, name := range []string{"a", "b", "c"} {
-		k.add(name, model.Grant{Kind: model.TokenServer})
+		k.addToken(name, model.Grant{Kind: model.TokenServer})
 	}
-	header := k.add("srv", model.Grant{Kind: model.TokenServer})
+	header := k.addToken("srv", model.Grant{Kind: model.TokenServer})
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := g.Authenticate(header); err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/transport/bridge/unleash"
 )
 
-// first translates the first flag.
-func first(t *testing.T, p bridge.Protocol, content fsm.Content) (any, error) {
+// translateFirstFlag translates the first flag.
+func translateFirstFlag(t *testing.T, p bridge.Protocol, content fsm.Content) (any, error) {
 	s, err := importer.Snapshot(content)
 	require.NoError(t, err)
 	flag, _, _ := s.Flag(content.Flags[0].Key)
@@ -31,7 +31,7 @@ func TestUnleash_PreservesNamesAndPayloads(t *testing.T) {
 			{"name":"bare","weight":333,"stickiness":"default"}]}`
 	imported, err := fromunleash.System.Import([]byte(`{"features":[`+feature+`]}`), importer.Options{})
 	require.NoError(t, err)
-	form, err := first(t, unleash.Protocol, imported.Content)
+	form, err := translateFirstFlag(t, unleash.Protocol, imported.Content)
 	require.NoError(t, err)
 	text, err := json.Marshal(form)
 	require.NoError(t, err)
@@ -56,24 +56,24 @@ func TestProtocols_ReportUntranslatableFlags(t *testing.T) {
 		require.Zero(t, findings.Errors(), findings.String())
 		for p, want := range map[*bridge.Protocol]string{&flagd.Protocol: c.flagd, &unleash.Protocol: c.unleash} {
 			content.Flags[0].Enabled = true
-			_, err := first(t, *p, content)
+			_, err := translateFirstFlag(t, *p, content)
 			require.ErrorContains(t, err, want, c.clause)
 			require.ErrorContains(t, err, `rule "r": `)
 			content.Flags[0].Enabled = false
-			_, err = first(t, *p, content)
+			_, err = translateFirstFlag(t, *p, content)
 			require.NoError(t, err, "disabled, it goes out")
 		}
 	}
 }
 
-// translated returns the translation of a flag with further fields. It serves b by default and when off, and a if the clause
+// translateFlagWithClause returns the translation of a flag with further fields. It serves b by default and when off, and a if the clause
 // matches. The flags "disabled" and "fixed", which always serves b, exist too.
-func translated(t *testing.T, p bridge.Protocol, fields, clause string) string {
+func translateFlagWithClause(t *testing.T, p bridge.Protocol, fields, clause string) string {
 	const variants = `type: boolean, off: b, variants: [{key: a, value: true}, {key: b, value: false}], default: {variant: b}`
 	content, findings := manifest.Parse(manifest.Source{Name: "f.yaml", Data: []byte(`flags: [{key: a, enabled: true, ` + fields + variants + `,
   rules: [{id: r, then: {variant: a}, if: [{` + clause + `}]}]}, {key: disabled, ` + variants + `}, {key: fixed, enabled: true, ` + variants + `}]`)})
 	require.Zero(t, findings.Errors(), findings.String())
-	definition, err := first(t, p, content)
+	definition, err := translateFirstFlag(t, p, content)
 	require.NoError(t, err)
 	text, err := json.Marshal(definition)
 	require.NoError(t, err)
@@ -82,20 +82,20 @@ func translated(t *testing.T, p bridge.Protocol, fields, clause string) string {
 
 func TestFlagd_CoercedValueMatchesStringAndNumber(t *testing.T) {
 	const number, text = `},7]`, `},"7"]`
-	require.NotContains(t, translated(t, flagd.Protocol, "", `attribute: id, operator: in, values: ["7"]`), number)
-	coerced := translated(t, flagd.Protocol, "", `attribute: id, operator: in, values: ["7"], coerce: true`)
+	require.NotContains(t, translateFlagWithClause(t, flagd.Protocol, "", `attribute: id, operator: in, values: ["7"]`), number)
+	coerced := translateFlagWithClause(t, flagd.Protocol, "", `attribute: id, operator: in, values: ["7"], coerce: true`)
 	require.Contains(t, coerced, number)
 	require.Contains(t, coerced, text)
 }
 
 func TestFlagd_FlagWithFailedPrerequisiteHasOnlyItsOffVariant(t *testing.T) {
 	require.JSONEq(t, `{"state":"ENABLED","variants":{"b":false},"defaultVariant":"b"}`,
-		translated(t, flagd.Protocol, `prerequisites: [{flag: disabled, variants: [a]}], `, `attribute: plan, operator: in, values: [pro]`))
+		translateFlagWithClause(t, flagd.Protocol, `prerequisites: [{flag: disabled, variants: [a]}], `, `attribute: plan, operator: in, values: [pro]`))
 }
 
 func TestUnleash_ResolvesPrerequisiteThatIsConstant(t *testing.T) {
 	const clause = `attribute: plan, operator: in, values: [pro]`
-	require.JSONEq(t, translated(t, unleash.Protocol, "", clause), translated(t, unleash.Protocol, `prerequisites: [{flag: fixed, variants: [b]}], `, clause))
-	require.JSONEq(t, translated(t, unleash.Protocol, "", clause),
-		translated(t, unleash.Protocol, "", clause+`}, {attribute: fixed, operator: prerequisite, values: [b]`))
+	require.JSONEq(t, translateFlagWithClause(t, unleash.Protocol, "", clause), translateFlagWithClause(t, unleash.Protocol, `prerequisites: [{flag: fixed, variants: [b]}], `, clause))
+	require.JSONEq(t, translateFlagWithClause(t, unleash.Protocol, "", clause),
+		translateFlagWithClause(t, unleash.Protocol, "", clause+`}, {attribute: fixed, operator: prerequisite, values: [b]`))
 }

@@ -20,23 +20,23 @@ import (
 	"github.com/hoistflags/hoist/transport/certificate"
 )
 
-// pair generates a certificate for names in dir, creating a CA if dir has none.
-func pair(t *testing.T, dir string, names ...string) certificate.Files {
+// createCertificate generates a certificate for names in dir, creating a CA if dir has none.
+func createCertificate(t *testing.T, dir string, names ...string) certificate.Files {
 	t.Helper()
 	files, err := certificate.Make(dir, certificate.Subject{Names: names})
 	require.NoError(t, err)
 	return files[0]
 }
 
-// replace moves a new certificate and key over the old ones, as a renewal tool does.
-func replace(t *testing.T, old, fresh certificate.Files) {
+// replaceCertificateFiles moves a new certificate and key over the old ones, as a renewal tool does.
+func replaceCertificateFiles(t *testing.T, old, fresh certificate.Files) {
 	t.Helper()
 	require.NoError(t, os.Rename(fresh.Key, old.Key))
 	require.NoError(t, os.Rename(fresh.Cert, old.Cert))
 }
 
-// shown returns the name on the certificate that the server presents to a new connection.
-func shown(t *testing.T, address, ca string) string {
+// servedCertificateName returns the name on the certificate that the server presents to a new connection.
+func servedCertificateName(t *testing.T, address, ca string) string {
 	t.Helper()
 	pool, err := certificate.ReadCAs(ca)
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func shown(t *testing.T, address, ca string) string {
 	return c.ConnectionState().PeerCertificates[0].Subject.CommonName
 }
 
-func serve(t *testing.T, files certificate.Files) (k *certificate.Reloader, address string, log *bytes.Buffer) {
+func startTLSServer(t *testing.T, files certificate.Files) (k *certificate.Reloader, address string, log *bytes.Buffer) {
 	t.Helper()
 	log = &bytes.Buffer{}
 	k, err := certificate.Open(files, slog.New(slog.NewTextHandler(log, nil)))
@@ -64,33 +64,33 @@ func serve(t *testing.T, files certificate.Files) (k *certificate.Reloader, addr
 	return k, inner.Addr().String(), log
 }
 
-func TestKeeper_ServesRenewedCertificate(t *testing.T) {
+func TestReloader_ServesRenewedCertificate(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(dir, certificate.CACertFile)
-	files := pair(t, dir, "first")
-	k, address, log := serve(t, files)
-	require.Equal(t, "first", shown(t, address, ca))
+	files := createCertificate(t, dir, "first")
+	k, address, log := startTLSServer(t, files)
+	require.Equal(t, "first", servedCertificateName(t, address, ca))
 
-	replace(t, files, pair(t, dir, "second"))
-	require.Equal(t, "second", shown(t, address, ca))
+	replaceCertificateFiles(t, files, createCertificate(t, dir, "second"))
+	require.Equal(t, "second", servedCertificateName(t, address, ca))
 
-	require.NoError(t, os.Rename(pair(t, dir, "third").Cert, files.Cert)) // without its key
-	require.Equal(t, "second", shown(t, address, ca))
+	require.NoError(t, os.Rename(createCertificate(t, dir, "third").Cert, files.Cert)) // without its key
+	require.Equal(t, "second", servedCertificateName(t, address, ca))
 	require.Contains(t, log.String(), "continuing with the current one")
 	message := log.Len()
-	require.Equal(t, "second", shown(t, address, ca))
+	require.Equal(t, "second", servedCertificateName(t, address, ca))
 	require.Equal(t, message, log.Len(), "the same bad files are told of once")
 	_, err := k.Prepare(files)
 	require.ErrorContains(t, err, files.Cert, "and to any client that requests them")
 
 	require.NoError(t, os.Remove(files.Key))
-	require.Equal(t, "second", shown(t, address, ca))
-	replace(t, files, pair(t, dir, "fourth"))
-	require.Equal(t, "fourth", shown(t, address, ca))
+	require.Equal(t, "second", servedCertificateName(t, address, ca))
+	replaceCertificateFiles(t, files, createCertificate(t, dir, "fourth"))
+	require.Equal(t, "fourth", servedCertificateName(t, address, ca))
 }
 
 func TestListener_ExplainsTLSToPlaintextClients(t *testing.T) {
-	_, address, _ := serve(t, pair(t, t.TempDir(), "node"))
+	_, address, _ := startTLSServer(t, createCertificate(t, t.TempDir(), "node"))
 	for range 50 { // unread request data must not cause a reset that discards the response
 		response, err := http.Post("http://"+address+"/", "text/plain", strings.NewReader(strings.Repeat("x", 8<<10)))
 		require.NoError(t, err)
@@ -104,7 +104,7 @@ func TestListener_ExplainsTLSToPlaintextClients(t *testing.T) {
 
 func TestListener_ReportsRejectedHandshakes(t *testing.T) {
 	dir := t.TempDir()
-	files := pair(t, dir, "node")
+	files := createCertificate(t, dir, "node")
 	files.ClientCA = filepath.Join(dir, certificate.CACertFile)
 	pool, err := certificate.ReadCAs(files.ClientCA)
 	require.NoError(t, err)
@@ -152,7 +152,7 @@ func TestListener_ReportsRejectedHandshakes(t *testing.T) {
 
 func TestMake_RestrictsPermissionsAndNeverOverwrites(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certificates")
-	files := pair(t, dir, "10.0.0.1", "node-1.example.com")
+	files := createCertificate(t, dir, "10.0.0.1", "node-1.example.com")
 	for path, mode := range map[string]fs.FileMode{dir: 0o700, files.Key: 0o600, filepath.Join(dir, certificate.CAKeyFile): 0o600} {
 		info, err := os.Stat(path)
 		require.NoError(t, err)
@@ -182,7 +182,7 @@ func TestMake_RestrictsPermissionsAndNeverOverwrites(t *testing.T) {
 }
 
 func TestExpiry_ReportsOverdueRenewal(t *testing.T) {
-	k, _, _ := serve(t, pair(t, t.TempDir(), "node"))
+	k, _, _ := startTLSServer(t, createCertificate(t, t.TempDir(), "node"))
 	end, due := k.Expiry(time.Now())
 	require.False(t, due)
 	_, due = k.Expiry(end.Add(-29 * 24 * time.Hour))
@@ -194,13 +194,13 @@ func TestExpiry_ReportsOverdueRenewal(t *testing.T) {
 func TestPrepare_TakesEffectOnlyOnUse(t *testing.T) {
 	dir := t.TempDir()
 	ca := filepath.Join(dir, certificate.CACertFile)
-	k, address, _ := serve(t, pair(t, dir, "first"))
-	elsewhere := pair(t, dir, "second")
+	k, address, _ := startTLSServer(t, createCertificate(t, dir, "first"))
+	elsewhere := createCertificate(t, dir, "second")
 	use, err := k.Prepare(elsewhere)
 	require.NoError(t, err)
-	require.Equal(t, "first", shown(t, address, ca))
+	require.Equal(t, "first", servedCertificateName(t, address, ca))
 	require.True(t, use())
-	require.Equal(t, "second", shown(t, address, ca))
+	require.Equal(t, "second", servedCertificateName(t, address, ca))
 	use, err = k.Prepare(elsewhere)
 	require.NoError(t, err)
 	require.False(t, use(), "nothing is new")

@@ -14,14 +14,14 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// eventSink keeps the attributes of the exposures that it accepts.
-type eventSink struct {
+// exposureRecorder keeps the attributes of the exposures that it accepts.
+type exposureRecorder struct {
 	declared []*hoistv1.DeclaredAttributes
 	down     bool
 	accepted []map[string]string
 }
 
-func (s *eventSink) Record(_ context.Context, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
+func (s *exposureRecorder) Record(_ context.Context, r *hoistv1.RecordEventsRequest) (*hoistv1.RecordEventsResponse, error) {
 	if s.down {
 		return nil, connect.NewError(connect.CodeUnavailable, errors.New("down"))
 	}
@@ -37,12 +37,12 @@ func TestReporter_SendsOnlyAllowedAndDeclaredAttributes(t *testing.T) {
 	allowed := []string{"spend", "country", "beta", "tags", "long", "email"}
 	for name, c := range map[string]struct {
 		allowed []string
-		sink    eventSink
+		sink    exposureRecorder
 		want    map[string]string
 	}{
-		"no opt-in":       {nil, eventSink{declared: declared}, nil},
-		"opt-in":          {allowed, eventSink{declared: declared}, map[string]string{"spend": "12.5", "country": "DE", "beta": "true", "long": strings.Repeat("x", 80)}},
-		"released server": {allowed, eventSink{}, map[string]string{}},
+		"no opt-in":       {nil, exposureRecorder{declared: declared}, nil},
+		"opt-in":          {allowed, exposureRecorder{declared: declared}, map[string]string{"spend": "12.5", "country": "DE", "beta": "true", "long": strings.Repeat("x", 80)}},
+		"released server": {allowed, exposureRecorder{}, map[string]string{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, expose := newTestReporter(t)

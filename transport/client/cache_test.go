@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/transport/sealed"
 )
 
-// filled is a snapshot with flags, segments and a removal.
-func filled(t testing.TB) *evaluator.Snapshot {
+// sampleSnapshot is a snapshot with flags, segments and a removal.
+func sampleSnapshot(t testing.TB) *evaluator.Snapshot {
 	t.Helper()
 	f, err := decodeFlag([]byte(`{"key":"a","type":"string","enabled":true,"variants":[{"key":"v","value":"x"}],"rules":[{"id":"r","if":[{"operator":"segment","values":["s"]}],"then":{"variant":"v"}}],"default":{"variant":"v"}}`))
 	require.NoError(t, err)
@@ -28,7 +28,7 @@ func filled(t testing.TB) *evaluator.Snapshot {
 		With(evaluator.Changes{Revision: 8, At: 80, RemovedFlags: []string{"b"}})
 }
 
-func fileOf(t testing.TB, s *evaluator.Snapshot) (*cache, cacheState) {
+func writeCacheFile(t testing.TB, s *evaluator.Snapshot) (*cache, cacheState) {
 	t.Helper()
 	c := &cache{path: filepath.Join(t.TempDir(), "flags"), environment: "dev", logger: slog.New(slog.DiscardHandler)}
 	k := cacheState{snapshot: s, position: Position{Epoch: s.Epoch(), Revision: 12, KnownAt: time.UnixMilli(1_700_000_000_000).UTC()}}
@@ -37,7 +37,7 @@ func fileOf(t testing.TB, s *evaluator.Snapshot) (*cache, cacheState) {
 }
 
 func TestCache_RoundTripsSnapshot(t *testing.T) {
-	c, k := fileOf(t, filled(t))
+	c, k := writeCacheFile(t, sampleSnapshot(t))
 	got, err := c.load()
 	require.NoError(t, err)
 	require.Equal(t, k.position, got.position)
@@ -56,7 +56,7 @@ func TestCache_RoundTripsSnapshot(t *testing.T) {
 }
 
 func TestCache_RejectsCorruptFile(t *testing.T) {
-	c, _ := fileOf(t, filled(t))
+	c, _ := writeCacheFile(t, sampleSnapshot(t))
 	data, err := os.ReadFile(c.path)
 	require.NoError(t, err)
 	data[len(data)/2] ^= 1
@@ -67,14 +67,14 @@ func TestCache_RejectsCorruptFile(t *testing.T) {
 }
 
 func TestCache_RejectsFileOfOtherEnvironment(t *testing.T) {
-	c, _ := fileOf(t, filled(t))
+	c, _ := writeCacheFile(t, sampleSnapshot(t))
 	c.environment = "production"
 	_, err := c.load()
 	require.ErrorContains(t, err, `environment "dev"`)
 }
 
 func FuzzCacheFile(f *testing.F) {
-	c, _ := fileOf(f, filled(f))
+	c, _ := writeCacheFile(f, sampleSnapshot(f))
 	data, err := sealed.Read(c.path)
 	require.NoError(f, err)
 	f.Add(data)
@@ -86,7 +86,7 @@ func FuzzCacheFile(f *testing.F) {
 
 // After a disk rollback the same epoch continues from a lower revision.
 func TestCache_ReplacesFileOfAbandonedHistory(t *testing.T) {
-	c, k := fileOf(t, filled(t))
+	c, k := writeCacheFile(t, sampleSnapshot(t))
 	saved := func() uint64 {
 		require.NoError(t, c.save(k))
 		got, err := c.load()

@@ -14,16 +14,16 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/counter"
 )
 
-func TestGetters_CountWhatTheCallerGot(t *testing.T) {
+func TestGetters_CountReturnedVariant(t *testing.T) {
 	var counts counter.Counter
-	c := serving(t).CountInto(&counts)
-	c.Bool("rule", false, pro)
-	c.BoolDetails("rule", false, pro)
+	c := newClientWithSampleFlags(t).CountInto(&counts)
+	c.Bool("rule", false, proPlanUser)
+	c.BoolDetails("rule", false, proPlanUser)
 	c.Bool("rule", false, nil)
-	c.Int("text", 0, pro)
+	c.Int("text", 0, proPlanUser)
 	c.String("split", "", nil)
-	c.String("dark", "", pro)
-	c.Bool("nothing", false, pro)
+	c.String("dark", "", proPlanUser)
+	c.Bool("nothing", false, proPlanUser)
 	usage, _ := counts.Take()
 	var got []string
 	for _, n := range usage.GetCounts() {
@@ -41,8 +41,8 @@ func BenchmarkCounting(b *testing.B) {
 	const perRound = 2000
 	about := evaluator.NewContext("user-1", append([]evaluator.Attribute{
 		{Name: "age", Value: evaluator.Number(30)}, {Name: "beta", Value: evaluator.Bool(true)}, {Name: "country", Value: evaluator.String("de")},
-	}, pro.Attributes...)...)
-	plain, counting := serving(b), serving(b).CountInto(&counter.Counter{})
+	}, proPlanUser.Attributes...)...)
+	plain, counting := newClientWithSampleFlags(b), newClientWithSampleFlags(b).CountInto(&counter.Counter{})
 	flag, _, _ := plain.Snapshot().Flag("rule")
 	keys := &client.Use{}
 	round := func(c *client.Client, use *client.Use) float64 {

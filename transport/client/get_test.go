@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/counter"
 )
 
-// serving returns a client without hooks that has flags of every type.
-func serving(t testing.TB) *client.Client {
+// newClientWithSampleFlags returns a client without hooks that has flags of every type.
+func newClientWithSampleFlags(t testing.TB) *client.Client {
 	t.Helper()
 	s := evaluator.EmptySnapshot("epoch")
 	for i, definition := range []string{
@@ -34,19 +34,19 @@ func serving(t testing.TB) *client.Client {
 	return client.Serving(evaluator.NewLive(s))
 }
 
-var pro = evaluator.NewContext("user-1", evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")})
+var proPlanUser = evaluator.NewContext("user-1", evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")})
 
 func TestGetters_NeverConvertTypes(t *testing.T) {
-	c := serving(t)
-	require.True(t, c.Bool("rule", false, pro))
-	require.Equal(t, "x", c.String("text", "", pro))
-	require.EqualValues(t, 3, c.Int("three", 0, pro))
-	require.InDelta(t, 3, c.Float("three", 0, pro), 0)
-	require.InDelta(t, 0.5, c.Float("half", 0, pro), 0)
-	require.Len(t, c.Object("object", evaluator.Value{}, pro).Fields(), 1)
+	c := newClientWithSampleFlags(t)
+	require.True(t, c.Bool("rule", false, proPlanUser))
+	require.Equal(t, "x", c.String("text", "", proPlanUser))
+	require.EqualValues(t, 3, c.Int("three", 0, proPlanUser))
+	require.InDelta(t, 3, c.Float("three", 0, proPlanUser), 0)
+	require.InDelta(t, 0.5, c.Float("half", 0, proPlanUser), 0)
+	require.Len(t, c.Object("object", evaluator.Value{}, proPlanUser).Fields(), 1)
 
 	for key, d := range map[string]client.Details[int64]{
-		"half": c.IntDetails("half", 7, pro), "text": c.IntDetails("text", 7, pro), "object": c.IntDetails("object", 7, pro),
+		"half": c.IntDetails("half", 7, proPlanUser), "text": c.IntDetails("text", 7, proPlanUser), "object": c.IntDetails("object", 7, proPlanUser),
 	} {
 		require.EqualValues(t, 7, d.Value, key)
 		require.Equal(t, evaluator.ErrorTypeMismatch, d.ErrorCode, key)
@@ -56,15 +56,15 @@ func TestGetters_NeverConvertTypes(t *testing.T) {
 }
 
 func TestDetails_ReportVariantReasonAndError(t *testing.T) {
-	c := serving(t)
-	d := c.BoolDetails("rule", false, pro)
+	c := newClientWithSampleFlags(t)
+	d := c.BoolDetails("rule", false, proPlanUser)
 	require.NoError(t, d.Err())
 	require.Equal(t, client.Details[bool]{
 		Key: "rule", Value: true, Variant: "on", Reason: evaluator.ReasonTargetingMatch, RuleID: "pro", Label: "beta", Revision: 7,
 	}, client.Details[bool]{
 		Key: d.Key, Value: d.Value, Variant: d.Variant, Reason: d.Reason, RuleID: d.RuleID, Label: d.Label, Revision: d.Revision,
 	})
-	dark := c.StringDetails("dark", "mine", pro)
+	dark := c.StringDetails("dark", "mine", proPlanUser)
 	require.NoError(t, dark.Err(), "a flag without a value is no error")
 	require.Equal(t, "mine", dark.Value)
 	require.Equal(t, evaluator.ReasonDisabled, dark.Reason)
@@ -74,45 +74,45 @@ func TestDetails_ReportVariantReasonAndError(t *testing.T) {
 
 func TestHooks_ObserveEveryEvaluation(t *testing.T) {
 	var heard []client.Exposure
-	c := client.Serving(evaluator.NewLive(serving(t).Snapshot()), func(e client.Exposure) { heard = append(heard, e) })
-	c.Bool("rule", false, pro)
-	c.Bool("text", false, pro)
+	c := client.Serving(evaluator.NewLive(newClientWithSampleFlags(t).Snapshot()), func(e client.Exposure) { heard = append(heard, e) })
+	c.Bool("rule", false, proPlanUser)
+	c.Bool("text", false, proPlanUser)
 	require.Len(t, heard, 2)
 	require.Equal(t, "on", heard[0].Variant)
-	require.Same(t, pro, heard[0].Context)
+	require.Same(t, proPlanUser, heard[0].Context)
 	require.Equal(t, evaluator.ErrorTypeMismatch, heard[1].ErrorCode)
 	require.Equal(t, evaluator.KindNull, heard[1].Value.Kind(), "what was not served is not shown")
 }
 
 func TestGetters_DoNotAllocate(t *testing.T) {
-	c := serving(t).CountInto(&counter.Counter{})
+	c := newClientWithSampleFlags(t).CountInto(&counter.Counter{})
 	for name, request := range map[string]func(){
-		"bool":    func() { c.Bool("rule", false, pro) },
-		"string":  func() { c.String("text", "", pro) },
-		"split":   func() { c.String("split", "", pro) },
-		"int":     func() { c.Int("three", 0, pro) },
+		"bool":    func() { c.Bool("rule", false, proPlanUser) },
+		"string":  func() { c.String("text", "", proPlanUser) },
+		"split":   func() { c.String("split", "", proPlanUser) },
+		"int":     func() { c.Int("three", 0, proPlanUser) },
 		"float":   func() { c.Float("half", 0, nil) },
-		"object":  func() { c.Object("object", evaluator.Value{}, pro) },
-		"details": func() { c.BoolDetails("rule", false, pro) },
-		"unknown": func() { c.Bool("nothing", false, pro) },
-		"type":    func() { c.Int("text", 0, pro) },
+		"object":  func() { c.Object("object", evaluator.Value{}, proPlanUser) },
+		"details": func() { c.BoolDetails("rule", false, proPlanUser) },
+		"unknown": func() { c.Bool("nothing", false, proPlanUser) },
+		"type":    func() { c.Int("text", 0, proPlanUser) },
 	} {
 		require.Zero(t, testing.AllocsPerRun(100, request), name)
 	}
 }
 
 func BenchmarkGet(b *testing.B) {
-	c := serving(b)
+	c := newClientWithSampleFlags(b)
 	b.Run("bool", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			c.Bool("rule", false, pro)
+			c.Bool("rule", false, proPlanUser)
 		}
 	})
 	b.Run("details", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			c.BoolDetails("rule", false, pro)
+			c.BoolDetails("rule", false, proPlanUser)
 		}
 	})
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/hoistflags/hoist/transport/stream"
 )
 
-// catchUp applies the frames that a server with the given snapshot sends to a subscriber at revision from. It returns the number of member
+// catchUpFromServer applies the frames that a server with the given snapshot sends to a subscriber at revision from. It returns the number of member
 // edits among them.
-func (a *assembly) catchUp(t *testing.T, server *evaluator.Snapshot, from uint64, permission bool) (edits int) {
+func (a *assembly) catchUpFromServer(t *testing.T, server *evaluator.Snapshot, from uint64, permission bool) (edits int) {
 	hub := stream.NewHub(stream.Config{
 		Live:    func(string, string) (*evaluator.Live, bool) { return evaluator.NewLive(server), true },
 		Applied: func(string, string) uint64 { return server.Revision() },
@@ -42,7 +42,7 @@ func (a *assembly) catchUp(t *testing.T, server *evaluator.Snapshot, from uint64
 	}
 }
 
-func withLongSegment(t *testing.T) *evaluator.Snapshot {
+func snapshotWithLongSegment(t *testing.T) *evaluator.Snapshot {
 	s := &evaluator.Segment{Key: "long"}
 	for i := range 1500 {
 		s.Include = append(s.Include, fmt.Sprint(i))
@@ -56,11 +56,11 @@ func withLongSegment(t *testing.T) *evaluator.Snapshot {
 // older version.
 func TestMemberEdits_SubscribersConverge(t *testing.T) {
 	random, edits := rand.New(rand.NewPCG(1, 1)), 0
-	history := []*evaluator.Snapshot{nil, withLongSegment(t)}
+	history := []*evaluator.Snapshot{nil, snapshotWithLongSegment(t)}
 	var followers [4]assembly
 	for i := range followers {
 		followers[i].snapshot = evaluator.EmptySnapshot("")
-		followers[i].catchUp(t, history[1], 0, true)
+		followers[i].catchUpFromServer(t, history[1], 0, true)
 	}
 	for revision := uint64(2); revision < 600; revision++ {
 		now, _, _ := history[revision-1].Segment("long")
@@ -76,7 +76,7 @@ func TestMemberEdits_SubscribersConverge(t *testing.T) {
 		if other := followers[random.IntN(len(followers))]; other.revision > a.revision {
 			server = other.snapshot
 		}
-		got := a.catchUp(t, server, a.revision-random.Uint64N(min(a.revision, 3)), index > 0)
+		got := a.catchUpFromServer(t, server, a.revision-random.Uint64N(min(a.revision, 3)), index > 0)
 		require.True(t, index > 0 || got == 0, "only who asks gets edits")
 		edits += got
 		want, changed, _ := history[server.Revision()].Segment("long")
@@ -88,7 +88,7 @@ func TestMemberEdits_SubscribersConverge(t *testing.T) {
 }
 
 func TestMemberEdits_MismatchRequiresSnapshot(t *testing.T) {
-	before := withLongSegment(t)
+	before := snapshotWithLongSegment(t)
 	for _, edit := range []*hoistv1.MemberEdit{
 		{Segment: "other", Revision: 2, Append: []string{"ann"}, Included: 1},
 		{Segment: "long", Revision: 2, Append: []string{"ann"}, Included: 1500},

@@ -15,7 +15,7 @@ import (
 	"github.com/hoistflags/hoist/transport/source"
 )
 
-func open(t *testing.T, text string) (*source.FederatedSources, error) {
+func openSources(t *testing.T, text string) (*source.FederatedSources, error) {
 	cfg, err := Parse([]byte(text))
 	if err != nil {
 		return nil, err
@@ -28,11 +28,11 @@ func open(t *testing.T, text string) (*source.FederatedSources, error) {
 	return s.In("dev"), nil
 }
 
-// served opens an OFREP source with the keys a and b*.
-func served(t *testing.T, timeout string, h http.HandlerFunc) *source.FederatedSources {
+// startOFREPSource opens an OFREP source with the keys a and b*.
+func startOFREPSource(t *testing.T, timeout string, h http.HandlerFunc) *source.FederatedSources {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	others, err := open(t, fmt.Sprintf(`old: {keys: [a, "b*"], ofrep: {url: %q, timeout: %s, headers: {X-Api-Key: k}}}`, server.URL, timeout))
+	others, err := openSources(t, fmt.Sprintf(`old: {keys: [a, "b*"], ofrep: {url: %q, timeout: %s, headers: {X-Api-Key: k}}}`, server.URL, timeout))
 	require.NoError(t, err)
 	return others
 }
@@ -56,14 +56,14 @@ func TestParse_ReportsInvalidFields(t *testing.T) {
 		`a: {keys: [a], file: lacks.yaml}`:                               `"beta"`,
 		"a: {keys: [k], upstream: true}\nb: {keys: [k], upstream: true}": `source "b": keys: "k" is named twice`,
 	} {
-		_, err := open(t, text)
+		_, err := openSources(t, text)
 		require.ErrorContains(t, err, want, text)
 	}
 	require.ErrorContains(t, checkURL("http://flags.invalid", true), "unencrypted")
 }
 
 func TestOFREPSource_PreservesContextAndValue(t *testing.T) {
-	others := served(t, "5s", func(w http.ResponseWriter, r *http.Request) {
+	others := startOFREPSource(t, "5s", func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		fmt.Fprintf(w, `{"reason":"SPLIT","variant":%q,"value":{"ratio":1.0,"asked":%s}}`, r.Header.Get("X-Api-Key")+r.RequestURI, body)
 	})
@@ -97,7 +97,7 @@ func TestOFREPSource_ReturnsNoPartialResults(t *testing.T) {
 		{"200 without an evaluation", "5s", message(200, `{"flags":[{"key":"a","value":true},{"key":"b"}]}`)},
 		{"within 10ms", "10ms", func(_ http.ResponseWriter, r *http.Request) { io.ReadAll(r.Body); <-r.Context().Done() }},
 	} {
-		others := served(t, c.timeout, c.server)
+		others := startOFREPSource(t, c.timeout, c.server)
 		_, err := others.Of("a").Evaluate(t.Context(), source.View{}, "a", &evaluator.Context{})
 		require.ErrorContains(t, err, c.want)
 		all, unavailable := others.EvaluateAll(t.Context(), source.View{}, &evaluator.Context{})
@@ -112,7 +112,7 @@ func TestOFREPSource_ReturnsNoPartialResults(t *testing.T) {
 func TestFileSource_ServesTheShortForm(t *testing.T) {
 	path := t.TempDir() + "/flags.yaml"
 	require.NoError(t, os.WriteFile(path, []byte("flags: [{key: a, type: boolean, enabled: true, default: {split: {on: 100%, off: 0%}}}]"), 0o600))
-	others, err := open(t, fmt.Sprintf("site: {keys: [a], file: %q}", path))
+	others, err := openSources(t, fmt.Sprintf("site: {keys: [a], file: %q}", path))
 	require.NoError(t, err)
 	a, err := others.Of("a").Evaluate(t.Context(), source.View{}, "a", evaluator.NewContext("user-1"))
 	require.NoError(t, err)
@@ -125,7 +125,7 @@ func TestOFREPSource_HidesFlagsFromClientTokensByDefault(t *testing.T) {
 	}))
 	defer server.Close()
 	for visible, variant := range map[bool]string{false: "", true: "on"} {
-		others, err := open(t, fmt.Sprintf(`old: {keys: [a], ofrep: {url: %q, timeout: 5s, client_visible: %t}}`, server.URL, visible))
+		others, err := openSources(t, fmt.Sprintf(`old: {keys: [a], ofrep: {url: %q, timeout: 5s, client_visible: %t}}`, server.URL, visible))
 		require.NoError(t, err)
 		result, err := others.Of("a").Evaluate(t.Context(), source.View{Client: true}, "a", evaluator.NewContext("ann"))
 		require.NoError(t, err)
@@ -136,7 +136,7 @@ func TestOFREPSource_HidesFlagsFromClientTokensByDefault(t *testing.T) {
 func TestClusterSource_ReportsThatItWasNeverReached(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
-	others, err := open(t, fmt.Sprintf(`old: {keys: [a], hoist: {urls: [%q]}}`, server.URL))
+	others, err := openSources(t, fmt.Sprintf(`old: {keys: [a], hoist: {urls: [%q]}}`, server.URL))
 	require.NoError(t, err)
 	require.Equal(t, "its cluster has not been reached yet", others.Of("a").Provider.Trouble())
 }

@@ -25,7 +25,7 @@ const benchBody = `{"context":{"targetingKey":"user-1","country":"FR","plan":"pr
 // BenchmarkOFREP measures one flag over 64 keep-alive connections beside a bare handler that reads the body and writes a
 // constant of the same size. The goal is at least 75 % of it.
 func BenchmarkOFREP(b *testing.B) {
-	n := apitest.GoldenNode(b)
+	n := apitest.NewGoldenNode(b)
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 	require.NoError(b, err)
 	b.Cleanup(func() { server.Close() })
@@ -37,26 +37,26 @@ func BenchmarkOFREP(b *testing.B) {
 	b.Run("bare", func(b *testing.B) {
 		bare := &http.Server{Handler: transport.NewBaseline(recorder.Body.Bytes())}
 		defer bare.Close()
-		drive(b, bare.Serve)
+		benchmarkOverTCP(b, bare.Serve)
 	})
-	b.Run("single", func(b *testing.B) { drive(b, server.Serve) })
+	b.Run("single", func(b *testing.B) { benchmarkOverTCP(b, server.Serve) })
 	files, err := certificate.Make(b.TempDir(), certificate.Subject{Names: []string{"node"}})
 	require.NoError(b, err)
 	reloader, err := certificate.Open(files[0], nil)
 	require.NoError(b, err)
 	b.Run("TLS", func(b *testing.B) {
-		driveOver(b, func(l net.Listener) error { return server.Serve(reloader.Listen(l)) }, secured)
+		benchmarkWithDialer(b, func(l net.Listener) error { return server.Serve(reloader.Listen(l)) }, dialTLS)
 	})
 	b.Run("TLS without the fast path", func(b *testing.B) {
 		plain := &http.Server{Handler: server}
 		defer plain.Close()
-		driveOver(b, func(l net.Listener) error { return plain.Serve(reloader.Listen(l)) }, secured)
+		benchmarkWithDialer(b, func(l net.Listener) error { return plain.Serve(reloader.Listen(l)) }, dialTLS)
 	})
 }
 
 // BenchmarkOFREPHandler measures the handler without net/http.
 func BenchmarkOFREPHandler(b *testing.B) {
-	n := apitest.GoldenNode(b)
+	n := apitest.NewGoldenNode(b)
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 	require.NoError(b, err)
 	defer server.Close()
@@ -72,16 +72,16 @@ func BenchmarkOFREPHandler(b *testing.B) {
 	}
 }
 
-// drive sends b.N requests over 64 connections, with a client that costs as little as possible.
-func drive(b *testing.B, serve func(net.Listener) error) {
-	driveOver(b, serve, func(address string) (net.Conn, error) { return net.Dial("tcp", address) })
+// benchmarkOverTCP sends b.N requests over 64 connections, with a client that costs as little as possible.
+func benchmarkOverTCP(b *testing.B, serve func(net.Listener) error) {
+	benchmarkWithDialer(b, serve, func(address string) (net.Conn, error) { return net.Dial("tcp", address) })
 }
 
-func secured(address string) (net.Conn, error) {
+func dialTLS(address string) (net.Conn, error) {
 	return tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true}) // certificate verification is not part of the benchmark
 }
 
-func driveOver(b *testing.B, serve func(net.Listener) error, dial func(address string) (net.Conn, error)) {
+func benchmarkWithDialer(b *testing.B, serve func(net.Listener) error, dial func(address string) (net.Conn, error)) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
 	defer listener.Close()

@@ -23,7 +23,7 @@ func FuzzBody(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
-	n := apitest.GoldenNode(f)
+	n := apitest.NewGoldenNode(f)
 	server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 	require.NoError(f, err)
 	f.Fuzz(func(t *testing.T, body string) {

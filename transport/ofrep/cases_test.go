@@ -31,8 +31,8 @@ func TestOFREP_PassesSharedCases(t *testing.T) {
 			}
 			require.NoError(t, json.Unmarshal(data, &file))
 			n := apitest.NewNode(t)
-			n.Load(t, file.Flags, file.Segments)
-			web, _ := apitest.Serve(t, n)
+			n.WriteDefinitions(t, file.Flags, file.Segments)
+			web, _ := apitest.StartServer(t, n)
 			behind := apitest.StartEdge(t, web.URL)
 			for _, c := range file.Cases {
 				body := `{"context":` + string(c.Context) + `}`

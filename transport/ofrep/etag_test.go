@@ -25,7 +25,7 @@ import (
 func TestOFREP_EqualETagsMeanEqualBodies(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n := apitest.GoldenNode(t)
+			n := apitest.NewGoldenNode(t)
 			server, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, NoAuth: true})
 			require.NoError(t, err)
 			defer server.Close()
@@ -33,9 +33,9 @@ func TestOFREP_EqualETagsMeanEqualBodies(t *testing.T) {
 			for range rapid.IntRange(1, 30).Draw(rt, "steps") {
 				switch rapid.IntRange(0, 6).Draw(rt, "step") {
 				case 0:
-					n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: rapid.SampledFrom([]string{"theme", "banner", "split", "hidden"}).Draw(rt, "flag"), Enabled: rapid.Bool().Draw(rt, "on")})
+					n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: rapid.SampledFrom([]string{"theme", "banner", "split", "hidden"}).Draw(rt, "flag"), Enabled: rapid.Bool().Draw(rt, "on")})
 				case 1:
-					n.Write(t, fsm.PutSegment{Scope: apitest.Dev, Segment: &evaluator.Segment{Key: "s", Include: []string{rapid.SampledFrom([]string{"u1", "u2"}).Draw(rt, "member")}}})
+					n.Write(t, fsm.PutSegment{Scope: apitest.DevScope, Segment: &evaluator.Segment{Key: "s", Include: []string{rapid.SampledFrom([]string{"u1", "u2"}).Draw(rt, "member")}}})
 				case 2:
 					time.Sleep(time.Duration(rapid.IntRange(1, 30).Draw(rt, "minutes")) * time.Minute)
 				}
@@ -62,7 +62,7 @@ func TestOFREP_EqualETagsMeanEqualBodies(t *testing.T) {
 }
 
 func TestOFREP_LimitsDecompressedRequestSize(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	zip := func(text string) string {
 		var b bytes.Buffer
 		w := gzip.NewWriter(&b)

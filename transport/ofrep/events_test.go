@@ -16,10 +16,10 @@ import (
 )
 
 func TestOFREPEvents_Golden(t *testing.T) {
-	theme := fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false}
+	theme := fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false}
 	t.Run("23 the next slot renews the URL although nothing changed", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			web, _, stop := apitest.Bubble(t, apitest.GoldenNode(t))
+			web, _, stop := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
 			defer stop()
 			first := apitest.EvaluateBulk(t, web, "")
 			time.Sleep(time.Minute)
@@ -28,64 +28,64 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			next := apitest.EvaluateBulk(t, web, "", "If-None-Match", first.Header.Get("ETag"))
 			require.Equal(t, 200, next.Status)
 			require.NotEqual(t, apitest.StreamURI(t, first), apitest.StreamURI(t, next))
-			require.Equal(t, apitest.Field(t, first.Body, "flags"), apitest.Field(t, next.Body, "flags"))
+			require.Equal(t, apitest.JSONField(t, first.Body, "flags"), apitest.JSONField(t, next.Body, "flags"))
 		})
 	})
 	t.Run("24 a change sends one event", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n := apitest.GoldenNode(t)
-			web, _, stop := apitest.Bubble(t, n)
+			n := apitest.NewGoldenNode(t)
+			web, _, stop := apitest.StartInMemoryServer(t, n)
 			defer stop()
 			s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
 			defer s.Close()
 			n.Write(t, theme)
-			require.Equal(t, apitest.Epoch+".43", s.Event())
+			require.Equal(t, apitest.Epoch+".43", s.ReadEventPosition())
 		})
 	})
 	t.Run("25 and 26 what was missed folds into one event at once", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n := apitest.GoldenNode(t)
-			web, _, stop := apitest.Bubble(t, n)
+			n := apitest.NewGoldenNode(t)
+			web, _, stop := apitest.StartInMemoryServer(t, n)
 			defer stop()
 			uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
 			for _, on := range []bool{false, true, false} {
-				n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: on})
+				n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: on})
 			}
 			for _, last := range []string{apitest.Epoch + ".42", apitest.Epoch + ".44", apitest.Epoch + ".45", apitest.Epoch + ".45-0000000000000000", "X.9", apitest.Epoch + ".99", "garbage", apitest.Epoch + ".x"} {
 				s := apitest.OpenEventStream(t, web, uri, "Last-Event-ID", last).ReadPreamble()
-				require.Equal(t, apitest.Epoch+".45", s.Event(), last)
+				require.Equal(t, apitest.Epoch+".45", s.ReadEventPosition(), last)
 				s.Close()
 			}
 			behind := apitest.OpenEventStream(t, web, uri).ReadPreamble()
-			newest := strings.TrimPrefix(behind.Block()[0], "id: ")
+			newest := strings.TrimPrefix(behind.ReadBlock()[0], "id: ")
 			behind.Close()
 			s := apitest.OpenEventStream(t, web, uri, "Last-Event-ID", newest).ReadPreamble()
 			defer s.Close()
 			began := time.Now()
-			require.Equal(t, []string{":"}, s.Block(), "nothing newer: comments only")
+			require.Equal(t, []string{":"}, s.ReadBlock(), "nothing newer: comments only")
 			require.Equal(t, 15*time.Second, time.Since(began))
 			since := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 			defer since.Close()
-			require.Equal(t, apitest.Epoch+".45", since.Event(), "since closes the gap when there is no Last-Event-ID")
+			require.Equal(t, apitest.Epoch+".45", since.ReadEventPosition(), "since closes the gap when there is no Last-Event-ID")
 		})
 	})
 	t.Run("an invisible change sends no event", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n := apitest.GoldenNode(t)
-			web, _, stop := apitest.Bubble(t, n)
+			n := apitest.NewGoldenNode(t)
+			web, _, stop := apitest.StartInMemoryServer(t, n)
 			defer stop()
 			s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
 			defer s.Close()
 			hidden := n.Flag(t, "hidden")
 			hidden.Metadata = nil
 			hidden.Off = "off"
-			n.Write(t, fsm.PutFlag{Scope: apitest.Dev, Flag: hidden})
-			require.Equal(t, []string{":"}, s.Block())
+			n.Write(t, fsm.PutFlag{Scope: apitest.DevScope, Flag: hidden})
+			require.Equal(t, []string{":"}, s.ReadBlock())
 		})
 	})
 	t.Run("27 foreign token", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			web, _, stop := apitest.Bubble(t, apitest.GoldenNode(t))
+			web, _, stop := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
 			defer stop()
 			uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
 			for _, st := range []string{"", "x", "x.y", strings.Replace(uri[strings.Index(uri, "st=")+3:], ".", "A.", 1)} {
@@ -98,8 +98,8 @@ func TestOFREPEvents_Golden(t *testing.T) {
 	})
 	t.Run("28 wait for the revision of the event", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			n := apitest.GoldenNode(t)
-			web, _, stop := apitest.Bubble(t, n)
+			n := apitest.NewGoldenNode(t)
+			web, _, stop := apitest.StartInMemoryServer(t, n)
 			defer stop()
 			event := "?flagConfigEtag=%22" + apitest.Epoch + ".43%22&flagConfigLastModified=1771622898"
 			began := time.Now()
@@ -110,7 +110,7 @@ func TestOFREPEvents_Golden(t *testing.T) {
 			time.AfterFunc(time.Second, func() { n.Write(t, theme) })
 			reached := apitest.EvaluateBulk(t, web, event)
 			require.Equal(t, 200, reached.Status)
-			require.EqualValues(t, 43, apitest.Field(t, reached.Body, "metadata", "hoist.revision"))
+			require.EqualValues(t, 43, apitest.JSONField(t, reached.Body, "metadata", "hoist.revision"))
 			require.Equal(t, 6*time.Second, time.Since(began))
 			for _, ignored := range []string{"?flagConfigEtag=%22X.99%22", "?flagConfigEtag=nonsense", "?flagConfigEtag=%", "?flagConfigLastModified=1"} {
 				require.Equal(t, 200, apitest.EvaluateBulk(t, web, ignored).Status, ignored)
@@ -122,11 +122,11 @@ func TestOFREPEvents_Golden(t *testing.T) {
 	})
 	t.Run("shutdown ends streams in order", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			web, _, stop := apitest.Bubble(t, apitest.GoldenNode(t))
+			web, _, stop := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
 			s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
 			stopped := make(chan struct{})
 			go func() { stop(); close(stopped) }()
-			require.Nil(t, s.Block())
+			require.Nil(t, s.ReadBlock())
 			require.NoError(t, s.In.Err())
 			s.Close()
 			<-stopped
@@ -137,17 +137,17 @@ func TestOFREPEvents_Golden(t *testing.T) {
 // An EventSource keeps one URL while the page is open, and OpenFeature's web provider treats every end of the stream as an error.
 func TestOFREPEvents_StreamLastsAsLongAsToken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth)
 		defer stop()
-		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.Bearer(n.TokenFor(t, "cli", apitest.ClientGrant(), 72*time.Hour))...))
+		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(n.CreateExpiringToken(t, "cli", apitest.ClientGrant(), 72*time.Hour))...))
 		s := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer s.Close()
 		for range 24 * 60 * 4 {
-			require.Equal(t, []string{":"}, s.Block())
+			require.Equal(t, []string{":"}, s.ReadBlock())
 		}
 		apitest.OpenEventStream(t, web, uri).ReadPreamble().Close() // reconnect after a broken connection
-		require.InDelta(t, 48, s.AwaitEnd().Hours(), 0.1, "the token has expired")
+		require.InDelta(t, 48, s.WaitForEnd().Hours(), 0.1, "the token has expired")
 		rejected := apitest.OpenEventStream(t, web, uri)
 		defer rejected.Close()
 		require.Equal(t, 401, rejected.Res.StatusCode)
@@ -157,17 +157,17 @@ func TestOFREPEvents_StreamLastsAsLongAsToken(t *testing.T) {
 // A restore starts a new epoch, while open browser tabs still have stream URLs from the previous one.
 func TestOFREPEvents_ReconnectsAfterRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		before, restored := apitest.GoldenNode(t), apitest.NewNodeWithEpoch(t, "another-epoch")
-		web, _, stop := apitest.Bubble(t, before, apitest.WithAuth)
-		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.Bearer(before.Token(t, "cli", apitest.ClientGrant()))...))
+		before, restored := apitest.NewGoldenNode(t), apitest.NewNodeWithEpoch(t, "another-epoch")
+		web, _, stop := apitest.StartInMemoryServer(t, before, apitest.WithAuth)
+		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(before.CreateToken(t, "cli", apitest.ClientGrant()))...))
 		stop()
-		restored.Token(t, "cli", apitest.ClientGrant())
-		restored.Put(t, `{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
-		web, _, stop = apitest.Bubble(t, restored, apitest.WithAuth)
+		restored.CreateToken(t, "cli", apitest.ClientGrant())
+		restored.PutFlagJSON(t, `{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+		web, _, stop = apitest.StartInMemoryServer(t, restored, apitest.WithAuth)
 		defer stop()
 		s := apitest.OpenEventStream(t, web, uri, "Last-Event-ID", apitest.Epoch+".42").ReadPreamble()
 		defer s.Close()
-		require.Contains(t, s.Event(), "another-epoch.")
+		require.Contains(t, s.ReadEventPosition(), "another-epoch.")
 	})
 }
 
@@ -177,7 +177,7 @@ func TestOFREPEvents_DefersClientWithRetryInterval(t *testing.T) {
 		edit func(*transport.Config)
 		node func(*testing.T) *apitest.Node
 	}{
-		"no room":         {func(cfg *transport.Config) { cfg.MaxStreams = 1 }, func(t *testing.T) *apitest.Node { return apitest.GoldenNode(t) }},
+		"no room":         {func(cfg *transport.Config) { cfg.MaxStreams = 1 }, func(t *testing.T) *apitest.Node { return apitest.NewGoldenNode(t) }},
 		"no state yet":    {func(*transport.Config) {}, func(*testing.T) *apitest.Node { return &apitest.Node{Store: fsm.NewStore()} }},
 		"no tokens known": {apitest.WithAuth, func(*testing.T) *apitest.Node { return &apitest.Node{Store: fsm.NewStore()} }},
 		"behind its cluster": {func(cfg *transport.Config) {
@@ -185,14 +185,14 @@ func TestOFREPEvents_DefersClientWithRetryInterval(t *testing.T) {
 			late.Lagging.Store(true)
 			late.Ended <- errors.New("not yet")
 			cfg.Node = late
-		}, func(t *testing.T) *apitest.Node { return apitest.GoldenNode(t) }},
+		}, func(t *testing.T) *apitest.Node { return apitest.NewGoldenNode(t) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				known, _, leave := apitest.Bubble(t, apitest.GoldenNode(t))
+				known, _, leave := apitest.StartInMemoryServer(t, apitest.NewGoldenNode(t))
 				uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, known, ""))
 				leave()
-				web, _, stop := apitest.Bubble(t, c.node(t), c.edit)
+				web, _, stop := apitest.StartInMemoryServer(t, c.node(t), c.edit)
 				defer stop()
 				if name == "no room" {
 					first := apitest.OpenEventStream(t, web, uri).ReadPreamble()
@@ -202,7 +202,7 @@ func TestOFREPEvents_DefersClientWithRetryInterval(t *testing.T) {
 				defer s.Close()
 				require.True(t, s.AskedToRetry())
 				require.Equal(t, "http://localhost:3000", s.Res.Header.Get("Access-Control-Allow-Origin"), "a browser gives up on what a page may not read")
-				require.Zero(t, s.AwaitEnd())
+				require.Zero(t, s.WaitForEnd())
 			})
 		})
 	}
@@ -211,36 +211,36 @@ func TestOFREPEvents_DefersClientWithRetryInterval(t *testing.T) {
 // A browser that stays connected to a partitioned server would never receive a kill.
 func TestOFREPEvents_StaleServerEndsStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))
 		s := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer s.Close()
 		n.SetAge(50 * time.Second) // an election does not end streams
-		require.Equal(t, []string{":"}, s.Block())
+		require.Equal(t, []string{":"}, s.ReadBlock())
 		n.SetAge(65 * time.Second)
-		require.Equal(t, 15*time.Second, s.AwaitEnd())
+		require.Equal(t, 15*time.Second, s.WaitForEnd())
 		again := apitest.OpenEventStream(t, web, uri).ReadPreamble()
 		defer again.Close()
 		for range 100 {
-			require.Equal(t, []string{":"}, again.Block(), "who finds no other server stays")
+			require.Equal(t, []string{":"}, again.ReadBlock(), "who finds no other server stays")
 		}
 	})
 }
 
 func TestOFREPEvents_UsesPublicPrefix(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t), func(cfg *transport.Config) { cfg.PublicPrefix = "/flags" })
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t), func(cfg *transport.Config) { cfg.PublicPrefix = "/flags" })
 	bulk := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{}`)
-	first := apitest.Field(t, bulk.Body, "eventStreams").([]any)[0].(map[string]any)
+	first := apitest.JSONField(t, bulk.Body, "eventStreams").([]any)[0].(map[string]any)
 	require.True(t, strings.HasPrefix(first["endpoint"].(map[string]any)["requestUri"].(string), "/flags/ofrep/v1/stream?st="))
 }
 
 // Proxies close a connection after one minute of silence, and clients after two.
 func TestOFREPEvents_HiddenChangesDoNotSuppressHeartbeats(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		s := apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, ""))).ReadPreamble()
 		defer s.Close()
@@ -249,12 +249,12 @@ func TestOFREPEvents_HiddenChangesDoNotSuppressHeartbeats(t *testing.T) {
 		others.Go(func() {
 			for i := range 10 {
 				time.Sleep(10 * time.Second)
-				n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "hidden", Enabled: i%2 == 0}) // an archived flag
+				n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "hidden", Enabled: i%2 == 0}) // an archived flag
 			}
 		})
 		for range 5 {
 			began := time.Now()
-			require.Equal(t, []string{":"}, s.Block())
+			require.Equal(t, []string{":"}, s.ReadBlock())
 			require.LessOrEqual(t, time.Since(began), 15*time.Second)
 		}
 	})

@@ -12,32 +12,32 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// meta returns the start of the metadata JSON of a flag that was last written at revision.
-func meta(revision string) string { return `"metadata":{"hoist.revision":` + revision }
+// metadataJSONPrefix returns the start of the metadata JSON of a flag that was last written at revision.
+func metadataJSONPrefix(revision string) string { return `"metadata":{"hoist.revision":` + revision }
 
 func TestOFREP_GoldenSingleRequests(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	for _, c := range []struct {
 		name, key, body string
 		status          int
 		want            string
 	}{
-		{"1 static", "banner", `{"context":{"targetingKey":"u"}}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + meta("42") + `}}`},
-		{"2 rule", "theme", `{"context":{"targetingKey":"u","country":"FR"}}`, 200, `{"key":"theme","value":"blue","reason":"TARGETING_MATCH","variant":"blue",` + meta("2") + `,"hoist.rule":"eu"}}`},
-		{"3 default", "theme", `{"context":{}}`, 200, `{"key":"theme","value":"green","reason":"DEFAULT","variant":"green",` + meta("2") + `}}`},
-		{"4 split first", "split", `{"context":{"targetingKey":"user-1"}}`, 200, `{"key":"split","value":true,"reason":"SPLIT","variant":"first",` + meta("3") + `}}`},
-		{"4 split second", "split", `{"context":{"targetingKey":"user-2"}}`, 200, `{"key":"split","value":false,"reason":"SPLIT","variant":"second",` + meta("3") + `}}`},
+		{"1 static", "banner", `{"context":{"targetingKey":"u"}}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
+		{"2 rule", "theme", `{"context":{"targetingKey":"u","country":"FR"}}`, 200, `{"key":"theme","value":"blue","reason":"TARGETING_MATCH","variant":"blue",` + metadataJSONPrefix("2") + `,"hoist.rule":"eu"}}`},
+		{"3 default", "theme", `{"context":{}}`, 200, `{"key":"theme","value":"green","reason":"DEFAULT","variant":"green",` + metadataJSONPrefix("2") + `}}`},
+		{"4 split first", "split", `{"context":{"targetingKey":"user-1"}}`, 200, `{"key":"split","value":true,"reason":"SPLIT","variant":"first",` + metadataJSONPrefix("3") + `}}`},
+		{"4 split second", "split", `{"context":{"targetingKey":"user-2"}}`, 200, `{"key":"split","value":false,"reason":"SPLIT","variant":"second",` + metadataJSONPrefix("3") + `}}`},
 		{"5 no targeting key", "split", `{"context":{}}`, 400, `{"key":"split","errorCode":"TARGETING_KEY_MISSING","errorDetails":"the flag has a split, but the context has no targetingKey"}`},
 		{"6 empty targeting key", "split", `{"context":{"targetingKey":""}}`, 400, `{"key":"split","errorCode":"TARGETING_KEY_MISSING","errorDetails":"the flag has a split, but the context has no targetingKey"}`},
-		{"7 disabled (S2-14)", "dark", `{"context":{"targetingKey":"u"}}`, 200, `{"key":"dark","value":false,"reason":"DISABLED","variant":"off",` + meta("4") + `}}`},
-		{"8 disabled without off variant (S2-14)", "legacy", `{"context":{}}`, 200, `{"key":"legacy","reason":"DISABLED","variant":"default",` + meta("5") + `}}`},
+		{"7 disabled (S2-14)", "dark", `{"context":{"targetingKey":"u"}}`, 200, `{"key":"dark","value":false,"reason":"DISABLED","variant":"off",` + metadataJSONPrefix("4") + `}}`},
+		{"8 disabled without off variant (S2-14)", "legacy", `{"context":{}}`, 200, `{"key":"legacy","reason":"DISABLED","variant":"default",` + metadataJSONPrefix("5") + `}}`},
 		{"9 archived (S2-16)", "hidden", `{}`, 404, `{"key":"hidden","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 unknown", "nope", `{}`, 404, `{"key":"nope","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 two segments", "a/b", `{}`, 404, `{"key":"a/b","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 encoded slash", "a%2Fb", `{}`, 404, `{"key":"a/b","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
 		{"9 never cleaned", "x/../banner", `{}`, 404, `{"key":"x/../banner","errorCode":"FLAG_NOT_FOUND","errorDetails":"flag not found"}`},
-		{"11 empty body object", "banner", `{}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + meta("42") + `}}`},
-		{"members beside the context are ignored", "banner", `{"extra":[1,{"a":2}],"context":{}}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + meta("42") + `}}`},
+		{"11 empty body object", "banner", `{}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
+		{"members beside the context are ignored", "banner", `{"extra":[1,{"a":2}],"context":{}}`, 200, `{"key":"banner","value":true,"reason":"STATIC","variant":"on",` + metadataJSONPrefix("42") + `}}`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/"+c.key, c.body)
@@ -55,7 +55,7 @@ func TestOFREP_GoldenSingleRequests(t *testing.T) {
 }
 
 func TestOFREP_GoldenBadRequests(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	deep := `{"a":` + strings.Repeat("[", 40) + strings.Repeat("]", 40) + `}`
 	for _, c := range []struct {
 		name, body string
@@ -82,15 +82,15 @@ func TestOFREP_GoldenBadRequests(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/banner", c.body)
 			require.Equal(t, c.status, a.Status, a.Body)
-			require.Equal(t, c.code, apitest.Field(t, a.Body, "errorCode"))
-			require.Equal(t, "banner", apitest.Field(t, a.Body, "key"))
-			require.NotEmpty(t, apitest.Field(t, a.Body, "errorDetails"))
+			require.Equal(t, c.code, apitest.JSONField(t, a.Body, "errorCode"))
+			require.Equal(t, "banner", apitest.JSONField(t, a.Body, "key"))
+			require.NotEmpty(t, apitest.JSONField(t, a.Body, "errorDetails"))
 		})
 	}
 	t.Run("bulk errors have no key", func(t *testing.T) {
 		a := apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":1}`)
 		require.Equal(t, 400, a.Status)
-		require.NotContains(t, apitest.Field(t, a.Body), "key")
+		require.NotContains(t, apitest.JSONField(t, a.Body), "key")
 	})
 	t.Run("12 content type", func(t *testing.T) {
 		for media, status := range map[string]int{
@@ -122,8 +122,8 @@ func TestOFREP_GoldenBadRequests(t *testing.T) {
 }
 
 func TestOFREP_GoldenBulk(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	web, _ := apitest.Serve(t, n)
+	n := apitest.NewGoldenNode(t)
+	web, _ := apitest.StartServer(t, n)
 	url := web.URL + "/ofrep/v1/evaluate/flags"
 	user1 := `{"context":{"targetingKey":"user-1"}}`
 	first := apitest.Post(t, url, user1)
@@ -133,12 +133,12 @@ func TestOFREP_GoldenBulk(t *testing.T) {
 
 	t.Run("16 order and form", func(t *testing.T) {
 		var keys []string
-		for _, item := range apitest.Field(t, first.Body, "flags").([]any) {
+		for _, item := range apitest.JSONField(t, first.Body, "flags").([]any) {
 			keys = append(keys, item.(map[string]any)["key"].(string))
 		}
 		require.Equal(t, []string{"banner", "dark", "legacy", "split", "theme"}, keys)
-		require.EqualValues(t, 42, apitest.Field(t, first.Body, "metadata", "hoist.revision"))
-		stream := apitest.Field(t, first.Body, "eventStreams").([]any)[0].(map[string]any)
+		require.EqualValues(t, 42, apitest.JSONField(t, first.Body, "metadata", "hoist.revision"))
+		stream := apitest.JSONField(t, first.Body, "eventStreams").([]any)[0].(map[string]any)
 		require.Equal(t, "sse", stream["type"])
 		require.EqualValues(t, 120, stream["inactivityDelaySec"])
 		require.Contains(t, stream["endpoint"].(map[string]any)["requestUri"], "&since="+apitest.Epoch+".42")
@@ -167,29 +167,29 @@ func TestOFREP_GoldenBulk(t *testing.T) {
 		require.Equal(t, 304, apitest.Post(t, url, user1, "If-None-Match", e1).Status)
 		hidden := n.Flag(t, "hidden")
 		hidden.Description = "still hidden"
-		n.Write(t, fsm.PutFlag{Scope: apitest.Dev, Flag: hidden})
+		n.Write(t, fsm.PutFlag{Scope: apitest.DevScope, Flag: hidden})
 		require.Equal(t, 304, apitest.Post(t, url, user1, "If-None-Match", e1).Status)
 	})
 	t.Run("21 one flag fails alone", func(t *testing.T) {
 		a := apitest.Post(t, url, `{"context":{}}`)
 		require.Equal(t, 200, a.Status)
-		for _, item := range apitest.Field(t, a.Body, "flags").([]any) {
+		for _, item := range apitest.JSONField(t, a.Body, "flags").([]any) {
 			item := item.(map[string]any)
 			require.Equal(t, item["key"] == "split", item["errorCode"] == "TARGETING_KEY_MISSING", item)
 		}
 	})
 	t.Run("20 a change of theme", func(t *testing.T) {
-		receipt := n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false})
+		receipt := n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false})
 		a := apitest.Post(t, url, user1, "If-None-Match", e1)
 		require.Equal(t, 200, a.Status)
 		require.NotEqual(t, e1, a.Header.Get("ETag"))
-		require.EqualValues(t, receipt.Revision, apitest.Field(t, a.Body, "metadata", "hoist.revision"))
+		require.EqualValues(t, receipt.Revision, apitest.JSONField(t, a.Body, "metadata", "hoist.revision"))
 	})
 	t.Run("an empty environment", func(t *testing.T) {
 		n.Write(t, fsm.CreateEnvironment{Tenant: "default", Environment: "qa"})
 		a := apitest.Post(t, url, `{}`, "X-Hoist-Environment", "production")
 		require.Equal(t, 200, a.Status)
-		require.Empty(t, apitest.Field(t, a.Body, "flags"))
+		require.Empty(t, apitest.JSONField(t, a.Body, "flags"))
 		require.Contains(t, a.Body, `"flags":[]`)
 		fresh := apitest.Post(t, url, `{}`, "X-Hoist-Environment", "production", "If-None-Match", apitest.Post(t, url, `{}`, "X-Hoist-Environment", "qa").Header.Get("ETag"))
 		require.Equal(t, 200, fresh.Status, "the tag of another environment that looks the same")
@@ -197,7 +197,7 @@ func TestOFREP_GoldenBulk(t *testing.T) {
 }
 
 func TestOFREP_GoldenCrossOrigin(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
 	url := web.URL + "/ofrep/v1/evaluate/flags/banner"
 	t.Run("29 preflight", func(t *testing.T) {
 		a := apitest.Do(t, http.MethodOptions, url, "", "Origin", "http://localhost:5173", "Access-Control-Request-Method", "POST")

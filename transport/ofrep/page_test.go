@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// evaluations sums hoist_evaluations_total by reason.
-func evaluations(t *testing.T, registry *prometheus.Registry) map[string]float64 {
+// evaluationCountsByReason sums hoist_evaluations_total by reason.
+func evaluationCountsByReason(t *testing.T, registry *prometheus.Registry) map[string]float64 {
 	t.Helper()
 	families, err := registry.Gather()
 	require.NoError(t, err)
@@ -41,8 +41,8 @@ func evaluations(t *testing.T, registry *prometheus.Registry) map[string]float64
 // The first bulk response of a snapshot is encoded flag by flag, and later ones from a prerendered cache. Bodies and counters must be
 // identical.
 func TestOFREPBulk_CachedResponsesMatchUncached(t *testing.T) {
-	n := apitest.GoldenNode(t)
-	n.Put(t, `{"key":"rolled","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on","label":"rollout:r1"}}`)
+	n := apitest.NewGoldenNode(t)
+	n.PutFlagJSON(t, `{"key":"rolled","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on","label":"rollout:r1"}}`)
 	request := func(h http.Handler, body string) string {
 		r := httptest.NewRequest(http.MethodPost, "/ofrep/v1/evaluate/flags", strings.NewReader(body))
 		r.Header.Set("Content-Type", "application/json")
@@ -58,13 +58,13 @@ func TestOFREPBulk_CachedResponsesMatchUncached(t *testing.T) {
 		require.NoError(t, err)
 		request(paged, `{}`)
 		request(paged, `{}`)
-		before := evaluations(t, warm)
+		before := evaluationCountsByReason(t, warm)
 		for _, body := range bodies {
 			registry := prometheus.NewRegistry()
 			direct, err := transport.NewCore(transport.Config{Store: n.Store, Node: n, Registry: registry, NoAuth: true})
 			require.NoError(t, err)
 			require.Equal(t, request(direct, body), request(paged, body), "round %d, %s", round, body)
-			after, want := evaluations(t, warm), evaluations(t, registry)
+			after, want := evaluationCountsByReason(t, warm), evaluationCountsByReason(t, registry)
 			for reason, count := range after {
 				if count -= before[reason]; count > 0 {
 					require.Equal(t, want[reason], count, reason)
@@ -74,7 +74,7 @@ func TestOFREPBulk_CachedResponsesMatchUncached(t *testing.T) {
 			require.NoError(t, direct.Close())
 		}
 		require.NoError(t, paged.Close())
-		n.Put(t, `{"key":"aaa","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+		n.PutFlagJSON(t, `{"key":"aaa","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
 	}
 }
 
@@ -82,9 +82,9 @@ func TestOFREPBulk_ServesEnvironmentsTooLargeToCache(t *testing.T) {
 	n := apitest.NewNode(t)
 	value := strings.Repeat("x", 60_000)
 	for i := range 80 {
-		n.Put(t, `{"key":"f`+strconv.Itoa(i)+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+value+`"}],"default":{"variant":"a"}}`)
+		n.PutFlagJSON(t, `{"key":"f`+strconv.Itoa(i)+`","type":"string","enabled":true,"variants":[{"key":"a","value":"`+value+`"}],"default":{"variant":"a"}}`)
 	}
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	for range 3 {
 		require.Greater(t, len(apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{}`).Body), 80*60_000)
 	}

@@ -20,14 +20,14 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// upstream is a server without flags that can be down.
-type upstream struct {
+// fakeServer is a server without flags that can be down.
+type fakeServer struct {
 	t      *testing.T
 	down   atomic.Bool
 	events atomic.Pointer[hoistv1.RecordEventsRequest] // the last reported batch
 }
 
-func (u *upstream) RoundTrip(r *http.Request) (*http.Response, error) {
+func (u *fakeServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	if strings.HasSuffix(r.URL.Path, "EventService/Record") {
 		body, err := io.ReadAll(r.Body)
 		batch := &hoistv1.RecordEventsRequest{}
@@ -61,13 +61,13 @@ func (u *upstream) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Content-Type": {"application/connect+proto"}}, Body: reader}, nil
 }
 
-func (u *upstream) provider(cfg client.Config) *Provider {
+func (u *fakeServer) newProvider(cfg client.Config) *Provider {
 	cfg.Addr, cfg.HTTPClient, cfg.NoUseReport = "http://node", &http.Client{Transport: u}, true
 	return NewProvider(cfg)
 }
 
-// kinds drains the pending events and returns their types.
-func kinds(p *Provider) (out []openfeature.EventType) {
+// takeEventTypes drains the pending events and returns their types.
+func takeEventTypes(p *Provider) (out []openfeature.EventType) {
 	synctest.Wait()
 	for len(p.events) > 0 {
 		out = append(out, (<-p.events).EventType)
@@ -79,16 +79,16 @@ func TestProvider_EmitsReadyAfterServerRecovers(t *testing.T) {
 	for name, cfg := range map[string]client.Config{"a start that waits": {}, "a start that does not": {StartEmpty: true}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				u := &upstream{t: t}
+				u := &fakeServer{t: t}
 				u.down.Store(true)
-				p := u.provider(cfg)
+				p := u.newProvider(cfg)
 				defer p.Shutdown()
 				err := p.Init(openfeature.EvaluationContext{})
 				require.Equal(t, !cfg.StartEmpty, err != nil, err)
-				require.Equal(t, []openfeature.EventType{openfeature.ProviderError}, kinds(p))
+				require.Equal(t, []openfeature.EventType{openfeature.ProviderError}, takeEventTypes(p))
 				u.down.Store(false)
 				time.Sleep(time.Minute)
-				require.Equal(t, []openfeature.EventType{openfeature.ProviderReady}, kinds(p), "the SDK believes the last event")
+				require.Equal(t, []openfeature.EventType{openfeature.ProviderReady}, takeEventTypes(p), "the SDK believes the last event")
 				require.ErrorContains(t, p.BooleanEvaluation(t.Context(), "x", true, nil).Error(), "FLAG_NOT_FOUND")
 			})
 		})
@@ -97,24 +97,24 @@ func TestProvider_EmitsReadyAfterServerRecovers(t *testing.T) {
 
 func TestProvider_LeavesFirstReadyToSDK(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := (&upstream{t: t}).provider(client.Config{})
+		p := (&fakeServer{t: t}).newProvider(client.Config{})
 		for range 2 { // under two names
 			require.NoError(t, p.Init(openfeature.EvaluationContext{}))
 		}
-		require.Empty(t, kinds(p))
+		require.Empty(t, takeEventTypes(p))
 		p.Shutdown()
 		p.Shutdown()
 		require.NoError(t, p.Init(openfeature.EvaluationContext{}), "it may start again")
-		require.Empty(t, kinds(p))
+		require.Empty(t, takeEventTypes(p))
 		p.Shutdown()
 	})
 }
 
 func TestProvider_ShutsDownDuringInit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u := &upstream{t: t}
+		u := &fakeServer{t: t}
 		u.down.Store(true)
-		p := u.provider(client.Config{})
+		p := u.newProvider(client.Config{})
 		started := make(chan error, 1)
 		ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 		defer cancel()
@@ -129,8 +129,8 @@ func TestProvider_ShutsDownDuringInit(t *testing.T) {
 
 func TestTrack_ReportsOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		u := &upstream{t: t}
-		p := u.provider(client.Config{})
+		u := &fakeServer{t: t}
+		p := u.newProvider(client.Config{})
 		require.NoError(t, p.Init(openfeature.EvaluationContext{}))
 		p.Track(t.Context(), "purchase", openfeature.NewEvaluationContext("ann", map[string]any{"email": "ann@shop.example"}), openfeature.NewTrackingEventDetails(20))
 		p.Shutdown()

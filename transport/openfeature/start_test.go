@@ -32,9 +32,9 @@ func TestProvider_StartsThroughSDKWithoutServer(t *testing.T) {
 			ready, failed := make(chan struct{}, 9), make(chan struct{}, 9)
 			onReady, onError := func(openfeature.EventDetails) { ready <- struct{}{} }, func(openfeature.EventDetails) { failed <- struct{}{} }
 
-			u := &upstream{t: t}
+			u := &fakeServer{t: t}
 			u.down.Store(true)
-			p := u.provider(client.Config{})
+			p := u.newProvider(client.Config{})
 			p.wait = 100 * time.Millisecond
 			openfeature.AddHandler(openfeature.ProviderError, &onError)
 			require.Equal(t, c.waits, c.set(t, p) != nil)

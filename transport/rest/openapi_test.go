@@ -20,7 +20,7 @@ func TestOpenAPI_DocumentIsConsistent(t *testing.T) {
 		switch v := v.(type) {
 		case map[string]any:
 			if to, ok := v["$ref"].(string); ok {
-				require.NotNil(t, resolve(document, to), "%s refers to %s, which is not there", at, to)
+				require.NotNil(t, resolveRef(document, to), "%s refers to %s, which is not there", at, to)
 			}
 			if id, ok := v["operationId"].(string); ok {
 				require.False(t, ids[id], "%s is there twice", id)
@@ -40,7 +40,7 @@ func TestOpenAPI_DocumentIsConsistent(t *testing.T) {
 	require.Greater(t, len(ids), 30)
 }
 
-func resolve(document map[string]any, to string) any {
+func resolveRef(document map[string]any, to string) any {
 	var at any = document
 	for _, name := range strings.Split(strings.TrimPrefix(to, "#/"), "/") {
 		object, ok := at.(map[string]any)
@@ -63,11 +63,11 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 		operation, path, body string
 		status                int
 	}{
-		{"POST " + flags, flags, apitest.FlagBody, 201},
+		{"POST " + flags, flags, apitest.CheckoutFlagJSON, 201},
 		{"POST " + flags, flags, split, 201},
 		{"POST " + flags, flags, `{"key":"checkout"}`, 422},
 		{"POST " + flags, flags, `{"nope":1}`, 400},
-		{"POST " + flags, flags, apitest.FlagBody, 409},
+		{"POST " + flags, flags, apitest.CheckoutFlagJSON, 409},
 		{"GET " + flags, flags, "", 200},
 		{"GET " + flags + "/{key}", flags + "/search", "", 200},
 		{"GET " + flags + "/{key}", flags + "/none", "", 404},
@@ -110,7 +110,7 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 		{"POST /api/v1/config/environments", "/api/v1/config/environments", `{"key":"qa"}`, 201},
 		{"GET /api/v1/config/environments/{key}", "/api/v1/config/environments/qa", "", 200},
 		{"POST /api/v1/config/approvals/flags/{key}/toggle", "/api/v1/config/approvals/flags/checkout/toggle", `{"justification":"j"}`, 201},
-		{"POST /api/v1/config/promotions", "/api/v1/config/promotions", apitest.PromotionOf("dev", "staging", "FULL", ""), 201},
+		{"POST /api/v1/config/promotions", "/api/v1/config/promotions", apitest.PromotionBody("dev", "staging", "FULL", ""), 201},
 		{"GET /api/v1/config/promotions", "/api/v1/config/promotions", "", 200},
 		{"GET /api/v1/config/promotions/diff", "/api/v1/config/promotions/diff?source=dev&target=staging", "", 200},
 		{"GET /api/v1/config/approvals", "/api/v1/config/approvals", "", 200},
@@ -130,7 +130,7 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 		require.Equal(t, c.status, got.Status, "%s: %s", c.operation, got.Body)
 		apitest.RequireMatchesOpenAPI(t, document, c.operation, got)
 		if c.body != "" && method == http.MethodPost && c.status != http.StatusConflict {
-			err := apitest.Validate(t, document, apitest.OperationPointer(c.operation)+"/requestBody"+apitest.JSONSchemaPointer, c.body)
+			err := apitest.ValidateAgainstSchema(t, document, apitest.OperationPointer(c.operation)+"/requestBody"+apitest.JSONSchemaPointer, c.body)
 			require.Equal(t, c.status >= 400, err != nil, "the schema and the server disagree on %s: %v", c.body, err)
 		}
 	}
@@ -139,14 +139,14 @@ func TestOpenAPI_ResponsesMatchSchemas(t *testing.T) {
 // A schedule action that needs approval returns the change request's ID instead of the unchanged schedule.
 func TestSchedulesREST_PendingActionReturnsChangeID(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	made := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time", `{"flagId":"pay","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`)
-	at := web.URL + "/api/v1/config/schedules/" + apitest.Field(t, made.Body, "id").(string)
+	at := web.URL + "/api/v1/config/schedules/" + apitest.JSONField(t, made.Body, "id").(string)
 	for _, call := range [][2]string{{http.MethodPost, "/pause"}, {http.MethodPost, "/resume"}, {http.MethodDelete, ""}} {
 		a := apitest.Do(t, call[0], at+call[1], "", "Hoist-Change", "it waits")
 		require.Equal(t, http.StatusAccepted, a.Status, a.Body)
-		require.NotEmpty(t, apitest.Field(t, a.Body, "changeId"), a.Body)
+		require.NotEmpty(t, apitest.JSONField(t, a.Body, "changeId"), a.Body)
 		require.NotContains(t, a.Body, "flagId")
 	}
 }

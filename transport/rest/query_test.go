@@ -14,8 +14,8 @@ import (
 // Tries the common spellings of true and false on every kind of write.
 func TestREST_DryRunNeverWrites(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	web, _ := apitest.StartServer(t, n)
 	flag := web.URL + "/api/v1/config/feature-flags/pay"
 	for text, status := range map[string]int{"true": 200, "True": 200, "TRUE": 200, "1": 200, "yes": 200, "on": 200, "": 400, "maybe": 400, "true&dryRun=false": 400} {
 		for _, write := range []struct{ method, url, body string }{
@@ -28,20 +28,20 @@ func TestREST_DryRunNeverWrites(t *testing.T) {
 	}
 	got := apitest.Do(t, http.MethodGet, flag, "")
 	require.Equal(t, http.StatusOK, got.Status)
-	require.Equal(t, true, apitest.Field(t, got.Body, "enabled"))
-	require.Equal(t, false, apitest.Field(t, got.Body, "killed"))
+	require.Equal(t, true, apitest.JSONField(t, got.Body, "enabled"))
+	require.Equal(t, false, apitest.JSONField(t, got.Body, "killed"))
 	require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodDelete, flag+"?dryRun=False", "").Status)
 	require.Equal(t, http.StatusNotFound, apitest.Do(t, http.MethodGet, flag, "").Status)
 }
 
 func TestREST_ParsesBooleanParametersConsistently(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
-	n.Put(t, strings.Replace(apitest.PayFlag, `"key":"pay"`, `"key":"old","archived":true`, 1))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	n.PutFlagJSON(t, strings.Replace(apitest.PayFlagJSON, `"key":"pay"`, `"key":"old","archived":true`, 1))
+	web, _ := apitest.StartServer(t, n)
 	flags := web.URL + "/api/v1/config/feature-flags"
 	for query, want := range map[string][]string{"archived=True": {"old", "pay"}, "archived=1": {"old", "pay"}, "archived=no": {"pay"}, "archived=&enabled=": {"pay"}, "enabled=False": {}, "enabled=Yes": {"pay"}} {
-		require.Equal(t, want, append([]string{}, apitest.KeysOf(t, apitest.Do(t, http.MethodGet, flags+"?"+query, "").Body)...), query)
+		require.Equal(t, want, append([]string{}, apitest.ItemKeys(t, apitest.Do(t, http.MethodGet, flags+"?"+query, "").Body)...), query)
 	}
 	for _, path := range []string{"/api/v1/config/feature-flags?archived=x", "/api/v1/config/feature-flags?enabled=x", "/api/v1/rollouts?live=x"} {
 		require.Equal(t, http.StatusBadRequest, apitest.Do(t, http.MethodGet, web.URL+path, "").Status, path)
@@ -55,8 +55,8 @@ func TestREST_ParsesBooleanParametersConsistently(t *testing.T) {
 
 func TestREST_WriteRejectsUnknownParameter(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	web, _ := apitest.StartServer(t, n)
 	flag := web.URL + "/api/v1/config/feature-flags/pay"
 	for _, query := range []string{"dryrun=true", "dry_run=true", "enviroment=staging", "force"} {
 		a := apitest.Do(t, http.MethodDelete, flag+"?"+query, "")
@@ -79,7 +79,7 @@ func TestREST_WritesAcceptDocumentedParameters(t *testing.T) {
 			for _, p := range operation.(map[string]any)["parameters"].([]any) {
 				p := p.(map[string]any)
 				if to, ok := p["$ref"].(string); ok {
-					p = resolve(document, to).(map[string]any)
+					p = resolveRef(document, to).(map[string]any)
 				}
 				if p["in"] == "query" {
 					described[p["name"].(string)] = true

@@ -15,8 +15,8 @@ import (
 // Sends valid JSON of the wrong type to every route that reads a body. No route may return 500.
 func TestREST_WrongBodyTypeIsNoServerError(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	members := []string{"items", "context", "environments", "configIds", "enabled", "reason", "version", "key", "flagId", "rules", "variants", "metadata",
 		"include", "approvers", "proposedValue", "value", "default", "name", "comment", "startTime"}
 	bodies := []string{`null`, ` null `, `[]`, `[null]`, `5`, `"x"`, `true`}
@@ -26,7 +26,7 @@ func TestREST_WrongBodyTypeIsNoServerError(t *testing.T) {
 		}
 	}
 	fill := strings.NewReplacer("{key}", "pay", "{id}", "x", "{move}", "approve", "{part}", "versions", "{tag}", "x")
-	for _, operation := range apitest.Operations(t) {
+	for _, operation := range apitest.OpenAPIOperations(t) {
 		method, path, _ := strings.Cut(operation, " ")
 		if method == http.MethodGet || method == http.MethodDelete || path == rest.TriggerPath { // a trigger accepts any body
 			continue
@@ -44,8 +44,8 @@ func TestREST_WrongBodyTypeIsNoServerError(t *testing.T) {
 // Evaluations ignore unknown fields, so that newer clients work with older servers. Writes reject them.
 func TestREST_OnlyEvaluationsIgnoreUnknownFields(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.PayFlag)
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, apitest.PayFlagJSON)
+	web, _ := apitest.StartServer(t, n)
 	for call, status := range map[string]int{"evaluate": 200, "toggle": 400, "kill": 400, "unkill": 400, "rollback": 400} {
 		a := apitest.Do(t, http.MethodPost, web.URL+"/api/v1/config/feature-flags/pay/"+call, `{"context":{"targetingKey":"u"},"since":2}`)
 		require.Equal(t, status, a.Status, "%s: %s", call, a.Body)
@@ -54,7 +54,7 @@ func TestREST_OnlyEvaluationsIgnoreUnknownFields(t *testing.T) {
 
 func TestWrites_RejectDuplicateKeys(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	config := func(key, value string) string {
 		return `{"key":"` + key + `","kind":"config","type":"string","value":"` + value + `"}`
 	}
@@ -86,7 +86,7 @@ func TestWrites_RejectDuplicateKeys(t *testing.T) {
 		require.Contains(t, a.Body, "manifest.duplicate", body)
 		require.Contains(t, a.Body, call[1], body)
 	}
-	require.Empty(t, apitest.KeysOf(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/config/configs", "").Body))
+	require.Empty(t, apitest.ItemKeys(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/config/configs", "").Body))
 	a := apitest.Do(t, http.MethodPost, web.URL+"/api/v1/config/configs/import", `{"items":[`+config("a", "first")+`,`+config("b", "first")+`]}`)
 	require.Equal(t, http.StatusOK, a.Status, a.Body)
 }

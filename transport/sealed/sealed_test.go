@@ -13,14 +13,14 @@ import (
 	"github.com/hoistflags/hoist/transport/sealed"
 )
 
-func write(text string) func(io.Writer) error {
+func stringWriterFunc(text string) func(io.Writer) error {
 	return func(w io.Writer) error { _, err := io.WriteString(w, text); return err }
 }
 
 // Any corruption must produce an error rather than different content.
 func TestRead_RejectsCorruptFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
-	require.NoError(t, sealed.Write(path, write("what was written")))
+	require.NoError(t, sealed.Write(path, stringWriterFunc("what was written")))
 	got, err := sealed.Read(path)
 	require.NoError(t, err)
 	require.Equal(t, "what was written", string(got))
@@ -42,16 +42,16 @@ func TestRead_RejectsCorruptFile(t *testing.T) {
 func TestWrite_KeepsOldFileOnFailure(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "f")
-	require.NoError(t, sealed.Write(path, write("old")))
+	require.NoError(t, sealed.Write(path, stringWriterFunc("old")))
 	full := errors.New("no space")
-	require.ErrorIs(t, sealed.Write(path, func(w io.Writer) error { return errors.Join(write("new")(w), full) }), full)
+	require.ErrorIs(t, sealed.Write(path, func(w io.Writer) error { return errors.Join(stringWriterFunc("new")(w), full) }), full)
 	got, err := sealed.Read(path)
 	require.NoError(t, err)
 	require.Equal(t, "old", string(got))
 	names, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Len(t, names, 1, "nothing else is left in the folder")
-	require.Error(t, sealed.Write(filepath.Join(dir, "nowhere", "f"), write("new")))
+	require.Error(t, sealed.Write(filepath.Join(dir, "nowhere", "f"), stringWriterFunc("new")))
 	_, err = sealed.Read(filepath.Join(dir, "nothing"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 }

@@ -17,27 +17,27 @@ import (
 )
 
 // memoryLedger is an in-memory service.Ledger. Tests choose which audit events it has.
-type memoryLedger struct{ rows []model.Written }
+type memoryLedger struct{ events []model.Written }
 
 func (k *memoryLedger) Head() (uint64, string) {
-	if len(k.rows) == 0 {
+	if len(k.events) == 0 {
 		return 0, ""
 	}
-	last := k.rows[len(k.rows)-1]
+	last := k.events[len(k.events)-1]
 	return last.Seq, last.Hash
 }
 
 func (k *memoryLedger) Find(want model.AuditFilter, before uint64, limit int) (out []model.Written, err error) {
-	for i := len(k.rows) - 1; i >= 0 && len(out) < limit; i-- {
-		if (before == 0 || k.rows[i].Seq < before) && want.Matches(&k.rows[i].Audit) {
-			out = append(out, k.rows[i])
+	for i := len(k.events) - 1; i >= 0 && len(out) < limit; i-- {
+		if (before == 0 || k.events[i].Seq < before) && want.Matches(&k.events[i].Audit) {
+			out = append(out, k.events[i])
 		}
 	}
 	return out, nil
 }
 
 func (k *memoryLedger) Rows(after uint64, limit, _ int) ([]model.Written, error) {
-	return k.rows[min(int(after), len(k.rows)):min(int(after)+limit, len(k.rows))], nil
+	return k.events[min(int(after), len(k.events)):min(int(after)+limit, len(k.events))], nil
 }
 
 func (k *memoryLedger) Verify() (model.AuditReport, error) {
@@ -45,17 +45,17 @@ func (k *memoryLedger) Verify() (model.AuditReport, error) {
 	return model.AuditReport{Rows: seq, First: 1, Last: seq, Hash: hash}, nil
 }
 
-// keep copies all of the node's current audit events into the ledger.
-func (k *memoryLedger) keep(n *apitest.Node) {
+// copyEventsFrom copies all of the node's current audit events into the ledger.
+func (k *memoryLedger) copyEventsFrom(n *apitest.Node) {
 	seq, _ := k.Head()
-	k.rows = append(k.rows, n.Store.State().Written(seq, 1<<20)...)
+	k.events = append(k.events, n.Store.State().Written(seq, 1<<20)...)
 }
 
 func withLedger(k *memoryLedger) func(*transport.Config) {
 	return func(c *transport.Config) { c.Ledger = k }
 }
 
-func seqs(t *testing.T, body string) (out []uint64, next string) {
+func parseAuditSequences(t *testing.T, body string) (out []uint64, next string) {
 	t.Helper()
 	var list struct {
 		Items      []struct{ Seq uint64 }
@@ -73,17 +73,17 @@ func TestAuditREST_Filters(t *testing.T) {
 	for _, inLedger := range []int{0, 3, 100} {
 		t.Run(fmt.Sprint(inLedger), func(t *testing.T) {
 			n, k := apitest.NewNode(t), &memoryLedger{}
-			web, _ := apitest.Serve(t, n, withLedger(k))
+			web, _ := apitest.StartServer(t, n, withLedger(k))
 			began := time.Now().Add(-time.Minute).UTC().Format(time.RFC3339)
 			write := func(user, correlation, method, path, body string) {
 				t.Helper()
 				got := apitest.Do(t, method, web.URL+"/api/v1/config/"+path, body, "X-User-ID", user, "X-Correlation-ID", correlation)
 				require.Less(t, got.Status, 300, got.Body)
 				if head, _ := n.Store.State().AuditHead(); int(head) <= inLedger {
-					k.keep(n)
+					k.copyEventsFrom(n)
 				}
 			}
-			write("ada", "release-1", "POST", "feature-flags", apitest.FlagBody)                                 // 1
+			write("ada", "release-1", "POST", "feature-flags", apitest.CheckoutFlagJSON)                         // 1
 			write("ada", "release-1", "POST", "configs", `{"key":"query.timeout","value":"180s"}`)               // 2
 			write("bob", "release-2", "PUT", "configs/query.timeout", `{"value":"60s"}`)                         // 3
 			write("bob", "", "POST", "feature-flags/checkout/toggle", "")                                        // 4
@@ -108,45 +108,45 @@ func TestAuditREST_Filters(t *testing.T) {
 			} {
 				got := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit"+query, "")
 				require.Equal(t, http.StatusOK, got.Status, got.Body)
-				found, _ := seqs(t, got.Body)
+				found, _ := parseAuditSequences(t, got.Body)
 				require.Equal(t, want, found, "%s", query)
 			}
-			found, next := seqs(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?limit=4", "").Body)
+			found, next := parseAuditSequences(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?limit=4", "").Body)
 			require.Equal(t, []uint64{6, 5, 4, 3}, found)
-			found, next = seqs(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?limit=4&cursor="+next, "").Body)
+			found, next = parseAuditSequences(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?limit=4&cursor="+next, "").Body)
 			require.Equal(t, []uint64{2, 1}, found)
 			require.Empty(t, next)
 
 			other := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit", "", "X-Tenant-ID", "acme")
-			found, _ = seqs(t, other.Body)
+			found, _ = parseAuditSequences(t, other.Body)
 			require.Empty(t, found, "rows of other tenants are not seen")
-			row := apitest.Field(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?verb=flag.kill", "").Body, "items").([]any)[0].(map[string]any)
+			row := apitest.JSONField(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit?verb=flag.kill", "").Body, "items").([]any)[0].(map[string]any)
 			require.Equal(t, "it is broken", row["reason"])
 			require.Equal(t, map[string]any{"type": "user", "id": "ada"}, row["actor"])
-			require.Equal(t, true, apitest.Field(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit/verify", "").Body, "sound"))
+			require.Equal(t, true, apitest.JSONField(t, apitest.Do(t, "GET", web.URL+"/api/v1/config/audit/verify", "").Body, "sound"))
 		})
 	}
 }
 
 func TestAuditREST_NamesInvalidParameter(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
 	for query, name := range map[string]string{"?page=x": "page", "?size=0": "size", "?limit=1001": "limit", "?cursor=x": "cursor", "?start=yesterday": "start",
 		"/range?start=2026-01-02T00:00:00Z&end=2026-01-01T00:00:00Z": "end", "?page=1000&size=1000": "page", "/versions/none/diff?from=x&to=1": "from"} {
 		got := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit"+query, "")
 		require.Equal(t, http.StatusBadRequest, got.Status, got.Body)
-		require.Contains(t, apitest.Field(t, got.Body, "detail"), name)
+		require.Contains(t, apitest.JSONField(t, got.Body, "detail"), name)
 	}
 }
 
 // Versions that the state has dropped can still be listed, compared and restored.
 func TestVersions_ReadsOlderVersionsFromLedger(t *testing.T) {
 	n, k := apitest.NewNode(t), &memoryLedger{}
-	web, _ := apitest.Serve(t, n, withLedger(k))
+	web, _ := apitest.StartServer(t, n, withLedger(k))
 	configs := web.URL + "/api/v1/config/configs"
 	require.Equal(t, http.StatusCreated, apitest.Post(t, configs, `{"key":"c","value":0}`).Status)
 	for i := 1; i < 50; i++ {
 		require.Equal(t, http.StatusOK, apitest.Do(t, "PUT", configs+"/c", fmt.Sprintf(`{"value":%d}`, i)).Status)
-		k.keep(n)
+		k.copyEventsFrom(n)
 	}
 	env, _ := n.Store.State().Environment("default", "dev")
 	require.Len(t, env.History(model.ObjectFlag, "c"), 20, "the state keeps the last ones")
@@ -176,15 +176,15 @@ func TestVersions_ReadsOlderVersionsFromLedger(t *testing.T) {
 	require.Len(t, found, 20)
 	require.Empty(t, next)
 
-	first := fmt.Sprint(k.rows[0].Index)
-	diff := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit/versions/c/diff?from="+first+"&to="+fmt.Sprint(k.rows[40].Index), "")
-	require.Equal(t, 0.0, apitest.Field(t, diff.Body, "fromValue", "value"), diff.Body)
-	require.Equal(t, 40.0, apitest.Field(t, diff.Body, "toValue", "value"))
-	require.Equal(t, []any{"flag c: value 0 → 40"}, apitest.Field(t, diff.Body, "changes"))
+	first := fmt.Sprint(k.events[0].Index)
+	diff := apitest.Do(t, "GET", web.URL+"/api/v1/config/audit/versions/c/diff?from="+first+"&to="+fmt.Sprint(k.events[40].Index), "")
+	require.Equal(t, 0.0, apitest.JSONField(t, diff.Body, "fromValue", "value"), diff.Body)
+	require.Equal(t, 40.0, apitest.JSONField(t, diff.Body, "toValue", "value"))
+	require.Equal(t, []any{"flag c: value 0 → 40"}, apitest.JSONField(t, diff.Body, "changes"))
 
 	back := apitest.Post(t, configs+"/c/rollback", `{"version":`+first+`}`)
 	require.Equal(t, http.StatusOK, back.Status, back.Body)
-	require.Equal(t, 0.0, apitest.Field(t, back.Body, "value"))
+	require.Equal(t, 0.0, apitest.JSONField(t, back.Body, "value"))
 	newest := env.History(model.ObjectFlag, "c")
 	env, _ = n.Store.State().Environment("default", "dev")
 	require.Greater(t, env.History(model.ObjectFlag, "c")[0].Revision, newest[0].Revision, "a new version")

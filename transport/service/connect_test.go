@@ -16,8 +16,8 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// boolean returns a flag message that serves true when enabled.
-func boolean(key string) *hoistv1.Flag {
+// boolFlagMessage returns a flag message that serves true when enabled.
+func boolFlagMessage(key string) *hoistv1.Flag {
 	return &hoistv1.Flag{
 		Key: key, Type: "boolean", Enabled: true, Off: "off",
 		Variants: []*hoistv1.Variant{{Key: "on", Value: structpb.NewBoolValue(true)}, {Key: "off", Value: structpb.NewBoolValue(false)}},
@@ -34,7 +34,7 @@ func TestFlagService_LifecycleOverEveryProtocol(t *testing.T) {
 		"connect and gzip": {connect.WithSendGzip()},
 	} {
 		t.Run(name, func(t *testing.T) {
-			web, _ := apitest.Serve(t, apitest.NewNode(t))
+			web, _ := apitest.StartServer(t, apitest.NewNode(t))
 			carrier := &http.Transport{Protocols: new(http.Protocols)}
 			carrier.Protocols.SetUnencryptedHTTP2(true)
 			carrier.Protocols.SetHTTP1(name != "grpc")
@@ -47,7 +47,7 @@ func TestFlagService_LifecycleOverEveryProtocol(t *testing.T) {
 			evaluation := hoistv1connect.NewEvaluationServiceClient(web2, web.URL, options...)
 			ctx := t.Context()
 
-			put, err := flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("one")})
+			put, err := flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("one")})
 			require.NoError(t, err)
 			require.True(t, put.GetReceipt().GetChanged())
 			require.Equal(t, apitest.Epoch, put.GetReceipt().GetEpoch())
@@ -91,18 +91,18 @@ func TestFlagService_LifecycleOverEveryProtocol(t *testing.T) {
 
 func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n)
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, n)
+	c := apitest.NewConnectClient(t, web.URL)
 	ctx := t.Context()
-	first, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("one")})
+	first, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("one")})
 	require.NoError(t, err)
 
 	t.Run("an invalid definition never reaches the log and names its field", func(t *testing.T) {
 		before := len(n.Proposals)
-		bad := boolean("bad")
+		bad := boolFlagMessage("bad")
 		bad.Default = &hoistv1.Serve{Variant: "nope"}
 		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: bad})
-		info := apitest.RequireError(t, err, connect.CodeInvalidArgument, "INVALID")
+		info := apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID")
 		require.Equal(t, "/default/variant", info.GetProblems()[0].GetField())
 		require.Len(t, n.Proposals, before)
 	})
@@ -111,15 +111,15 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 		require.NoError(t, err)
 		id := waiting.GetReceipt().GetChangeId()
 		_, err = hoistv1connect.NewChangeServiceClient(web.Client(), web.URL).Move(ctx, &hoistv1.MoveChangeRequest{Id: id, Move: "rollback"})
-		require.Contains(t, apitest.RequireError(t, err, connect.CodeFailedPrecondition, "RES_STATE").GetHint(), "hoist change get "+id)
+		require.Contains(t, apitest.RequireConnectError(t, err, connect.CodeFailedPrecondition, "RES_STATE").GetHint(), "hoist change get "+id)
 	})
 	t.Run("replaceChange needs a request, and discards its content", func(t *testing.T) {
-		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("second"), Write: &hoistv1.WriteOptions{ReplaceChange: true}})
-		require.Equal(t, "/write/replaceChange", apitest.RequireError(t, err, connect.CodeInvalidArgument, "INVALID").GetProblems()[0].GetField())
-		opened, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("first"), Write: &hoistv1.WriteOptions{ChangeTitle: "new"}})
+		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("second"), Write: &hoistv1.WriteOptions{ReplaceChange: true}})
+		require.Equal(t, "/write/replaceChange", apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID").GetProblems()[0].GetField())
+		opened, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("first"), Write: &hoistv1.WriteOptions{ChangeTitle: "new"}})
 		require.NoError(t, err)
 		id := opened.GetReceipt().GetChangeId()
-		_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("second"), Write: &hoistv1.WriteOptions{ChangeId: id, ReplaceChange: true}})
+		_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("second"), Write: &hoistv1.WriteOptions{ChangeId: id, ReplaceChange: true}})
 		require.NoError(t, err)
 		got, err := hoistv1connect.NewChangeServiceClient(web.Client(), web.URL).Get(ctx, &hoistv1.GetChangeRequest{Id: id})
 		require.NoError(t, err)
@@ -131,7 +131,7 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 		_, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{ExpectedRevision: &stale}})
 		require.NoError(t, err)
 		_, err = c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Enabled: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &stale}})
-		info := apitest.RequireError(t, err, connect.CodeAborted, "CONFLICT")
+		info := apitest.RequireConnectError(t, err, connect.CodeAborted, "CONFLICT")
 		got, err := c.Flags.Get(ctx, &hoistv1.GetFlagRequest{Key: "one"})
 		require.NoError(t, err)
 		require.Equal(t, got.GetState().GetRevision(), info.GetRevision())
@@ -140,7 +140,7 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 	})
 	t.Run("create what exists", func(t *testing.T) {
 		zero := uint64(0)
-		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("one"), Write: &hoistv1.WriteOptions{ExpectedRevision: &zero}})
+		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("one"), Write: &hoistv1.WriteOptions{ExpectedRevision: &zero}})
 		require.Contains(t, []connect.Code{connect.CodeAborted, connect.CodeAlreadyExists}, connect.CodeOf(err))
 	})
 	t.Run("the same request id twice", func(t *testing.T) {
@@ -152,7 +152,7 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 		require.True(t, b.GetReceipt().GetReplayed())
 		require.Equal(t, a.GetReceipt().GetRevision(), b.GetReceipt().GetRevision())
 		_, err = c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Enabled: true, Write: opts})
-		info := apitest.RequireError(t, err, connect.CodeInvalidArgument, "VAL_REQUEST_REUSED")
+		info := apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "VAL_REQUEST_REUSED")
 		require.Equal(t, "once", info.GetRequestId())
 	})
 	t.Run("a replay shows the flag as it was then", func(t *testing.T) {
@@ -167,36 +167,36 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 	})
 	t.Run("a dry run changes nothing and finds what fsm finds", func(t *testing.T) {
 		before := n.Store.State().FullHash()
-		r, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolean("two"), Write: &hoistv1.WriteOptions{DryRun: true}})
+		r, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: boolFlagMessage("two"), Write: &hoistv1.WriteOptions{DryRun: true}})
 		require.NoError(t, err)
 		require.True(t, r.GetReceipt().GetDryRun())
-		dangling := boolean("three")
+		dangling := boolFlagMessage("three")
 		dangling.Prerequisites = []*hoistv1.Prerequisite{{Flag: "nowhere", Variants: []string{"on"}}}
 		_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: dangling, Write: &hoistv1.WriteOptions{DryRun: true}})
-		apitest.RequireError(t, err, connect.CodeInvalidArgument, "INVALID")
+		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID")
 		require.Equal(t, before, n.Store.State().FullHash())
 	})
 	t.Run("what cannot be read", func(t *testing.T) {
 		_, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{RequestId: strings.Repeat("x", 65)}})
-		apitest.RequireError(t, err, connect.CodeInvalidArgument, "MALFORMED")
+		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 		_, err = c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one", Write: &hoistv1.WriteOptions{RequestId: "a\x00b"}})
-		apitest.RequireError(t, err, connect.CodeInvalidArgument, "MALFORMED")
+		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 		_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{})
-		apitest.RequireError(t, err, connect.CodeInvalidArgument, "INVALID")
+		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID")
 		_, err = c.Flags.List(ctx, &hoistv1.ListFlagsRequest{PageSize: 1001})
-		apitest.RequireError(t, err, connect.CodeInvalidArgument, "MALFORMED")
+		apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 	})
 	t.Run("more than a management body may hold", func(t *testing.T) {
-		big := boolean("big")
+		big := boolFlagMessage("big")
 		big.Description = strings.Repeat("x", 1<<20)
 		_, err := c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Flag: big})
 		require.Equal(t, connect.CodeResourceExhausted, connect.CodeOf(err))
 	})
 	t.Run("no quorum", func(t *testing.T) {
-		n.Fail = &model.Error{Kind: model.KindNoQuorum, Detail: "no leader; evaluations keep working"}
-		defer func() { n.Fail = nil }()
+		n.ProposeErr = &model.Error{Kind: model.KindNoQuorum, Detail: "no leader; evaluations keep working"}
+		defer func() { n.ProposeErr = nil }()
 		_, err := c.Flags.SetEnabled(ctx, &hoistv1.SetEnabledRequest{Key: "one"})
-		info := apitest.RequireError(t, err, connect.CodeUnavailable, "NO_QUORUM")
+		info := apitest.RequireConnectError(t, err, connect.CodeUnavailable, "NO_QUORUM")
 		require.Contains(t, err.Error(), "evaluations keep working")
 		require.Positive(t, info.GetRetryAfterMs())
 		require.NotEmpty(t, info.GetRequestId())
@@ -205,11 +205,11 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 	})
 	t.Run("an environment that does not exist", func(t *testing.T) {
 		_, err := c.Flags.Get(ctx, &hoistv1.GetFlagRequest{Environment: "nowhere", Key: "one"})
-		apitest.RequireError(t, err, connect.CodeNotFound, "NOT_FOUND")
+		apitest.RequireConnectError(t, err, connect.CodeNotFound, "NOT_FOUND")
 	})
 	t.Run("a revision that does not come, and one of another epoch", func(t *testing.T) {
 		_, err := c.Flags.Get(ctx, &hoistv1.GetFlagRequest{Key: "one", Read: &hoistv1.ReadOptions{Epoch: "other"}})
-		apitest.RequireError(t, err, connect.CodeAborted, "RESTORED")
+		apitest.RequireConnectError(t, err, connect.CodeAborted, "RESTORED")
 	})
 	t.Run("the audit names who and why", func(t *testing.T) {
 		rows, err := c.Audit.List(ctx, &hoistv1.ListAuditRequest{Newest: true, Limit: 100})
@@ -224,10 +224,10 @@ func TestFlagService_RejectsInvalidWrites(t *testing.T) {
 
 func TestFlagService_ListPagination(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n)
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, n)
+	c := apitest.NewConnectClient(t, web.URL)
 	for i := range 25 {
-		f := boolean(fmt.Sprintf("flag-%02d", i))
+		f := boolFlagMessage(fmt.Sprintf("flag-%02d", i))
 		f.Tags = []string{[]string{"even", "odd"}[i%2]}
 		_, err := c.Flags.Put(t.Context(), &hoistv1.PutFlagRequest{Flag: f})
 		require.NoError(t, err)
@@ -252,8 +252,8 @@ func TestFlagService_ListPagination(t *testing.T) {
 }
 
 func TestConnect_EnvironmentsAndSegments(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t))
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, apitest.NewNode(t))
+	c := apitest.NewConnectClient(t, web.URL)
 	ctx := t.Context()
 	list, err := c.Environments.List(ctx, &hoistv1.ListEnvironmentsRequest{})
 	require.NoError(t, err)
@@ -264,7 +264,7 @@ func TestConnect_EnvironmentsAndSegments(t *testing.T) {
 
 	_, err = c.Segments.Put(ctx, &hoistv1.PutSegmentRequest{Environment: "canary", Segment: &hoistv1.Segment{Key: "beta", Include: []string{"u1", "u2"}}})
 	require.NoError(t, err)
-	user := boolean("uses-beta")
+	user := boolFlagMessage("uses-beta")
 	user.Rules = []*hoistv1.Rule{{Id: "beta", If: []*hoistv1.Clause{{Operator: "segment", Values: []*structpb.Value{structpb.NewStringValue("beta")}}}, Then: &hoistv1.Serve{Variant: "off"}}}
 	_, err = c.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: "canary", Flag: user})
 	require.NoError(t, err)
@@ -288,16 +288,16 @@ func TestConnect_EnvironmentsAndSegments(t *testing.T) {
 }
 
 func TestEvaluate_Errors(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.GoldenNode(t))
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, apitest.NewGoldenNode(t))
+	c := apitest.NewConnectClient(t, web.URL)
 	_, err := c.Evaluation.Evaluate(t.Context(), &hoistv1.EvaluateRequest{Key: "nope"})
-	apitest.RequireError(t, err, connect.CodeNotFound, "FLAG_NOT_FOUND")
+	apitest.RequireConnectError(t, err, connect.CodeNotFound, "FLAG_NOT_FOUND")
 	_, err = c.Evaluation.Evaluate(t.Context(), &hoistv1.EvaluateRequest{Key: "split"})
-	apitest.RequireError(t, err, connect.CodeInvalidArgument, "TARGETING_KEY_MISSING")
+	apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "TARGETING_KEY_MISSING")
 	wrong, err := structpb.NewStruct(map[string]any{"targetingKey": 7})
 	require.NoError(t, err)
 	_, err = c.Evaluation.Evaluate(t.Context(), &hoistv1.EvaluateRequest{Key: "banner", Context: wrong})
-	apitest.RequireError(t, err, connect.CodeInvalidArgument, "INVALID_CONTEXT")
+	apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "INVALID_CONTEXT")
 	all, err := c.Evaluation.EvaluateAll(t.Context(), &hoistv1.EvaluateAllRequest{})
 	require.NoError(t, err)
 	require.Len(t, all.GetEvaluations(), 5)

@@ -17,21 +17,21 @@ import (
 const buttonFlag = `{"key":"button","type":"string","enabled":true,"variants":[{"key":"red","value":"r"},{"key":"blue","value":"b"}],"default":{"variant":"red"}}`
 
 // withStubAnalysis gives every experiment a fixed verdict. Package rollout/experiment tests the statistics.
-func withStubAnalysis(c *transport.Config) { c.Judge = undecided{} }
+func withStubAnalysis(c *transport.Config) { c.Judge = stubAnalyzer{} }
 
-type undecided struct{}
+type stubAnalyzer struct{}
 
-func (undecided) Reaches(string) error { return nil }
+func (stubAnalyzer) Reaches(string) error { return nil }
 
-func (undecided) Results(x *model.Experiment, _ int64, _ bool) *hoistv1.ExperimentResults {
+func (stubAnalyzer) Results(x *model.Experiment, _ int64, _ bool) *hoistv1.ExperimentResults {
 	return &hoistv1.ExperimentResults{Verdict: "undecided", Words: x.Key + " is not decided yet"}
 }
 
 func TestExperimentsREST_Lifecycle(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
-	n.Put(t, buttonFlag)
-	web, _ := apitest.Serve(t, n, withStubAnalysis)
+	n.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
+	n.PutFlagJSON(t, buttonFlag)
+	web, _ := apitest.StartServer(t, n, withStubAnalysis)
 	_, document := apitest.OpenAPIDocument(t)
 	sales, colours := web.URL+"/api/v1/metrics/sales", web.URL+"/api/v1/experiments"
 	const plan = `{"key":"colours","flag":"button","metric":"sales","arms":[{"variant":"red","weight":80},{"variant":"blue","weight":20}]}`
@@ -62,7 +62,7 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 	for _, s := range steps {
 		a := apitest.Do(t, s.method, s.url, s.body)
 		require.Equal(t, s.status, a.Status, "%s: %s", s.name, a.Body)
-		require.Equal(t, s.value, apitest.Field(t, a.Body, s.member), "%s: %s", s.name, a.Body)
+		require.Equal(t, s.value, apitest.JSONField(t, a.Body, s.member), "%s: %s", s.name, a.Body)
 		if path, _, _ := strings.Cut(strings.TrimPrefix(s.url, web.URL), "?"); a.Status < 300 {
 			for _, known := range [][2]string{{"/colours/", "/{key}/{move}"}, {"/colours", "/{key}"}, {"/sales", "/{key}"}, {"/button", "/{flag}"}} {
 				if before, _, ok := strings.Cut(path, known[0]); ok {
@@ -73,23 +73,23 @@ func TestExperimentsREST_Lifecycle(t *testing.T) {
 		}
 	}
 	require.Contains(t, apitest.Do(t, http.MethodGet, colours+"?state=archived", "").Body, "colours is not decided yet")
-	require.Equal(t, map[string]any{"blue": 100.0}, apitest.Field(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/splits/button", "").Body, "weights"))
+	require.Equal(t, map[string]any{"blue": 100.0}, apitest.JSONField(t, apitest.Do(t, http.MethodGet, web.URL+"/api/v1/splits/button", "").Body, "weights"))
 }
 
 // A split is read back as it was written, and percentages that do not add up to 100 are rejected.
 func TestSplitsREST_RoundTrip(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, buttonFlag)
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, buttonFlag)
+	web, _ := apitest.StartServer(t, n)
 	at := web.URL + "/api/v1/splits/button"
-	require.Equal(t, map[string]any{"red": 100.0}, apitest.Field(t, apitest.Do(t, http.MethodGet, at, "").Body, "weights"))
+	require.Equal(t, map[string]any{"red": 100.0}, apitest.JSONField(t, apitest.Do(t, http.MethodGet, at, "").Body, "weights"))
 	for _, weights := range []string{`{"red":12.5,"blue":87.5}`, `{"blue":100}`} {
 		put := apitest.Do(t, http.MethodPut, at, `{"weights":`+weights+`}`)
 		require.Equal(t, http.StatusOK, put.Status, put.Body)
-		require.Equal(t, apitest.Field(t, weights), apitest.Field(t, apitest.Do(t, http.MethodGet, at, "").Body, "weights"))
+		require.Equal(t, apitest.JSONField(t, weights), apitest.JSONField(t, apitest.Do(t, http.MethodGet, at, "").Body, "weights"))
 	}
 	// The split attribute survives even a split of 100 % for one variant. Otherwise users would change buckets.
-	n.Put(t, strings.Replace(buttonFlag, `"default":{"variant":"red"}`,
+	n.PutFlagJSON(t, strings.Replace(buttonFlag, `"default":{"variant":"red"}`,
 		`"default":{"split":{"by":"account","hash":"rox-md5","weights":[{"variant":"red","weight":50000},{"variant":"blue","weight":50000}]}}`, 1))
 	for _, weights := range []string{`{"blue":100}`, `{"red":40,"blue":60}`} {
 		require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodPut, at, `{"weights":`+weights+`}`).Status)
@@ -106,8 +106,8 @@ func TestSplitsREST_RoundTrip(t *testing.T) {
 
 func TestSplitsREST_RejectsUnknownVariant(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, buttonFlag)
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, buttonFlag)
+	web, _ := apitest.StartServer(t, n)
 	got := apitest.Do(t, http.MethodPut, web.URL+"/api/v1/splits/button", `{"weights":{"red":100,"bleu":10}}`)
 	require.Equal(t, http.StatusUnprocessableEntity, got.Status, got.Body)
 	require.Contains(t, got.Body, `has no variant \"bleu\"`)

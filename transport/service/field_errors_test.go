@@ -11,8 +11,8 @@ import (
 )
 
 func TestREST_ErrorsNameTheFieldOfTheRequest(t *testing.T) {
-	n, url := serveLagging(t)
-	n.Put(t, lateFlag)
+	n, url := startLaggingServer(t)
+	n.PutFlagJSON(t, lateFlag)
 	split := apitest.Do(t, http.MethodPut, url+"/api/v1/splits/late", `{"weights":{"on":-5,"off":100}}`)
 	require.Contains(t, split.Body, "/weights/on: invalid percentage: expected a number from 0 to 100")
 	imported := apitest.Post(t, url+"/api/v1/config/configs/import", `{"items":[{"key":"a","type":"number","value":1},{"key":"a b","type":"number","value":1}]}`)
@@ -21,7 +21,7 @@ func TestREST_ErrorsNameTheFieldOfTheRequest(t *testing.T) {
 }
 
 func TestSchema_WideBoundsAreClampedByEveryProtocol(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewestNode(t))
+	web, _ := apitest.StartServer(t, apitest.NewNodeAtNewestVersion(t))
 	url := web.URL
 	const config = `"type":"number","value":1,"schema":{"maximum":9223372036854775807}}`
 	for path, body := range map[string]string{

@@ -11,14 +11,14 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-// serveTwoFlags serves the flags a and b. The returned function reads a flag.
-func serveTwoFlags(t *testing.T) (*client.Services, func(key string) *hoistv1.FlagState) {
+// startServerWithTwoFlags serves the flags a and b. The returned function reads a flag.
+func startServerWithTwoFlags(t *testing.T) (*client.Services, func(key string) *hoistv1.FlagState) {
 	t.Helper()
-	n := apitest.NewestNode(t)
-	n.Put(t, apitest.SimpleFlag("a", "on"))
-	n.Put(t, apitest.SimpleFlag("b", "on"))
-	web, _ := apitest.Serve(t, n)
-	api := apitest.ConnectTo(t, web.URL)
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("a", "on"))
+	n.PutFlagJSON(t, apitest.BoolFlagServing("b", "on"))
+	web, _ := apitest.StartServer(t, n)
+	api := apitest.NewConnectClient(t, web.URL)
 	return api, func(key string) *hoistv1.FlagState {
 		got, err := api.Flags.Get(t.Context(), &hoistv1.GetFlagRequest{Key: key})
 		require.NoError(t, err)
@@ -27,7 +27,7 @@ func serveTwoFlags(t *testing.T) (*client.Services, func(key string) *hoistv1.Fl
 }
 
 func TestEditTags_EditsAllFlagsOrNone(t *testing.T) {
-	api, get := serveTwoFlags(t)
+	api, get := startServerWithTwoFlags(t)
 	edit := func(keys, add, remove []string) error {
 		_, err := api.Flags.EditTags(t.Context(), &hoistv1.EditTagsRequest{Keys: keys, Add: add, Remove: remove})
 		return err
@@ -43,14 +43,14 @@ func TestEditTags_EditsAllFlagsOrNone(t *testing.T) {
 }
 
 func TestFlagState_NamesLastAuthor(t *testing.T) {
-	n := apitest.NewestNode(t)
-	n.Put(t, apitest.SimpleFlag("a", "on"))
-	n.Put(t, apitest.SimpleFlag("b", "on"))
-	web, _ := apitest.Serve(t, n)
+	n := apitest.NewNodeAtNewestVersion(t)
+	n.PutFlagJSON(t, apitest.BoolFlagServing("a", "on"))
+	n.PutFlagJSON(t, apitest.BoolFlagServing("b", "on"))
+	web, _ := apitest.StartServer(t, n)
 	done := apitest.Post(t, web.URL+hoistv1connect.FlagServiceSetEnabledProcedure, `{"key":"a"}`, "X-User-ID", "bob")
-	require.Equal(t, "bob", apitest.Field(t, done.Body, "state", "updatedBy", "id"))
+	require.Equal(t, "bob", apitest.JSONField(t, done.Body, "state", "updatedBy", "id"))
 
-	list, err := apitest.ConnectTo(t, web.URL).Flags.List(t.Context(), &hoistv1.ListFlagsRequest{})
+	list, err := apitest.NewConnectClient(t, web.URL).Flags.List(t.Context(), &hoistv1.ListFlagsRequest{})
 	require.NoError(t, err)
 	require.Equal(t, []string{"bob", "ann"}, []string{list.GetFlags()[0].GetUpdatedBy().GetId(), list.GetFlags()[1].GetUpdatedBy().GetId()})
 }

@@ -18,16 +18,16 @@ import (
 const historyPath = "/api/v1/config/history"
 
 func TestHistoryREST_EvaluatesListsAndReverts(t *testing.T) {
-	n := apitest.NewestNode(t)
-	web, _ := apitest.Serve(t, n)
+	n := apitest.NewNodeAtNewestVersion(t)
+	web, _ := apitest.StartServer(t, n)
 	_, document := apitest.OpenAPIDocument(t)
 	call := func(method, path, query, body string, headers ...string) apitest.Response {
 		got := apitest.Do(t, method, web.URL+historyPath+path+query, body, headers...)
 		apitest.RequireMatchesOpenAPI(t, document, method+" "+historyPath+path, got)
 		return got
 	}
-	good := n.Put(t, apitest.SimpleFlag("pay", "on")).Revision
-	n.Put(t, apitest.SimpleFlag("pay", "off"))
+	good := n.PutFlagJSON(t, apitest.BoolFlagServing("pay", "on")).Revision
+	n.PutFlagJSON(t, apitest.BoolFlagServing("pay", "off"))
 	at := fmt.Sprintf(`{"at":"%d"}`, good)
 
 	require.Contains(t, call("POST", "/evaluate", "", at).Body, `"on"`)
@@ -35,7 +35,7 @@ func TestHistoryREST_EvaluatesListsAndReverts(t *testing.T) {
 	diff := call("GET", "/revert", fmt.Sprint("?at=", good), "")
 	require.Contains(t, diff.Body, `"update"`)
 
-	n.Put(t, apitest.SimpleFlag("other", "on"))
+	n.PutFlagJSON(t, apitest.BoolFlagServing("other", "on"))
 	require.Equal(t, http.StatusPreconditionFailed, call("POST", "/revert", "", at, "If-Match", diff.Header.Get("ETag")).Status)
 	require.Equal(t, http.StatusAccepted, call("POST", "/revert", "", at, "Hoist-Change", "revert").Status)
 	require.Equal(t, "off", n.Flag(t, "pay").Default.Variant)
@@ -54,9 +54,9 @@ func TestHistoryREST_EvaluatesListsAndReverts(t *testing.T) {
 }
 
 func TestHistory_RequiresAuditPermission(t *testing.T) {
-	n := apitest.NewestNode(t)
-	revision := n.Put(t, apitest.PayFlag).Revision
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n := apitest.NewNodeAtNewestVersion(t)
+	revision := n.PutFlagJSON(t, apitest.PayFlagJSON).Revision
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	for name, c := range map[string]struct {
 		grant model.Grant
 		want  int
@@ -65,7 +65,7 @@ func TestHistory_RequiresAuditPermission(t *testing.T) {
 		"limited": {model.Grant{Role: model.RoleEditor, Environments: []string{"dev"}}, http.StatusForbidden},
 		"server":  {apitest.ServerGrant(), http.StatusForbidden},
 	} {
-		token := apitest.Bearer(n.Token(t, name, c.grant))
+		token := apitest.BearerHeader(n.CreateToken(t, name, c.grant))
 		for path, field := range map[string]string{historyPath + "/evaluate": "at", historyPath + "/changes": "since",
 			"/hoist.v1.HistoryService/EvaluateAt": "at", "/hoist.v1.HistoryService/Changes": "since"} {
 			got := apitest.Do(t, http.MethodPost, web.URL+path, fmt.Sprintf(`{%q:"%d"}`, field, revision), append(token, "Content-Type", "application/json")...)
@@ -76,14 +76,14 @@ func TestHistory_RequiresAuditPermission(t *testing.T) {
 
 // A server that has lost its leader may have missed writes before a recent time.
 func TestHistory_StaleServerRejectsTimeAfterItsData(t *testing.T) {
-	n := apitest.NewestNode(t)
-	revision := n.Put(t, apitest.PayFlag).Revision
-	n.Write(t, fsm.Kill{Scope: apitest.Dev, Key: "pay"})
+	n := apitest.NewNodeAtNewestVersion(t)
+	revision := n.PutFlagJSON(t, apitest.PayFlagJSON).Revision
+	n.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "pay"})
 	n.NoLeader, n.DataAge = true, time.Minute
-	web, _ := apitest.Serve(t, n)
-	history := apitest.ConnectTo(t, web.URL).History
+	web, _ := apitest.StartServer(t, n)
+	history := apitest.NewConnectClient(t, web.URL).History
 	_, err := history.EvaluateAt(t.Context(), &hoistv1.EvaluateAtRequest{At: time.Now().Add(time.Second).Format(time.RFC3339Nano)})
-	apitest.RequireError(t, err, connect.CodeUnavailable, "NO_QUORUM")
+	apitest.RequireConnectError(t, err, connect.CodeUnavailable, "NO_QUORUM")
 	got, err := history.EvaluateAt(t.Context(), &hoistv1.EvaluateAtRequest{At: fmt.Sprint(revision)})
 	require.NoError(t, err)
 	require.Equal(t, "on", got.GetEvaluations()[0].GetVariant())

@@ -42,9 +42,9 @@ func (n *laggingNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt
 	return n.Node.Propose(ctx, p)
 }
 
-func serveLagging(t *testing.T) (*laggingNode, string) {
+func startLaggingServer(t *testing.T) (*laggingNode, string) {
 	n := &laggingNode{Node: apitest.NewNode(t)}
-	web, _ := apitest.Serve(t, n.Node, func(cfg *transport.Config) { cfg.Node = n })
+	web, _ := apitest.StartServer(t, n.Node, func(cfg *transport.Config) { cfg.Node = n })
 	return n, web.URL
 }
 
@@ -64,11 +64,11 @@ func TestWrite_StartsFromAcknowledgedState(t *testing.T) {
 		"dry run":        {hoistv1connect.FlagServiceKillProcedure, `{"key":"late","write":{"dryRun":true}}`, `"changed"`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, url := serveLagging(t)
-			n.Put(t, `{"key":"limit","kind":"config","type":"number","value":2}`)
+			n, url := startLaggingServer(t)
+			n.PutFlagJSON(t, `{"key":"limit","kind":"config","type":"number","value":2}`)
 			n.pending = func() {
-				n.Put(t, lateConfig)
-				n.Put(t, lateFlag)
+				n.PutFlagJSON(t, lateConfig)
+				n.PutFlagJSON(t, lateFlag)
 			}
 			got := apitest.Post(t, url+c.path, c.body)
 			require.Equal(t, http.StatusOK, got.Status, got.Body)
@@ -79,8 +79,8 @@ func TestWrite_StartsFromAcknowledgedState(t *testing.T) {
 
 func TestWrite_FailsRetryablyWhenServerCannotCatchUp(t *testing.T) {
 	for kind, code := range map[model.Kind]string{model.KindNoQuorum: "NO_QUORUM", model.KindBehind: "NOT_READY"} {
-		n, url := serveLagging(t)
-		n.Put(t, lateFlag)
+		n, url := startLaggingServer(t)
+		n.PutFlagJSON(t, lateFlag)
 		n.readErr = &model.Error{Kind: kind}
 		got := apitest.Post(t, url+"/api/v1/config/configs/import", configImport, "Idempotency-Key", "k")
 		require.Equal(t, http.StatusServiceUnavailable, got.Status, got.Body)
@@ -96,7 +96,7 @@ func TestWrite_FailsRetryablyWhenServerCannotCatchUp(t *testing.T) {
 }
 
 func TestRead_ReportsAgeWithErrorOfStaleServer(t *testing.T) {
-	n, url := serveLagging(t)
+	n, url := startLaggingServer(t)
 	get := func() apitest.Response {
 		return apitest.Post(t, url+hoistv1connect.FlagServiceGetProcedure, `{"key":"late"}`)
 	}

@@ -13,9 +13,9 @@ import (
 
 func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
-	n.Put(t, buttonFlag)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
+	n.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
+	n.PutFlagJSON(t, buttonFlag)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
 	_, document := apitest.OpenAPIDocument(t)
 	// call sends a request, and checks the status and that a successful response matches the OpenAPI operation.
 	call := func(status int, method, operation, path, body string, headers ...string) apitest.Response {
@@ -33,15 +33,15 @@ func TestREST_RolloutThroughAChangeRequest(t *testing.T) {
 		plan              = `{"name":"p","flag":"button","target":{"variant":"blue"},"analysis":"none","steps":[{"setWeight":10},{"hold":"1h"}]}`
 	)
 	call(http.StatusUnprocessableEntity, "PUT", policy, devPolicy, `{"rollouts":"always"}`)
-	require.Equal(t, "approval", apitest.Field(t, call(http.StatusOK, "PUT", policy, devPolicy, `{"rollouts":"approval"}`).Body, "policy", "rollouts"))
+	require.Equal(t, "approval", apitest.JSONField(t, call(http.StatusOK, "PUT", policy, devPolicy, `{"rollouts":"approval"}`).Body, "policy", "rollouts"))
 	require.Contains(t, call(http.StatusConflict, "POST", "/rollouts", "/rollouts", plan).Body, "ENV_PROTECTED")
 
 	open := func() string {
-		return approvals + "/" + apitest.Field(t, call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", "launch").Body, "changeId").(string)
+		return approvals + "/" + apitest.JSONField(t, call(http.StatusAccepted, "POST", "/rollouts", "/rollouts", plan, "Hoist-Change", "launch").Body, "changeId").(string)
 	}
 	first, second := open(), open()
 	shown := call(http.StatusOK, "GET", approvals+"/{id}", first, "")
-	require.Equal(t, "blue", apitest.Field(t, shown.Body, "proposedValue", "target", "variant"))
+	require.Equal(t, "blue", apitest.JSONField(t, shown.Body, "proposedValue", "target", "variant"))
 	require.NotContains(t, shown.Body, "blockers")
 
 	call(http.StatusOK, "POST", approvals+"/{id}/{move}", second+"/schedule", `{"scheduledAt":"2099-01-01T00:00:00Z"}`)

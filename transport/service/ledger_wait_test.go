@@ -24,20 +24,20 @@ type laggingLedger struct {
 	start time.Time
 }
 
-func (l *laggingLedger) now() *memoryLedger {
+func (l *laggingLedger) visibleLedger() *memoryLedger {
 	const eventsPerSecond = 100
 	return &memoryLedger{l.all[:min(len(l.all), max(0, int(time.Since(l.start).Seconds()*eventsPerSecond)))]}
 }
 
-func (l *laggingLedger) Head() (uint64, string)             { return l.now().Head() }
-func (l *laggingLedger) Verify() (model.AuditReport, error) { return l.now().Verify() }
+func (l *laggingLedger) Head() (uint64, string)             { return l.visibleLedger().Head() }
+func (l *laggingLedger) Verify() (model.AuditReport, error) { return l.visibleLedger().Verify() }
 
 func (l *laggingLedger) Find(want model.AuditFilter, before uint64, limit int) ([]model.Written, error) {
-	return l.now().Find(want, before, limit)
+	return l.visibleLedger().Find(want, before, limit)
 }
 
 func (l *laggingLedger) Rows(after uint64, limit, bytes int) ([]model.Written, error) {
-	return l.now().Rows(after, limit, bytes)
+	return l.visibleLedger().Rows(after, limit, bytes)
 }
 
 // writeMoreEventsThanKept creates the configs c-0, c-1 and so on, and returns all audit events. The state drops the first 400 or more.
@@ -50,16 +50,16 @@ func writeMoreEventsThanKept(t *testing.T, n *apitest.Node) []model.Written {
 				Kind: evaluator.KindConfig, Type: evaluator.TypeBoolean, Value: new(evaluator.Bool(true))}})
 		}
 		n.Write(t, batch)
-		ledger.keep(n)
+		ledger.copyEventsFrom(n)
 	}
-	return ledger.rows
+	return ledger.events
 }
 
 func TestAudit_WaitsForEventsThatAreNotArchivedYet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := apitest.NewNode(t)
 		ledger := &laggingLedger{all: writeMoreEventsThanKept(t, n)}
-		web, _, stop := apitest.Bubble(t, n, func(c *transport.Config) { c.Ledger = ledger })
+		web, _, stop := apitest.StartInMemoryServer(t, n, func(c *transport.Config) { c.Ledger = ledger })
 		defer stop()
 		audit := hoistv1connect.NewAuditServiceClient(web, "http://localhost")
 		oldest := &hoistv1.ListAuditRequest{Limit: 1}

@@ -19,8 +19,8 @@ import (
 
 func TestManifest_ApplyDiffExport(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n)
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, n)
+	c := apitest.NewConnectClient(t, web.URL)
 	ctx := t.Context()
 	flag := func(key, variant string) []byte {
 		return []byte(`{"key":"` + key + `","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` + variant + `"}}`)
@@ -56,7 +56,7 @@ func TestManifest_ApplyDiffExport(t *testing.T) {
 	}
 	stale := diff.GetEnvironmentRevision() - 1
 	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: manifest, Prune: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &stale}})
-	apitest.RequireError(t, err, connect.CodeAborted, "CONFLICT")
+	apitest.RequireConnectError(t, err, connect.CodeAborted, "CONFLICT")
 	now := diff.GetEnvironmentRevision()
 	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: manifest, Prune: true, Write: &hoistv1.WriteOptions{ExpectedRevision: &now}})
 	require.NoError(t, err)
@@ -66,15 +66,15 @@ func TestManifest_ApplyDiffExport(t *testing.T) {
 	require.Len(t, out.GetManifest().GetSegments(), 1)
 
 	_, err = c.Manifests.Apply(ctx, &hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{[]byte(`{"key":"x","typ":"boolean"}`), []byte(`{`)}}})
-	info := apitest.RequireError(t, err, connect.CodeInvalidArgument, "MALFORMED")
+	info := apitest.RequireConnectError(t, err, connect.CodeInvalidArgument, "MALFORMED")
 	require.GreaterOrEqual(t, len(info.GetProblems()), 2)
 	require.Contains(t, info.GetProblems()[0].GetField(), "/flags/0")
 }
 
 func TestManifest_LargeApplyIsStaged(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n)
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, n)
+	c := apitest.NewConnectClient(t, web.URL)
 	manifest := &hoistv1.Manifest{}
 	for i := range 1500 {
 		manifest.Flags = append(manifest.Flags, []byte(fmt.Sprintf(
@@ -98,15 +98,15 @@ func TestManifest_LargeApplyIsStaged(t *testing.T) {
 	require.Equal(t, done.GetReceipt().GetRevision(), list.GetEnvironments()[0].GetRevision())
 }
 
-// racing is a node on which a competing write commits just before the first proposal.
-type racing struct {
+// racingNode is a node on which a competing write commits just before the first proposal.
+type racingNode struct {
 	*apitest.Node
-	first func()
+	competingWrite func()
 }
 
-func (n *racing) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
-	if first := n.first; first != nil {
-		n.first = nil
+func (n *racingNode) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
+	if first := n.competingWrite; first != nil {
+		n.competingWrite = nil
 		first()
 	}
 	return n.Node.Propose(ctx, p)
@@ -114,10 +114,10 @@ func (n *racing) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, err
 
 func TestManifest_ApplyConflictNamesItem(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, `{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
-	n.Put(t, `{"key":"b","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
-	racer := &racing{Node: n, first: func() { n.Write(t, fsm.SetArchived{Scope: apitest.Dev, Key: "b", Archived: true}) }}
-	web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.Node = racer })
+	n.PutFlagJSON(t, `{"key":"a","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	n.PutFlagJSON(t, `{"key":"b","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	racer := &racingNode{Node: n, competingWrite: func() { n.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "b", Archived: true}) }}
+	web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Node = racer })
 	manifests := hoistv1connect.NewManifestServiceClient(http.DefaultClient, web.URL)
 	change := &hoistv1.ApplyRequest{Environment: "dev", Manifest: &hoistv1.Manifest{Flags: [][]byte{
 		[]byte(`{"key":"a","type":"boolean","variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`),

@@ -22,7 +22,7 @@ import (
 func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 	n := apitest.NewNode(t)
 	before := debug.SetMemoryLimit(4 << 20) // a server reads the memory limit at startup
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	debug.SetMemoryLimit(before)
 	flags := func(count int, operator, values string) *hoistv1.ApplyRequest {
 		m := &hoistv1.Manifest{}
@@ -41,25 +41,25 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 		t.Run(when, func(t *testing.T) {
 			for _, how := range [][]connect.ClientOption{nil, {connect.WithProtoJSON()}, {connect.WithSendGzip()}, {connect.WithGRPCWeb()}} {
 				_, err := hoistv1connect.NewManifestServiceClient(web.Client(), web.URL, how...).Apply(t.Context(), request)
-				apitest.RequireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
+				apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 				require.ErrorContains(t, err, "send less at once")
 			}
 		})
 	}
 	require.Equal(t, index, n.Store.State().Index(), "nothing is in the log")
-	c := apitest.ConnectTo(t, web.URL)
+	c := apitest.NewConnectClient(t, web.URL)
 	_, err := c.Manifests.Apply(t.Context(), flags(100, "in", "1"))
 	require.NoError(t, err)
 	_, err = c.Flags.Kill(t.Context(), &hoistv1.KillRequest{Key: "f1"})
 	require.NoError(t, err)
 
 	for i := range 2500 {
-		n.Put(t, fmt.Sprintf(`{"key":"c%d","kind":"config","type":"number","value":1}`, i))
+		n.PutFlagJSON(t, fmt.Sprintf(`{"key":"c%d","kind":"config","type":"number","value":1}`, i))
 	}
 	promotions := hoistv1connect.NewPromotionServiceClient(web.Client(), web.URL)
 	promote := &hoistv1.CreatePromotionRequest{SourceEnvironment: "dev", TargetEnvironment: "staging", PromotionType: "FULL", Validate: true}
 	_, err = promotions.Create(t.Context(), promote)
-	apitest.RequireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
+	apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 	promote.PromotionType, promote.KeyPatterns = "PATTERN", []string{"f*"}
 	_, err = promotions.Create(t.Context(), promote)
 	require.NoError(t, err)
@@ -69,24 +69,24 @@ func TestMemoryLimit_RejectsLargeRequestsAndAcceptsSmallOnes(t *testing.T) {
 func TestMemoryLimit_CountsDecodedSizeOfEmptyRules(t *testing.T) {
 	n := apitest.NewNode(t)
 	before := debug.SetMemoryLimit(4 << 20)
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	debug.SetMemoryLimit(before)
 	const many = 15_000
 	for _, empty := range []string{"{}", "null"} {
 		flag := fmt.Appendf(nil, `{"key":"f","rules":[%s{}]}`, strings.Repeat(empty+",", many))
-		_, err := apitest.ConnectTo(t, web.URL).Manifests.Apply(t.Context(), &hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{flag}}})
-		apitest.RequireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
+		_, err := apitest.NewConnectClient(t, web.URL).Manifests.Apply(t.Context(), &hoistv1.ApplyRequest{Manifest: &hoistv1.Manifest{Flags: [][]byte{flag}}})
+		apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 	}
 	segment := &hoistv1.Segment{Key: "s", Rules: []*hoistv1.SegmentRule{{If: make([]*hoistv1.Clause, many)}}}
 	_, err := hoistv1connect.NewSegmentServiceClient(web.Client(), web.URL).Put(t.Context(), &hoistv1.PutSegmentRequest{Segment: segment})
-	apitest.RequireError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
+	apitest.RequireConnectError(t, err, connect.CodeResourceExhausted, "TOO_LARGE")
 }
 
 // Two bytes of a request decode to a whole value. This request ends with an error that only the decoder can find.
 func TestMemoryLimit_CountsSegmentValuesBeforeDecoding(t *testing.T) {
 	n := apitest.NewNode(t)
 	before := debug.SetMemoryLimit(4 << 20)
-	web, _ := apitest.Serve(t, n)
+	web, _ := apitest.StartServer(t, n)
 	debug.SetMemoryLimit(before)
 	put := func(values int) string {
 		body := `{"segment":{"key":"s","rules":[{"if":[{"values":[` + strings.Repeat("1,", values) + `no JSON`
@@ -102,14 +102,14 @@ func TestMemoryLimit_LargeResponsesArePagedOrRejected(t *testing.T) {
 	for i := range 6000 {
 		long.Include = append(long.Include, fmt.Sprintf("%0500d", i))
 	}
-	n.Load(t, nil, []json.RawMessage{long.Canonical()})
+	n.WriteDefinitions(t, nil, []json.RawMessage{long.Canonical()})
 	for i := range 13 {
-		n.Write(t, fsm.EditMembers{Scope: apitest.Dev, Key: "long", Remove: long.Include[i : i+1]})
+		n.Write(t, fsm.EditMembers{Scope: apitest.DevScope, Key: "long", Remove: long.Include[i : i+1]})
 	}
-	k.keep(n)
+	k.copyEventsFrom(n)
 	const config = "/api/v1/config/"
 
-	roomy, _ := apitest.Serve(t, n, withLedger(k))
+	roomy, _ := apitest.StartServer(t, n, withLedger(k))
 	history, err := hoistv1connect.NewSegmentServiceClient(roomy.Client(), roomy.URL).History(t.Context(), &hoistv1.HistoryRequest{Key: "long"})
 	require.NoError(t, err)
 	require.Equal(t, 14, len(history.GetVersions()), "without a cursor a list is complete")
@@ -121,7 +121,7 @@ func TestMemoryLimit_LargeResponsesArePagedOrRejected(t *testing.T) {
 	require.Equal(t, 1, strings.Count(apitest.Do(t, "GET", roomy.URL+config+"segments/long/versions", "").Body, cursor))
 
 	before := debug.SetMemoryLimit(4 << 20)
-	full, _ := apitest.Serve(t, n, withLedger(k))
+	full, _ := apitest.StartServer(t, n, withLedger(k))
 	debug.SetMemoryLimit(before)
 	for _, path := range []string{"segments", "segments/long", "segments/long/versions", "segments/long/versions/diff?from=1&to=2",
 		"promotions/diff?source=dev&target=staging"} {

@@ -18,8 +18,8 @@ import (
 
 func TestVersions_ExcludeDeletedEnvironmentWithSameKey(t *testing.T) {
 	n, k := apitest.NewNode(t), &memoryLedger{}
-	web, _ := apitest.Serve(t, n, withLedger(k))
-	c := apitest.ConnectTo(t, web.URL)
+	web, _ := apitest.StartServer(t, n, withLedger(k))
+	c := apitest.NewConnectClient(t, web.URL)
 	put := func() uint64 {
 		done, err := c.Manifests.Apply(t.Context(), &hoistv1.ApplyRequest{Environment: "branch",
 			Manifest: &hoistv1.Manifest{Flags: [][]byte{[]byte(`{"key":"f","kind":"config","type":"number","value":1}`)}}})
@@ -31,7 +31,7 @@ func TestVersions_ExcludeDeletedEnvironmentWithSameKey(t *testing.T) {
 	old := put()
 	n.Write(t, fsm.DeleteEnvironment{Tenant: fsm.DefaultTenant, Environment: "branch"})
 	n.Write(t, create)
-	k.keep(n)
+	k.copyEventsFrom(n)
 
 	_, err := c.Flags.History(t.Context(), &hoistv1.HistoryRequest{Environment: "branch", Key: "f"})
 	require.Equal(t, connect.CodeNotFound, connect.CodeOf(err))
@@ -43,25 +43,25 @@ func TestVersions_ExcludeDeletedEnvironmentWithSameKey(t *testing.T) {
 	require.Equal(t, connect.CodeNotFound, connect.CodeOf(err))
 }
 
-// unreadable is a ledger whose disk fails.
-type unreadable struct{ memoryLedger }
+// unreadableLedger is a ledger whose disk fails.
+type unreadableLedger struct{ memoryLedger }
 
-func (*unreadable) Find(model.AuditFilter, uint64, int) ([]model.Written, error) {
+func (*unreadableLedger) Find(model.AuditFilter, uint64, int) ([]model.Written, error) {
 	return nil, errors.New("input/output error")
 }
 
 func TestVersions_ReadErrorIsNotReportedAsNotFound(t *testing.T) {
-	web, _ := apitest.Serve(t, apitest.NewNode(t), func(c *transport.Config) { c.Ledger = &unreadable{} })
+	web, _ := apitest.StartServer(t, apitest.NewNode(t), func(c *transport.Config) { c.Ledger = &unreadableLedger{} })
 	got := apitest.Post(t, web.URL+"/hoist.v1.FlagService/Restore", `{"key":"f","revision":1}`)
 	require.Equal(t, http.StatusInternalServerError, got.Status, got.Body)
 }
 
 func TestRolloutHistory_ExcludesDeletedEnvironmentWithSameKey(t *testing.T) {
 	n, k := apitest.NewNode(t), &memoryLedger{}
-	web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.Rollouts = k })
+	web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Rollouts = k })
 	create := fsm.CreateEnvironment{Tenant: fsm.DefaultTenant, Environment: "branch"}
 	step := func() {
-		k.rows = append(k.rows, model.Written{Audit: model.Audit{Seq: uint64(len(k.rows) + 1), Index: n.Store.State().Index(),
+		k.events = append(k.events, model.Written{Audit: model.Audit{Seq: uint64(len(k.events) + 1), Index: n.Store.State().Index(),
 			Tenant: fsm.DefaultTenant, Environment: "branch", Target: "rollout/r"}})
 	}
 	n.Write(t, create)

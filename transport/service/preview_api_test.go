@@ -14,15 +14,15 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-const previewed = `{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",%s}`
+const previewedFlagJSON = `{"key":"checkout","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off",%s}`
 
 func TestPreview_ReportsAffectedUsers(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, fmt.Sprintf(previewed, `"default":{"variant":"off"}`))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, fmt.Sprintf(previewedFlagJSON, `"default":{"variant":"off"}`))
+	web, _ := apitest.StartServer(t, n)
 	preview := func(rest string) (got apitest.PreviewResponse) {
 		t.Helper()
-		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewed, rest)+`}`)
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, rest)+`}`)
 		require.Equal(t, 200, a.Status, a.Body)
 		require.NoError(t, json.Unmarshal([]byte(a.Body), &got))
 		return got
@@ -53,7 +53,7 @@ func TestPreview_ReportsAffectedUsers(t *testing.T) {
 	require.Equal(t, "on", pro.Examples[0].After.Variant)
 	require.Zero(t, preview(`"default":{"variant":"off"}`).Changed, "the draft is what there is")
 
-	n.Write(t, fsm.Kill{Scope: apitest.Dev, Key: "checkout"})
+	n.Write(t, fsm.Kill{Scope: apitest.DevScope, Key: "checkout"})
 	require.Zero(t, preview(everybody).Changed, "while it is killed nobody notices")
 }
 
@@ -61,12 +61,12 @@ func TestPreview_ReportsAffectedUsers(t *testing.T) {
 func TestPreview_ReassignsAsFewUsersAsSaving(t *testing.T) {
 	n := apitest.NewNode(t)
 	split := `"default":{"split":{"weights":[{"variant":"on","weight":%d},{"variant":"off","weight":%d}]}}`
-	n.Put(t, fmt.Sprintf(previewed, fmt.Sprintf(split, 20_000, 80_000)))
-	web, _ := apitest.Serve(t, n)
+	n.PutFlagJSON(t, fmt.Sprintf(previewedFlagJSON, fmt.Sprintf(split, 20_000, 80_000)))
+	web, _ := apitest.StartServer(t, n)
 	for i := range 90 {
 		apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", fmt.Sprintf(`{"context":{"targetingKey":"user-%d"}}`, i))
 	}
-	a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewed, fmt.Sprintf(split, 50_000, 50_000))+`}`)
+	a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, fmt.Sprintf(split, 50_000, 50_000))+`}`)
 	var got apitest.PreviewResponse
 	require.NoError(t, json.Unmarshal([]byte(a.Body), &got), a.Body)
 	require.Equal(t, 90, got.People)
@@ -79,13 +79,13 @@ func TestPreview_ReassignsAsFewUsersAsSaving(t *testing.T) {
 // A draft can test any attribute, so a list of affected users would reveal their attributes.
 func TestPreview_OnlyAdminsSeeTargetingKeys(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, fmt.Sprintf(previewed, `"default":{"variant":"off"}`))
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	app := n.Token(t, "backend", apitest.ServerGrant())
-	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"pat","diagnosis":"d2"}}`, apitest.Bearer(app)...).Status)
+	n.PutFlagJSON(t, fmt.Sprintf(previewedFlagJSON, `"default":{"variant":"off"}`))
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	app := n.CreateToken(t, "backend", apitest.ServerGrant())
+	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"pat","diagnosis":"d2"}}`, apitest.BearerHeader(app)...).Status)
 	for role, named := range map[model.Role]int{model.RoleEditor: 0, model.RoleOperator: 0, model.RoleAdmin: 1} {
-		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewed, `"default":{"variant":"on"}`)+`}`,
-			apitest.Bearer(n.Token(t, string(role), model.Grant{Role: role}))...)
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, `"default":{"variant":"on"}`)+`}`,
+			apitest.BearerHeader(n.CreateToken(t, string(role), model.Grant{Role: role}))...)
 		var got apitest.PreviewResponse
 		require.NoError(t, json.Unmarshal([]byte(a.Body), &got), a.Body)
 		require.Equal(t, 1, got.Changed, role)
@@ -95,10 +95,10 @@ func TestPreview_OnlyAdminsSeeTargetingKeys(t *testing.T) {
 
 func TestPreview_RejectsInvalidDraft(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth, func(c *transport.Config) { c.NoPreview = true })
-	editor, viewer := n.Token(t, "ann", model.Grant{Role: model.RoleEditor}), n.Token(t, "vera", model.Grant{Role: model.RoleViewer})
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth, func(c *transport.Config) { c.NoPreview = true })
+	editor, viewer := n.CreateToken(t, "ann", model.Grant{Role: model.RoleEditor}), n.CreateToken(t, "vera", model.Grant{Role: model.RoleViewer})
 	ask := func(token, rest string) apitest.Response {
-		return apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewed, rest)+`}`, apitest.Bearer(token)...)
+		return apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev","flag":`+fmt.Sprintf(previewedFlagJSON, rest)+`}`, apitest.BearerHeader(token)...)
 	}
 	require.Contains(t, ask(editor, `"default":{"variant":"blue"}`).Body, "blue")
 	require.Equal(t, 400, ask(editor, `"default":{"variant":"blue"}`).Status)
@@ -109,18 +109,18 @@ func TestPreview_RejectsInvalidDraft(t *testing.T) {
 
 func TestPreview_ListsAttributeValues(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	app := n.Token(t, "backend", apitest.ServerGrant())
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	app := n.CreateToken(t, "backend", apitest.ServerGrant())
 	for i := range 21 {
 		plan := []string{"pro", "free"}[i%2]
 		context := fmt.Sprintf(`{"targetingKey":"user-%d","plan":%q,"account":{"a/b":%d},"roles":["staff",true,null,{}]}`, i, plan, i/9)
-		require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":`+context+`}`, apitest.Bearer(app)...).Status)
+		require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", `{"context":`+context+`}`, apitest.BearerHeader(app)...).Status)
 	}
 	repeated := `{"context":{"targetingKey":"pat","plan":["x","x","x","x","x","x","x","x","x","x"]}}`
-	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", repeated, apitest.Bearer(app)...).Status)
+	require.Equal(t, 200, apitest.Post(t, web.URL+"/ofrep/v1/evaluate/flags", repeated, apitest.BearerHeader(app)...).Status)
 	tokens := map[model.Role]string{}
 	for _, role := range []model.Role{model.RoleViewer, model.RoleEditor, model.RoleAdmin} {
-		tokens[role] = n.Token(t, string(role), model.Grant{Role: role})
+		tokens[role] = n.CreateToken(t, string(role), model.Grant{Role: role})
 	}
 	for _, c := range []struct {
 		role   model.Role
@@ -138,7 +138,7 @@ func TestPreview_ListsAttributeValues(t *testing.T) {
 		{model.RoleViewer, `"attribute":"plan"`, 403, nil},
 		{model.RoleAdmin, `"attribute":"plan","changeId":"c"`, 400, nil},
 	} {
-		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev",`+c.fields+`}`, apitest.Bearer(tokens[c.role])...)
+		a := apitest.Post(t, web.URL+hoistv1connect.EvaluationServicePreviewProcedure, `{"environment":"dev",`+c.fields+`}`, apitest.BearerHeader(tokens[c.role])...)
 		require.Equal(t, c.status, a.Status, a.Body)
 		var got struct{ Values []string }
 		require.NoError(t, json.Unmarshal([]byte(a.Body), &got))

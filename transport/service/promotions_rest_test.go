@@ -26,12 +26,12 @@ type promotionClient struct {
 
 func newPromotionClient(t *testing.T) *promotionClient {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	return &promotionClient{t: t, node: n, url: web.URL + "/api/v1/config"}
 }
 
-// as sends a request as the given operator of the default tenant.
-func (d *promotionClient) as(who, method, path, body string, headers ...string) apitest.Response {
+// sendAs sends a request as the given operator of the default tenant.
+func (d *promotionClient) sendAs(who, method, path, body string, headers ...string) apitest.Response {
 	d.t.Helper()
 	return apitest.Do(d.t, method, d.url+path, body, append([]string{"X-Tenant-ID", "default", "X-User-ID", who, "X-User-Email", who + "@example.com"}, headers...)...)
 }
@@ -39,7 +39,7 @@ func (d *promotionClient) as(who, method, path, body string, headers ...string) 
 // requireStatus sends a request, checks the status and returns the decoded body.
 func (d *promotionClient) requireStatus(status int, who, method, path, body string, headers ...string) map[string]any {
 	d.t.Helper()
-	got := d.as(who, method, path, body, headers...)
+	got := d.sendAs(who, method, path, body, headers...)
 	require.Equal(d.t, status, got.Status, "%s %s: %s", method, path, got.Body)
 	var out map[string]any
 	require.NoError(d.t, json.Unmarshal([]byte(got.Body), &out), got.Body)
@@ -50,7 +50,7 @@ func (d *promotionClient) requireStatus(status int, who, method, path, body stri
 	return out
 }
 
-func (d *promotionClient) flag(scope model.Scope, definition string) {
+func (d *promotionClient) putFlag(scope model.Scope, definition string) {
 	d.t.Helper()
 	f, err := evaluator.DecodeFlag([]byte(definition))
 	require.NoError(d.t, err)
@@ -67,45 +67,45 @@ func (d *promotionClient) createPromotion(body string) string {
 func TestREST_RejectsUnknownStatusFilter(t *testing.T) {
 	d := newPromotionClient(t)
 	for path, known := range map[string]string{"/promotions": "COMPLETED", "/schedules": "waiting"} {
-		require.Contains(t, d.as("ann", "GET", path+"?status=finished", "").Body, `invalid value \"finished\": expected one of `, path)
-		require.Equal(t, 200, d.as("ann", "GET", path+"?status="+strings.ToLower(known), "").Status, path)
+		require.Contains(t, d.sendAs("ann", "GET", path+"?status=finished", "").Body, `invalid value \"finished\": expected one of `, path)
+		require.Equal(t, 200, d.sendAs("ann", "GET", path+"?status="+strings.ToLower(known), "").Status, path)
 	}
 }
 
 func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 	d := newPromotionClient(t)
-	d.flag(apitest.Dev, `{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
-	d.flag(apitest.Dev, apitest.FlagBody)
-	got := d.as("ann", "POST", "/promotions/", apitest.PromotionOf("dev", "staging", "SELECTIVE",
+	d.putFlag(apitest.DevScope, `{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
+	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
+	got := d.sendAs("ann", "POST", "/promotions/", apitest.PromotionBody("dev", "staging", "SELECTIVE",
 		`,"configIds":["query.timeout"],"flagIds":["checkout"],"keyPatterns":["query.*"],"notes":"verified"`))
 	require.Equal(t, 201, got.Status, got.Body)
-	id := apitest.Field(t, got.Body, "promotionId").(string)
+	id := apitest.JSONField(t, got.Body, "promotionId").(string)
 	require.Equal(t, "/api/v1/config/promotions/"+id, got.Header.Get("Location"))
-	require.Equal(t, "DRAFT", apitest.Field(t, got.Body, "status"))
-	require.Equal(t, []any{"keyPatterns is not used by SELECTIVE"}, apitest.Field(t, got.Body, "warnings"))
-	require.Equal(t, map[string]any{"userId": "ann", "email": "ann@example.com"}, apitest.Field(t, got.Body, "createdBy"))
-	require.Nil(t, apitest.Field(t, got.Body, "scheduledAt"))
-	require.Len(t, apitest.Field(t, got.Body, "items"), 2)
+	require.Equal(t, "DRAFT", apitest.JSONField(t, got.Body, "status"))
+	require.Equal(t, []any{"keyPatterns is not used by SELECTIVE"}, apitest.JSONField(t, got.Body, "warnings"))
+	require.Equal(t, map[string]any{"userId": "ann", "email": "ann@example.com"}, apitest.JSONField(t, got.Body, "createdBy"))
+	require.Nil(t, apitest.JSONField(t, got.Body, "scheduledAt"))
+	require.Len(t, apitest.JSONField(t, got.Body, "items"), 2)
 
 	for name, c := range map[string]struct {
 		body, field, code string
 		status            int
 	}{
-		"unknown type":        {apitest.PromotionOf("dev", "staging", "SOME", ""), "/promotionType", "INVALID", 422},
+		"unknown type":        {apitest.PromotionBody("dev", "staging", "SOME", ""), "/promotionType", "INVALID", 422},
 		"no type":             {`{"sourceEnvironment":"dev","targetEnvironment":"staging"}`, "/promotionType", "INVALID", 422},
-		"unknown source":      {apitest.PromotionOf("moon", "staging", "FULL", ""), "/sourceEnvironment", "INVALID", 422},
-		"unknown target":      {apitest.PromotionOf("dev", "moon", "FULL", ""), "/targetEnvironment", "INVALID", 422},
-		"no target":           {apitest.PromotionOf("dev", "", "FULL", ""), "/targetEnvironment", "INVALID", 422},
-		"same":                {apitest.PromotionOf("dev", "dev", "FULL", ""), "/targetEnvironment", "INVALID", 422},
-		"past the pipeline":   {apitest.PromotionOf("dev", "production", "FULL", ""), "/sourceEnvironment", "PROM_PIPELINE", 422},
-		"nothing selected":    {apitest.PromotionOf("dev", "staging", "SELECTIVE", ""), "/flagIds", "INVALID", 422},
-		"no pattern":          {apitest.PromotionOf("dev", "staging", "PATTERN", ""), "/keyPatterns", "INVALID", 422},
-		"hopeless pattern":    {apitest.PromotionOf("dev", "staging", "PATTERN", `,"keyPatterns":["[a-z]+"]`), "/keyPatterns/0", "INVALID", 422},
-		"config as a flag":    {apitest.PromotionOf("dev", "staging", "SELECTIVE", `,"flagIds":["query.timeout"]`), "/flagIds/0", "INVALID", 422},
-		"flag as a config":    {apitest.PromotionOf("dev", "staging", "SELECTIVE", `,"configIds":["checkout"]`), "/configIds/0", "INVALID", 422},
-		"unknown member":      {apitest.PromotionOf("dev", "staging", "FULL", `,"force":true`), "", "MALFORMED", 400},
+		"unknown source":      {apitest.PromotionBody("moon", "staging", "FULL", ""), "/sourceEnvironment", "INVALID", 422},
+		"unknown target":      {apitest.PromotionBody("dev", "moon", "FULL", ""), "/targetEnvironment", "INVALID", 422},
+		"no target":           {apitest.PromotionBody("dev", "", "FULL", ""), "/targetEnvironment", "INVALID", 422},
+		"same":                {apitest.PromotionBody("dev", "dev", "FULL", ""), "/targetEnvironment", "INVALID", 422},
+		"past the pipeline":   {apitest.PromotionBody("dev", "production", "FULL", ""), "/sourceEnvironment", "PROM_PIPELINE", 422},
+		"nothing selected":    {apitest.PromotionBody("dev", "staging", "SELECTIVE", ""), "/flagIds", "INVALID", 422},
+		"no pattern":          {apitest.PromotionBody("dev", "staging", "PATTERN", ""), "/keyPatterns", "INVALID", 422},
+		"hopeless pattern":    {apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":["[a-z]+"]`), "/keyPatterns/0", "INVALID", 422},
+		"config as a flag":    {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"flagIds":["query.timeout"]`), "/flagIds/0", "INVALID", 422},
+		"flag as a config":    {apitest.PromotionBody("dev", "staging", "SELECTIVE", `,"configIds":["checkout"]`), "/configIds/0", "INVALID", 422},
+		"unknown member":      {apitest.PromotionBody("dev", "staging", "FULL", `,"force":true`), "", "MALFORMED", 400},
 		"no JSON":             {`{"sourceEnvironment"`, "", "MALFORMED", 400},
-		"a number for a list": {apitest.PromotionOf("dev", "staging", "PATTERN", `,"keyPatterns":7`), "", "MALFORMED", 400},
+		"a number for a list": {apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":7`), "", "MALFORMED", 400},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := d.node.Store.State().DomainHash()
@@ -118,7 +118,7 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 			require.Len(t, d.requireStatus(200, "ann", "GET", "/promotions", "")["items"], 1, "nothing was stored")
 		})
 	}
-	require.Equal(t, "VAL_TENANT_REQUIRED", apitest.Field(t, apitest.Do(t, "GET", d.url+"/promotions", "").Body, "code"))
+	require.Equal(t, "VAL_TENANT_REQUIRED", apitest.JSONField(t, apitest.Do(t, "GET", d.url+"/promotions", "").Body, "code"))
 	other := apitest.Do(t, "GET", d.url+"/promotions/"+id, "", "X-Tenant-ID", "acme")
 	require.Equal(t, http.StatusNotFound, other.Status)
 	d.requireStatus(404, "ann", "GET", "/promotions/018f0000-0000-7000-8000-000000000000", "")
@@ -130,8 +130,8 @@ func TestPromotionsREST_ValidatesRequest(t *testing.T) {
 // Takes a promotion through its lifecycle and tries the invalid actions in each state.
 func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	d := newPromotionClient(t)
-	d.flag(apitest.Dev, apitest.FlagBody)
-	at := d.createPromotion(apitest.PromotionOf("dev", "staging", "FULL", ""))
+	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
+	at := d.createPromotion(apitest.PromotionBody("dev", "staging", "FULL", ""))
 	problem := d.requireStatus(409, "bob", "POST", at+"/approve", `{}`)
 	require.Equal(t, "RES_STATE", problem["code"])
 	require.Contains(t, problem["hint"], "hoist promotion get ")
@@ -153,7 +153,7 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	require.Equal(t, "APPROVED", approved["status"])
 	require.Len(t, d.requireStatus(200, "bob", "POST", at+"/approve", "")["approvals"], 1, "the same person counts once")
 
-	d.flag(apitest.Dev, `{"key":"late","kind":"config","type":"number","value":1}`)
+	d.putFlag(apitest.DevScope, `{"key":"late","kind":"config","type":"number","value":1}`)
 	require.Equal(t, true, d.requireStatus(200, "ann", "GET", at, "")["stale"])
 	stale := d.requireStatus(409, "ann", "POST", at+"/execute", "")
 	require.Equal(t, "PROM_STALE", stale["code"])
@@ -162,14 +162,14 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 	require.Empty(t, d.requireStatus(200, "ann", "POST", at+"/validate", "")["approvals"], "approvals were for another diff")
 	d.requireStatus(200, "bob", "POST", at+"/approve", "")
 
-	done := d.as("ann", "POST", at+"/execute", "", "Idempotency-Key", "once")
+	done := d.sendAs("ann", "POST", at+"/execute", "", "Idempotency-Key", "once")
 	require.Equal(t, 200, done.Status, done.Body)
-	require.Equal(t, "COMPLETED", apitest.Field(t, done.Body, "status"))
-	require.NotNil(t, apitest.Field(t, done.Body, "executedAt"))
-	again := d.as("ann", "POST", at+"/execute", "", "Idempotency-Key", "once")
+	require.Equal(t, "COMPLETED", apitest.JSONField(t, done.Body, "status"))
+	require.NotNil(t, apitest.JSONField(t, done.Body, "executedAt"))
+	again := d.sendAs("ann", "POST", at+"/execute", "", "Idempotency-Key", "once")
 	require.Equal(t, 200, again.Status)
 	require.Equal(t, "true", again.Header.Get("Idempotent-Replay"))
-	require.Equal(t, apitest.Field(t, done.Body, "revision"), apitest.Field(t, again.Body, "revision"))
+	require.Equal(t, apitest.JSONField(t, done.Body, "revision"), apitest.JSONField(t, again.Body, "revision"))
 	d.requireStatus(409, "ann", "POST", at+"/execute", "", "Idempotency-Key", "twice")
 	d.requireStatus(409, "ann", "DELETE", at, "")
 	d.requireStatus(409, "bob", "POST", at+"/approve", "")
@@ -198,8 +198,8 @@ func TestPromotionsREST_DraftToRollback(t *testing.T) {
 
 func TestPromotionsREST_ScheduleAndCancel(t *testing.T) {
 	d := newPromotionClient(t)
-	d.flag(apitest.Dev, apitest.FlagBody)
-	at := d.createPromotion(apitest.PromotionOf("dev", "staging", "PATTERN", `,"keyPatterns":["check*"]`))
+	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
+	at := d.createPromotion(apitest.PromotionBody("dev", "staging", "PATTERN", `,"keyPatterns":["check*"]`))
 	d.requireStatus(409, "ann", "POST", at+"/schedule", `{"scheduledAt":"2100-01-01T00:00:00Z"}`)
 	d.requireStatus(200, "ann", "POST", at+"/validate", "")
 	d.requireStatus(200, "bob", "POST", at+"/approve", "")
@@ -218,7 +218,7 @@ func TestPromotionsREST_ScheduleAndCancel(t *testing.T) {
 	d.requireStatus(409, "ann", "POST", at+"/execute", "")
 
 	d.node.Write(t, fsm.Freeze{Scope: model.Scope{Tenant: "default", Environment: "staging"}, Reason: "holidays"})
-	at = d.createPromotion(apitest.PromotionOf("dev", "staging", "FULL", ""))
+	at = d.createPromotion(apitest.PromotionBody("dev", "staging", "FULL", ""))
 	d.requireStatus(200, "ann", "POST", at+"/validate", "")
 	d.requireStatus(200, "bob", "POST", at+"/approve", "")
 	require.Contains(t, d.requireStatus(423, "ann", "POST", at+"/execute", "")["detail"], "holidays")
@@ -234,13 +234,13 @@ func TestPromotionsREST_DiffFormat(t *testing.T) {
 	production := model.Scope{Tenant: "default", Environment: "production"}
 	off := false
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &off}})
-	d.flag(model.Scope{Tenant: "default", Environment: "staging"}, `{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
-	d.flag(model.Scope{Tenant: "default", Environment: "staging"}, `{"key":"ai.new-model","kind":"config","type":"string","value":"gpt-4-turbo"}`)
-	d.flag(model.Scope{Tenant: "default", Environment: "staging"}, apitest.FlagBody)
-	d.flag(production, `{"key":"query.timeout","kind":"config","type":"string","value":"120s"}`)
-	d.flag(production, `{"key":"old","kind":"config","type":"number","value":7}`)
-	d.flag(production, strings.Replace(apitest.FlagBody, `"enabled":true,`, "", 1))
-	got := d.as("ann", "GET", "/promotions/diff?source=staging&target=production", "")
+	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"}, `{"key":"query.timeout","kind":"config","type":"string","value":"180s"}`)
+	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"}, `{"key":"ai.new-model","kind":"config","type":"string","value":"gpt-4-turbo"}`)
+	d.putFlag(model.Scope{Tenant: "default", Environment: "staging"}, apitest.CheckoutFlagJSON)
+	d.putFlag(production, `{"key":"query.timeout","kind":"config","type":"string","value":"120s"}`)
+	d.putFlag(production, `{"key":"old","kind":"config","type":"number","value":7}`)
+	d.putFlag(production, strings.Replace(apitest.CheckoutFlagJSON, `"enabled":true,`, "", 1))
+	got := d.sendAs("ann", "GET", "/promotions/diff?source=staging&target=production", "")
 	require.JSONEq(t, `{"sourceEnvironment":"staging","targetEnvironment":"production",
 		"added":[{"key":"ai.new-model","value":"gpt-4-turbo","kind":"config"}],
 		"modified":[
@@ -260,8 +260,8 @@ func TestApprovalsREST_Lifecycle(t *testing.T) {
 	production := model.Scope{Tenant: "default", Environment: "production"}
 	off, on := false, true
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &off}})
-	d.flag(production, `{"key":"query.timeout","kind":"config","type":"string","value":"120s"}`)
-	d.flag(production, apitest.FlagBody)
+	d.putFlag(production, `{"key":"query.timeout","kind":"config","type":"string","value":"120s"}`)
+	d.putFlag(production, apitest.CheckoutFlagJSON)
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &on}})
 
 	protected := d.requireStatus(409, "ann", "POST", "/feature-flags/checkout/toggle?environment=production", "")
@@ -284,18 +284,18 @@ func TestApprovalsREST_Lifecycle(t *testing.T) {
 	require.Equal(t, "FLAG_TOGGLE", toggled["changeType"])
 	require.Equal(t, true, toggled["currentValue"])
 	require.Equal(t, false, toggled["proposedValue"])
-	held := d.as("ann", "POST", "/feature-flags/checkout/toggle?environment=production", "", "Hoist-Change", "switch it off")
+	held := d.sendAs("ann", "POST", "/feature-flags/checkout/toggle?environment=production", "", "Hoist-Change", "switch it off")
 	require.Equal(t, http.StatusAccepted, held.Status, held.Body)
-	require.Equal(t, "/api/v1/config/approvals/"+apitest.Field(t, held.Body, "changeId").(string), held.Header.Get("Location"))
+	require.Equal(t, "/api/v1/config/approvals/"+apitest.JSONField(t, held.Body, "changeId").(string), held.Header.Get("Location"))
 	d.requireStatus(200, "bob", "POST", "/approvals/"+toggled["id"].(string)+"/approve", "")
 	d.requireStatus(200, "ann", "POST", "/approvals/"+toggled["id"].(string)+"/apply", "")
-	second := "/approvals/" + apitest.Field(t, held.Body, "changeId").(string)
+	second := "/approvals/" + apitest.JSONField(t, held.Body, "changeId").(string)
 	d.requireStatus(200, "bob", "POST", second+"/approve", "")
 	moved := d.requireStatus(409, "ann", "POST", second+"/apply", "")
 	require.Contains(t, fmt.Sprint(moved["errors"]), "was", "both values are shown")
 	require.Equal(t, "CANCELLED", d.requireStatus(200, "ann", "POST", second+"/cancel", "")["status"])
 	require.Len(t, d.requireStatus(200, "ann", "GET", "/approvals?status=APPLIED", "")["items"], 2)
-	require.Equal(t, http.StatusOK, d.as("ann", "POST", "/feature-flags/checkout/kill?environment=production", `{"reason":"errors"}`).Status)
+	require.Equal(t, http.StatusOK, d.sendAs("ann", "POST", "/feature-flags/checkout/kill?environment=production", `{"reason":"errors"}`).Status)
 }
 
 // Approvers must see the schedule that they approve, and the requester must get the change request's location.
@@ -304,12 +304,12 @@ func TestApprovalsREST_ShowsProposedSchedule(t *testing.T) {
 	production := model.Scope{Tenant: "default", Environment: "production"}
 	off, on := false, true
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &off}})
-	d.flag(production, apitest.FlagBody)
+	d.putFlag(production, apitest.CheckoutFlagJSON)
 	d.node.Write(t, fsm.SetPolicy{Scope: production, Policy: model.Policy{Protected: &on}})
-	held := d.as("ann", "POST", "/schedules/one-time", `{"flagId":"checkout","environment":"production","action":"DISABLE","startTime":"2190-12-24T18:00:00Z"}`,
+	held := d.sendAs("ann", "POST", "/schedules/one-time", `{"flagId":"checkout","environment":"production","action":"DISABLE","startTime":"2190-12-24T18:00:00Z"}`,
 		"Hoist-Change", "off at Christmas")
 	require.Equal(t, http.StatusAccepted, held.Status, held.Body)
-	id := apitest.Field(t, held.Body, "changeId").(string)
+	id := apitest.JSONField(t, held.Body, "changeId").(string)
 	require.Equal(t, "/api/v1/config/approvals/"+id, held.Header.Get("Location"))
 	shown := d.requireStatus(200, "bob", "GET", "/approvals/"+id, "")
 	require.Equal(t, "SCHEDULE_PUT", shown["changeType"])
@@ -320,12 +320,12 @@ func TestApprovalsREST_ShowsProposedSchedule(t *testing.T) {
 // Pagination continues after the cursor's item even if that item has been dropped from the state.
 func TestApprovalsREST_PaginationSurvivesDroppedCursor(t *testing.T) {
 	d := newPromotionClient(t)
-	d.flag(apitest.Dev, apitest.FlagBody)
+	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	ended := func() {
-		receipt := d.node.Write(t, fsm.OpenChange{Scope: apitest.Dev, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: apitest.Dev, Key: "checkout"}}})
-		env, _ := d.node.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+		receipt := d.node.Write(t, fsm.OpenChange{Scope: apitest.DevScope, Title: "t", Commands: []fsm.Command{fsm.SetEnabled{Scope: apitest.DevScope, Key: "checkout"}}})
+		env, _ := d.node.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 		opened, _ := env.Opened(receipt.Revision)
-		d.node.Write(t, fsm.TransitionChange{Scope: apitest.Dev, ID: opened.ID, Move: fsm.ChangeActionCancel})
+		d.node.Write(t, fsm.TransitionChange{Scope: apitest.DevScope, ID: opened.ID, Move: fsm.ChangeActionCancel})
 	}
 	ended()
 	ended()
@@ -358,19 +358,19 @@ func TestPromotionsREST_DecodeErrorsNameField(t *testing.T) {
 
 func TestPromotionsREST_AuditsCommentOfAction(t *testing.T) {
 	d := newPromotionClient(t)
-	d.flag(apitest.Dev, apitest.FlagBody)
-	at := d.createPromotion(apitest.PromotionOf("dev", "staging", "FULL", ""))
+	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
+	at := d.createPromotion(apitest.PromotionBody("dev", "staging", "FULL", ""))
 	d.requireStatus(200, "ann", "POST", at+"/validate", "")
 	d.requireStatus(200, "bob", "POST", at+"/approve", "")
 	for _, action := range []string{"execute", "rollback"} {
 		d.requireStatus(200, "ann", "POST", at+"/"+action, `{"comment":"reason to `+action+`"}`)
-		require.Contains(t, d.as("ann", "GET", "/audit/flags/checkout?environment=staging", "").Body, "reason to "+action)
+		require.Contains(t, d.sendAs("ann", "GET", "/audit/flags/checkout?environment=staging", "").Body, "reason to "+action)
 	}
 }
 
 func TestChanges_RejectActionThatDoesNotApply(t *testing.T) {
 	d := newPromotionClient(t)
-	d.flag(apitest.Dev, apitest.FlagBody)
+	d.putFlag(apitest.DevScope, apitest.CheckoutFlagJSON)
 	id := d.requireStatus(201, "ann", "POST", "/approvals/flags/checkout/toggle?environment=dev", `{"justification":"later"}`)["id"].(string)
 	for _, action := range []string{"merge", "due", "rollback"} {
 		require.Contains(t, d.requireStatus(404, "ann", "POST", "/approvals/"+id+"/"+action, "")["detail"], "unknown action")

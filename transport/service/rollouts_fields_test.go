@@ -19,9 +19,9 @@ import (
 // The web UI builds its sentences from these fields, also for the rollouts of a list.
 func TestListRollouts_HasStructuredStepsMetricsAndEnd(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
-	n.Put(t, `{"key":"limit","kind":"config","type":"number","value":10}`)
-	web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
+	n.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
+	n.PutFlagJSON(t, `{"key":"limit","kind":"config","type":"number","value":10}`)
+	web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
 	call := func(method, path, body string, status int) string {
 		t.Helper()
 		a := apitest.Do(t, method, web.URL+path, body, "Content-Type", "application/json")

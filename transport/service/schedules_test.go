@@ -15,29 +15,29 @@ import (
 
 func TestSchedulesREST_Lifecycle(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
-	require.Equal(t, http.StatusCreated, apitest.Post(t, web.URL+"/api/v1/config/feature-flags", apitest.FlagBody).Status)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
+	require.Equal(t, http.StatusCreated, apitest.Post(t, web.URL+"/api/v1/config/feature-flags", apitest.CheckoutFlagJSON).Status)
 	schedules := web.URL + "/api/v1/config/schedules"
 	made := apitest.Post(t, schedules+"/one-time", `{"flagId":"checkout","environment":"dev","name":"launch","action":"SET_VALUE","targetValue":false,
 		"startTime":"2190-12-24T18:00","timezone":"Europe/Berlin","metadata":{"ticket":"7"}}`, "Idempotency-Key", "k", "X-User-ID", "ada")
 	require.Equal(t, http.StatusCreated, made.Status, made.Body)
-	id := apitest.Field(t, made.Body, "id").(string)
+	id := apitest.JSONField(t, made.Body, "id").(string)
 	require.Equal(t, "/api/v1/config/schedules/"+id, made.Header.Get("Location"))
-	require.Equal(t, "2190-12-24T17:00:00Z", apitest.Field(t, made.Body, "startTime"))
-	require.Equal(t, "2190-12-24T17:00:00Z", apitest.Field(t, made.Body, "nextRun"))
-	require.Equal(t, "off", apitest.Field(t, made.Body, "targetValue"), "a variant may be named by its value")
-	require.Equal(t, "waiting", apitest.Field(t, made.Body, "status"))
-	require.Equal(t, "ada", apitest.Field(t, made.Body, "createdBy", "id"))
+	require.Equal(t, "2190-12-24T17:00:00Z", apitest.JSONField(t, made.Body, "startTime"))
+	require.Equal(t, "2190-12-24T17:00:00Z", apitest.JSONField(t, made.Body, "nextRun"))
+	require.Equal(t, "off", apitest.JSONField(t, made.Body, "targetValue"), "a variant may be named by its value")
+	require.Equal(t, "waiting", apitest.JSONField(t, made.Body, "status"))
+	require.Equal(t, "ada", apitest.JSONField(t, made.Body, "createdBy", "id"))
 
 	again := apitest.Post(t, schedules+"/one-time", `{"flagId":"checkout","environment":"dev","name":"launch","action":"SET_VALUE","targetValue":false,
 		"startTime":"2190-12-24T18:00","timezone":"Europe/Berlin","metadata":{"ticket":"7"}}`, "Idempotency-Key", "k", "X-User-ID", "ada")
-	require.Equal(t, id, apitest.Field(t, again.Body, "id"), again.Body)
+	require.Equal(t, id, apitest.JSONField(t, again.Body, "id"), again.Body)
 	require.Equal(t, "true", again.Header.Get("Idempotent-Replay"))
 
-	require.Equal(t, "paused", apitest.Field(t, apitest.Post(t, schedules+"/"+id+"/pause", "").Body, "status"))
-	require.Equal(t, "waiting", apitest.Field(t, apitest.Post(t, schedules+"/"+id+"/resume", "").Body, "status"))
-	require.Len(t, apitest.Field(t, apitest.Do(t, "GET", schedules+"?flag=checkout&status=waiting", "").Body, "items"), 1)
-	require.Empty(t, apitest.Field(t, apitest.Do(t, "GET", schedules+"?flag=other", "").Body, "items"))
+	require.Equal(t, "paused", apitest.JSONField(t, apitest.Post(t, schedules+"/"+id+"/pause", "").Body, "status"))
+	require.Equal(t, "waiting", apitest.JSONField(t, apitest.Post(t, schedules+"/"+id+"/resume", "").Body, "status"))
+	require.Len(t, apitest.JSONField(t, apitest.Do(t, "GET", schedules+"?flag=checkout&status=waiting", "").Body, "items"), 1)
+	require.Empty(t, apitest.JSONField(t, apitest.Do(t, "GET", schedules+"?flag=other", "").Body, "items"))
 
 	require.Equal(t, http.StatusOK, apitest.Do(t, "DELETE", schedules+"/"+id, "", "Idempotency-Key", "d").Status)
 	require.Equal(t, http.StatusOK, apitest.Do(t, "DELETE", schedules+"/"+id, "", "Idempotency-Key", "d").Status, "a retry")
@@ -47,8 +47,8 @@ func TestSchedulesREST_Lifecycle(t *testing.T) {
 
 func TestSchedulesREST_NamesInvalidField(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
-	require.Equal(t, http.StatusCreated, apitest.Post(t, web.URL+"/api/v1/config/feature-flags", apitest.FlagBody).Status)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
+	require.Equal(t, http.StatusCreated, apitest.Post(t, web.URL+"/api/v1/config/feature-flags", apitest.CheckoutFlagJSON).Status)
 	revision := n.Store.State().DomainHash()
 	for body, want := range map[string]string{
 		`one-time {"flagId":"checkout","action":"ENABLE","startTime":"2001-01-01T00:00:00Z"}`:                                    "422 /startTime",
@@ -72,7 +72,7 @@ func TestSchedulesREST_NamesInvalidField(t *testing.T) {
 		status, at, _ := strings.Cut(want, " ")
 		require.Equal(t, status, got.StatusText(), "%s: %s", body, got.Body)
 		if at != "" {
-			require.Equal(t, at, apitest.Field(t, got.Body, "errors").([]any)[0].(map[string]any)["field"], "%s: %s", body, got.Body)
+			require.Equal(t, at, apitest.JSONField(t, got.Body, "errors").([]any)[0].(map[string]any)["field"], "%s: %s", body, got.Body)
 		}
 		require.Equal(t, revision, n.Store.State().DomainHash(), "bad input stores nothing")
 	}
@@ -80,8 +80,8 @@ func TestSchedulesREST_NamesInvalidField(t *testing.T) {
 
 func TestScheduleService_Lifecycle(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.FlagBody)
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
+	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	client := hoistv1connect.NewScheduleServiceClient(http.DefaultClient, web.URL)
 	made, err := client.Create(t.Context(), &hoistv1.CreateScheduleRequest{Schedule: &hoistv1.Schedule{Flag: "checkout", Action: "SET_PERCENTAGE",
 		TargetPercentage: 2.5, Cron: "0 9 * * 1-5", Timezone: "Europe/Berlin"}})
@@ -104,9 +104,9 @@ func TestScheduleService_Lifecycle(t *testing.T) {
 
 func TestSchedulesREST_ReportsFailedProposal(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.Put(t, apitest.FlagBody)
-	n.Fail = context.DeadlineExceeded
-	web, _ := apitest.Serve(t, n, apitest.WithCalendars)
+	n.PutFlagJSON(t, apitest.CheckoutFlagJSON)
+	n.ProposeErr = context.DeadlineExceeded
+	web, _ := apitest.StartServer(t, n, apitest.WithCalendars)
 	got := apitest.Post(t, web.URL+"/api/v1/config/schedules/one-time", `{"flagId":"checkout","action":"DISABLE","startTime":"2190-01-01T00:00:00Z"}`)
-	apitest.RequireCode(t, got, http.StatusServiceUnavailable, "UNKNOWN_OUTCOME")
+	apitest.RequireHTTPError(t, got, http.StatusServiceUnavailable, "UNKNOWN_OUTCOME")
 }

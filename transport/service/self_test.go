@@ -11,7 +11,7 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/apitest"
 )
 
-type rightsAnswer struct {
+type permissionsResponse struct {
 	Actor        struct{ ID, Email string }
 	Token        struct{ ID, Role string }
 	Tenant       string
@@ -24,8 +24,8 @@ type rightsAnswer struct {
 
 func TestTokenService_SelfListsPermissions(t *testing.T) {
 	n := apitest.NewNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
-	self := func(headers ...string) (got rightsAnswer) {
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
+	self := func(headers ...string) (got permissionsResponse) {
 		t.Helper()
 		a := apitest.Post(t, web.URL+hoistv1connect.TokenServiceSelfProcedure, `{}`, headers...)
 		require.Equal(t, 200, a.Status, a.Body)
@@ -33,7 +33,7 @@ func TestTokenService_SelfListsPermissions(t *testing.T) {
 		return got
 	}
 
-	ann := self(apitest.Bearer(n.Token(t, "ann", model.Grant{Role: model.RoleOperator, Email: "ann@example.com", Environments: []string{"dev", "staging"}}))...)
+	ann := self(apitest.BearerHeader(n.CreateToken(t, "ann", model.Grant{Role: model.RoleOperator, Email: "ann@example.com", Environments: []string{"dev", "staging"}}))...)
 	require.Equal(t, "ann", ann.Actor.ID)
 	require.Equal(t, "ann@example.com", ann.Actor.Email)
 	require.Equal(t, "operator", ann.Token.Role)
@@ -43,16 +43,16 @@ func TestTokenService_SelfListsPermissions(t *testing.T) {
 	require.Contains(t, ann.Verbs, "tenant.read")
 	require.NotContains(t, ann.Verbs, "token.create")
 
-	root := self(apitest.Bearer(n.Token(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true}))...)
+	root := self(apitest.BearerHeader(n.CreateToken(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true}))...)
 	require.Len(t, root.Environments, 3)
 	require.Subset(t, root.Verbs, []string{"token.create", "cluster.manage", "tenant.create"})
 
-	backend := self(apitest.Bearer(n.Token(t, "backend", apitest.ServerGrant()))...)
+	backend := self(apitest.BearerHeader(n.CreateToken(t, "backend", apitest.ServerGrant()))...)
 	require.Len(t, backend.Environments, 1)
 	require.Contains(t, backend.Environments[0].Verbs, "flag.evaluate")
 	require.NotContains(t, backend.Environments[0].Verbs, "flag.put")
 
-	open, _ := apitest.Serve(t, n)
+	open, _ := apitest.StartServer(t, n)
 	web = open
 	require.Contains(t, self().Verbs, "token.create", "a server without authentication permits everything")
 }

@@ -14,9 +14,9 @@ import (
 
 func TestTemplatesREST_ManagesTemplatesAndStartsRollouts(t *testing.T) {
 	n := apitest.NewNode(t)
-	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
-	n.Put(t, `{"key":"limit","kind":"config","type":"number","value":10}`)
-	web, _ := apitest.Serve(t, n, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
+	n.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
+	n.PutFlagJSON(t, `{"key":"limit","kind":"config","type":"number","value":10}`)
+	web, _ := apitest.StartServer(t, n, func(c *transport.Config) { c.Plans = apitest.JSONPlans{} })
 	_, document := apitest.OpenAPIDocument(t)
 	step := func(method, path, body string, status int) string {
 		t.Helper()
@@ -42,9 +42,9 @@ func TestTemplatesREST_ManagesTemplatesAndStartsRollouts(t *testing.T) {
 		require.Contains(t, step(http.MethodPost, "/rollouts/from-template", body, http.StatusUnprocessableEntity), "give either the variant of a flag or")
 	}
 	started := step(http.MethodPost, "/rollouts/from-template", start, http.StatusCreated)
-	require.Equal(t, "standard", apitest.Field(t, started, "rollout", "template"))
-	require.EqualValues(t, 20, apitest.Field(t, started, "rollout", "value"))
-	require.Equal(t, "host", apitest.Field(t, started, "rollout", "plan", "target", "by"))
+	require.Equal(t, "standard", apitest.JSONField(t, started, "rollout", "template"))
+	require.EqualValues(t, 20, apitest.JSONField(t, started, "rollout", "value"))
+	require.Equal(t, "host", apitest.JSONField(t, started, "rollout", "plan", "target", "by"))
 	step(http.MethodDelete, "/templates/standard", "", http.StatusOK)
 	step(http.MethodGet, "/templates/standard", "", http.StatusNotFound)
 }

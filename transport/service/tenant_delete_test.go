@@ -18,15 +18,15 @@ import (
 )
 
 func TestDeleteTenant_EndsTokensAndSessions(t *testing.T) {
-	n := apitest.NewestNode(t)
-	web, _ := apitest.Serve(t, n, apitest.WithAuth)
+	n := apitest.NewNodeAtNewestVersion(t)
+	web, _ := apitest.StartServer(t, n, apitest.WithAuth)
 	tenants := web.URL + "/api/v1/config/tenants"
-	root := apitest.Bearer(n.Token(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true}))
+	root := apitest.BearerHeader(n.CreateToken(t, "root", model.Grant{Role: model.RoleAdmin, Everywhere: true}))
 	require.Equal(t, http.StatusCreated, apitest.Post(t, tenants, `{"key":"acme"}`, root...).Status)
 	var people [][]string
 	for _, name := range []string{"ann", "bob"} {
-		token := n.Token(t, name, model.Grant{Tenant: "acme", Role: model.RoleAdmin})
-		people = append(people, apitest.Bearer(token), apitest.OpenBrowserSession(t, web, token))
+		token := n.CreateToken(t, name, model.Grant{Tenant: "acme", Role: model.RoleAdmin})
+		people = append(people, apitest.BearerHeader(token), apitest.OpenBrowserSession(t, web, token))
 	}
 	for _, who := range people {
 		require.Contains(t, apitest.Do(t, http.MethodGet, tenants, "", who...).Body, `"items":[{"key":"acme","name":""}]`)
@@ -34,15 +34,15 @@ func TestDeleteTenant_EndsTokensAndSessions(t *testing.T) {
 	}
 	require.Equal(t, http.StatusOK, apitest.Do(t, http.MethodDelete, tenants+"/acme", "", root...).Status)
 	for _, who := range people {
-		apitest.RequireCode(t, apitest.Do(t, http.MethodGet, tenants, "", who...), http.StatusUnauthorized, "AUTH_TOKEN")
+		apitest.RequireHTTPError(t, apitest.Do(t, http.MethodGet, tenants, "", who...), http.StatusUnauthorized, "AUTH_TOKEN")
 	}
 	require.Equal(t, http.StatusConflict, apitest.Post(t, tenants, `{"key":"acme"}`, root...).Status)
 }
 
 func TestDeleteTenant_RemovesMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, registry := apitest.NewestNode(t), prometheus.NewRegistry()
-		web, _, stop := apitest.Bubble(t, n, func(c *transport.Config) { c.Registry = registry })
+		n, registry := apitest.NewNodeAtNewestVersion(t), prometheus.NewRegistry()
+		web, _, stop := apitest.StartInMemoryServer(t, n, func(c *transport.Config) { c.Registry = registry })
 		defer stop()
 		for _, tenant := range []string{"acme", "globex"} {
 			n.Write(t, fsm.CreateTenant{Tenant: tenant})

@@ -15,7 +15,7 @@ import (
 
 // Extracting and restoring the flags must give the same message or error as decoding the whole body. A truncated manifest would prune
 // flags.
-func FuzzTakeFlags(f *testing.F) {
+func FuzzExtractFlags(f *testing.F) {
 	m := &hoistv1.Manifest{Flags: [][]byte{[]byte("a"), {}, []byte("bc"), make([]byte, 130), []byte("d")}, Segments: [][]byte{[]byte("s")}}
 	for _, request := range []proto.Message{&hoistv1.ApplyRequest{Environment: "dev", Manifest: m, Prune: true}, &hoistv1.DiffRequest{Manifest: m}} {
 		body, err := proto.Marshal(request)

@@ -19,14 +19,14 @@ import (
 // slowLedger takes a second to verify and counts concurrent verifications.
 type slowLedger struct {
 	memoryLedger
-	inside, most atomic.Int32
+	running, maxRunning atomic.Int32
 }
 
 func (l *slowLedger) Verify() (model.AuditReport, error) {
-	if now := l.inside.Add(1); now > l.most.Load() {
-		l.most.Store(now)
+	if now := l.running.Add(1); now > l.maxRunning.Load() {
+		l.maxRunning.Store(now)
 	}
-	defer l.inside.Add(-1)
+	defer l.running.Add(-1)
 	time.Sleep(time.Second) // virtual time that stands for the work
 	return l.memoryLedger.Verify()
 }
@@ -35,7 +35,7 @@ func (l *slowLedger) Verify() (model.AuditReport, error) {
 func TestAuditVerify_RunsOneAtATime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ledger := &slowLedger{}
-		web, _, stop := apitest.Bubble(t, apitest.NewNode(t), func(c *transport.Config) { c.Ledger = ledger })
+		web, _, stop := apitest.StartInMemoryServer(t, apitest.NewNode(t), func(c *transport.Config) { c.Ledger = ledger })
 		defer stop()
 		var all sync.WaitGroup
 		for range 5 {
@@ -52,6 +52,6 @@ func TestAuditVerify_RunsOneAtATime(t *testing.T) {
 			})
 		}
 		all.Wait()
-		require.Equal(t, int32(1), ledger.most.Load())
+		require.Equal(t, int32(1), ledger.maxRunning.Load())
 	})
 }

@@ -19,8 +19,8 @@ import (
 
 func TestWatch_SendsOnlyChangedResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		web, _, stop := apitest.Bubble(t, n)
+		n := apitest.NewGoldenNode(t)
+		web, _, stop := apitest.StartInMemoryServer(t, n)
 		defer stop()
 		who, err := structpb.NewStruct(map[string]any{"targetingKey": "user-1", "country": "FR"})
 		require.NoError(t, err)
@@ -39,16 +39,16 @@ func TestWatch_SendsOnlyChangedResults(t *testing.T) {
 		require.Equal(t, "blue", first.GetEvaluations()[0].GetValue().GetStringValue())
 
 		// Nothing is sent for another flag, or for a change that leaves this context's result the same.
-		n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "banner", Enabled: false})
+		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "banner", Enabled: false})
 		theme := n.Flag(t, "theme")
 		theme.Rules[0].If[0].Values = append(theme.Rules[0].If[0].Values, evaluator.String("IT"))
-		n.Write(t, fsm.PutFlag{Scope: apitest.Dev, Flag: theme})
+		n.Write(t, fsm.PutFlag{Scope: apitest.DevScope, Flag: theme})
 		synctest.Wait()
-		n.Put(t, apitest.SimpleFlag("later", "on"))
+		n.PutFlagJSON(t, apitest.BoolFlagServing("later", "on"))
 		require.Equal(t, "later", next().GetEvaluations()[0].GetKey())
-		n.Write(t, fsm.SetEnabled{Scope: apitest.Dev, Key: "theme", Enabled: false})
+		n.Write(t, fsm.SetEnabled{Scope: apitest.DevScope, Key: "theme", Enabled: false})
 		require.Equal(t, "DISABLED", next().GetEvaluations()[0].GetReason())
-		gone := n.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "later"})
+		gone := n.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "later"})
 		m := next()
 		require.Equal(t, []string{"later"}, m.GetRemoved())
 		require.Equal(t, gone.Revision, m.GetPosition().GetRevision())
@@ -64,11 +64,11 @@ func TestWatch_SendsOnlyChangedResults(t *testing.T) {
 // Client tokens are public, so any visitor could open streams until the server's limit is reached.
 func TestStreams_ReserveCapacityForServerTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := apitest.GoldenNode(t)
-		page, backend := n.Token(t, "page", apitest.ClientGrant()), n.Token(t, "backend", apitest.ServerGrant())
-		web, _, stop := apitest.Bubble(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.MaxStreams = 10 })
+		n := apitest.NewGoldenNode(t)
+		page, backend := n.CreateToken(t, "page", apitest.ClientGrant()), n.CreateToken(t, "backend", apitest.ServerGrant())
+		web, _, stop := apitest.StartInMemoryServer(t, n, apitest.WithAuth, func(cfg *transport.Config) { cfg.MaxStreams = 10 })
 		defer stop()
-		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.Bearer(page)...))
+		uri := apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(page)...))
 		refused := 0
 		for range 20 {
 			s := apitest.OpenEventStream(t, web, uri)
@@ -78,6 +78,6 @@ func TestStreams_ReserveCapacityForServerTokens(t *testing.T) {
 			}
 		}
 		require.Positive(t, refused)
-		apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.Bearer(backend)...))).ReadPreamble().Close()
+		apitest.OpenEventStream(t, web, apitest.StreamURI(t, apitest.EvaluateBulk(t, web, "", apitest.BearerHeader(backend)...))).ReadPreamble().Close()
 	})
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func identify(t *testing.T, settings, payload string) (*Config, *User, error) {
+func identifyFromClaims(t *testing.T, settings, payload string) (*Config, *User, error) {
 	t.Helper()
-	c, err := read(t, file+settings)
+	c, err := readConfig(t, baseConfigYAML+settings)
 	require.NoError(t, err)
 	idToken := claims{"email": "ann@example.com"}
 	require.NoError(t, json.Unmarshal([]byte(payload), &idToken))
@@ -21,14 +21,14 @@ func identify(t *testing.T, settings, payload string) (*Config, *User, error) {
 
 func TestIdentify_EmailVerification(t *testing.T) {
 	for _, payload := range []string{`{}`, `{"email_verified":true}`, `{"email_verified":"true"}`, `{"email_verified":"True"}`, `{"xms_edov":"1"}`} {
-		_, _, err := identify(t, "", payload)
+		_, _, err := identifyFromClaims(t, "", payload)
 		require.NoError(t, err, payload)
 	}
 	for _, payload := range []string{`{"email_verified":false}`, `{"email_verified":"false"}`, `{"email_verified":0}`, `{"email_verified":null}`,
 		`{"email_verified":""}`, `{"email_verified":[true]}`, `{"xms_edov":false}`, `{"email_verified":true,"xms_edov":"0"}`} {
-		_, _, err := identify(t, "", payload)
+		_, _, err := identifyFromClaims(t, "", payload)
 		require.ErrorContains(t, err, "trust_unverified_email", payload)
-		_, _, err = identify(t, "trust_unverified_email: true", payload)
+		_, _, err = identifyFromClaims(t, "trust_unverified_email: true", payload)
 		require.NoError(t, err, payload)
 	}
 }
@@ -44,7 +44,7 @@ func TestIdentify_EmailDomains(t *testing.T) {
 		`{"sub":"1","email":"ann@wor\u212a.example","email_verified":true}`:         "not in email_domains",
 		`{"sub":"1","email":null,"email_verified":true}`:                            "not in email_domains",
 	} {
-		if _, _, err := identify(t, settings, payload); want == "" {
+		if _, _, err := identifyFromClaims(t, settings, payload); want == "" {
 			require.NoError(t, err, payload)
 		} else {
 			require.ErrorContains(t, err, want, payload)
@@ -54,7 +54,7 @@ func TestIdentify_EmailDomains(t *testing.T) {
 	require.ErrorContains(t, google.checkDomain("ann@work.example", true, ""), "does not belong to a Google Workspace")
 	require.Error(t, google.checkDomain("ann@work.example", true, "other.example"))
 	require.NoError(t, google.checkDomain("ann@work.example", true, "work.example"))
-	_, err := read(t, file+"email_domains: ['@work.example']")
+	_, err := readConfig(t, baseConfigYAML+"email_domains: ['@work.example']")
 	require.ErrorContains(t, err, "invalid domain")
 }
 
@@ -63,7 +63,7 @@ func TestIdentify_Groups(t *testing.T) {
 		"realm_access.roles":         `{"realm_access":{"roles":["ops"]}}`,
 		"https://example.com/groups": `{"https://example.com/groups":["ops"]}`,
 	} {
-		_, user, err := identify(t, "groups_claim: "+claim, payload)
+		_, user, err := identifyFromClaims(t, "groups_claim: "+claim, payload)
 		require.NoError(t, err)
 		require.Equal(t, []string{"ops"}, user.Groups, claim)
 	}
@@ -74,7 +74,7 @@ func TestIdentify_Groups(t *testing.T) {
 		`{"groups":[{"name":"ops"}]}`:        "not a string or a list of strings",
 		`{"group":["ops"]}`:                  "sent no claim groups",
 	} {
-		c, user, err := identify(t, "", payload)
+		c, user, err := identifyFromClaims(t, "", payload)
 		require.NoError(t, err)
 		c.Roles = c.Roles[1:] // without the role for all users
 		_, _, err = c.Access(user, []string{"production"})
@@ -83,7 +83,7 @@ func TestIdentify_Groups(t *testing.T) {
 }
 
 func TestAccess_RoleOfOneUser(t *testing.T) {
-	c, err := read(t, file+"  - {user: Ann@example.com, role: admin}")
+	c, err := readConfig(t, baseConfigYAML+"  - {user: Ann@example.com, role: admin}")
 	require.NoError(t, err)
 	for user, want := range map[string]model.Role{"ann@example.com": model.RoleAdmin, "bob@example.com": model.RoleViewer} {
 		grant, _, err := c.Access(&User{User: user, Groups: []string{""}}, nil)
@@ -91,12 +91,12 @@ func TestAccess_RoleOfOneUser(t *testing.T) {
 		require.Equal(t, want, grant.Role, user)
 		require.Empty(t, grant.Groups)
 	}
-	_, err = read(t, file+"  - {user: ann, group: ops, role: admin}")
+	_, err = readConfig(t, baseConfigYAML+"  - {user: ann, group: ops, role: admin}")
 	require.ErrorContains(t, err, "either group or user")
 }
 
 func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
-	c, err := read(t, file+"  - {group: pay, role: admin, scope: ['owner:payments']}\n  - {group: other, role: editor, scope: ['key:a*']}")
+	c, err := readConfig(t, baseConfigYAML+"  - {group: pay, role: admin, scope: ['owner:payments']}\n  - {group: other, role: editor, scope: ['key:a*']}")
 	require.NoError(t, err)
 	ann := &User{User: "ann", Groups: []string{"pay"}}
 	grant, roles, err := c.Access(ann, []string{"dev"})
@@ -107,16 +107,16 @@ func TestAccess_ScopedRoleIsNotABaseRole(t *testing.T) {
 	require.Equal(t, []model.ScopedRole{{Role: model.RoleAdmin, Scope: model.Selector{"owner:payments"}}}, c.ScopedRoles(ann))
 
 	for scope, want := range map[string]string{"[]": "the scope is empty", "": "the scope is empty", "[payments]": "expected key:PATTERN or owner:NAME"} {
-		_, err = read(t, file+"  - group: pay\n    role: admin\n    scope: "+scope)
+		_, err = readConfig(t, baseConfigYAML+"  - group: pay\n    role: admin\n    scope: "+scope)
 		require.ErrorContains(t, err, want, scope)
 	}
 }
 
 func TestFinish_ReadsMissingClaimsFromUserInfo(t *testing.T) {
 	signIn := func(idToken, userInfo map[string]any) (*User, error) {
-		c := issuerWithUserInfo(t, itself, respondWithClaims(t, idToken), userInfo)
+		c := startIssuerWithUserInfo(t, ownURLAsIssuerName, respondWithClaims(t, idToken), userInfo)
 		c.Roles = []RoleOf{{Group: "ops", Role: model.RoleOperator}}
-		return signs(t, c, "state=s&code=c")
+		return finishSignIn(t, c, "state=s&code=c")
 	}
 	noEmail := map[string]any{"email": nil}
 	user, err := signIn(noEmail, map[string]any{"sub": "1", "email": "bob@example.com", "groups": []string{"ops"}})
@@ -165,11 +165,11 @@ func TestFinish_ChecksEmailVerificationAtUserInfo(t *testing.T) {
 		"outage, xms_edov":           {idToken: object{"xms_edov": true}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := issuerWithUserInfo(t, itself, respondWithClaims(t, test.idToken), test.userInfo, test.supported...)
+			c := startIssuerWithUserInfo(t, ownURLAsIssuerName, respondWithClaims(t, test.idToken), test.userInfo, test.supported...)
 			if test.configure != nil {
 				test.configure(c)
 			}
-			if _, err := signs(t, c, "state=s&code=c"); test.want == "" {
+			if _, err := finishSignIn(t, c, "state=s&code=c"); test.want == "" {
 				require.NoError(t, err)
 			} else {
 				require.ErrorContains(t, err, test.want)
@@ -180,7 +180,7 @@ func TestFinish_ChecksEmailVerificationAtUserInfo(t *testing.T) {
 
 func TestAccess_KeepsGroupNamesOfTheIssuer(t *testing.T) {
 	for _, group := range []string{"Release Managers", "/engineering/release", "acme:release", "CN=Release,OU=Groups"} {
-		c, err := read(t, file+"  - {group: '"+group+"', role: approver}")
+		c, err := readConfig(t, baseConfigYAML+"  - {group: '"+group+"', role: approver}")
 		require.NoError(t, err)
 		grant, _, err := c.Access(&User{User: "ann", Groups: []string{group, "without a role"}}, nil)
 		require.NoError(t, err)

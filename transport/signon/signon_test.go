@@ -20,7 +20,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-const file = `issuer: https://login.example.com
+const baseConfigYAML = `issuer: https://login.example.com
 client_id: hoist
 url: https://flags.example.com/flags/
 roles:
@@ -29,7 +29,7 @@ roles:
   - {group: ops, role: operator, environments: [production]}
 `
 
-func read(t *testing.T, text string) (*Config, error) {
+func readConfig(t *testing.T, text string) (*Config, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "oidc.yaml")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
@@ -37,7 +37,7 @@ func read(t *testing.T, text string) (*Config, error) {
 }
 
 func TestRead_ReportsInvalidFields(t *testing.T) {
-	_, err := read(t, file)
+	_, err := readConfig(t, baseConfigYAML)
 	require.NoError(t, err)
 	for _, c := range []struct{ old, new, why string }{
 		{"https://login", "http://login", "issuer"},
@@ -47,13 +47,13 @@ func TestRead_ReportsInvalidFields(t *testing.T) {
 		{"client_id", "client", "client"},
 		{"client_id: hoist", "client_id: hoist\nclient_secret_file: /missing", "client_secret_file"},
 	} {
-		_, err := read(t, strings.Replace(file, c.old, c.new, 1))
+		_, err := readConfig(t, strings.Replace(baseConfigYAML, c.old, c.new, 1))
 		require.ErrorContains(t, err, c.why, c.new)
 	}
 }
 
 func TestAccess_MapsGroupsToRoles(t *testing.T) {
-	c, err := read(t, file)
+	c, err := readConfig(t, baseConfigYAML)
 	require.NoError(t, err)
 	all := []string{"dev", "staging", "production"}
 	grant, more, err := c.Access(&User{User: "ann", Groups: []string{"devs", "ops"}}, all)
@@ -74,14 +74,14 @@ func TestAccess_MapsGroupsToRoles(t *testing.T) {
 	require.ErrorContains(t, err, "no group of theirs has a role here (groups: guests)")
 }
 
-// issuer starts a fake OIDC issuer with a custom name and token endpoint.
-func issuer(t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string)) *Config {
+// startIssuer starts a fake OIDC issuer with a custom name and token endpoint.
+func startIssuer(t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string)) *Config {
 	t.Helper()
-	return issuerWithUserInfo(t, name, token, nil, "sub", "email")
+	return startIssuerWithUserInfo(t, name, token, nil, "sub", "email")
 }
 
-// issuerWithUserInfo is issuer with a UserInfo endpoint, which fails if userInfo is nil.
-func issuerWithUserInfo(t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string), userInfo map[string]any,
+// startIssuerWithUserInfo is issuer with a UserInfo endpoint, which fails if userInfo is nil.
+func startIssuerWithUserInfo(t *testing.T, name func(own string) string, token func(w http.ResponseWriter, own string), userInfo map[string]any,
 	supportedClaims ...string) *Config {
 	t.Helper()
 	mux := http.NewServeMux()
@@ -95,7 +95,7 @@ func issuerWithUserInfo(t *testing.T, name func(own string) string, token func(w
 			"userinfo_endpoint": s.URL + "/userinfo", "claims_supported": supportedClaims})
 	})
 	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}}})
+		_ = json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: signingKey.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}}})
 	})
 	mux.HandleFunc("/token", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -104,12 +104,12 @@ func issuerWithUserInfo(t *testing.T, name func(own string) string, token func(w
 	return &Config{Issuer: s.URL, ClientID: "hoist", URL: "http://127.0.0.1/flags", Name: "Example", UserClaim: "email", GroupsClaim: "groups"}
 }
 
-var key, _ = rsa.GenerateKey(rand.Reader, 2048) // never fails with this reader
+var signingKey, _ = rsa.GenerateKey(rand.Reader, 2048) // never fails with this reader
 
-func itself(own string) string { return own }
+func ownURLAsIssuerName(own string) string { return own }
 
-// signs performs a sign-in and returns its result. The nonce is always "n".
-func signs(t *testing.T, c *Config, query string) (*User, error) {
+// finishSignIn performs a sign-in and returns its result. The nonce is always "n".
+func finishSignIn(t *testing.T, c *Config, query string) (*User, error) {
 	t.Helper()
 	f := &Flow{Config: c}
 	r := httptest.NewRequest(http.MethodGet, "/ui/callback?"+query, nil)
@@ -120,7 +120,7 @@ func signs(t *testing.T, c *Config, query string) (*User, error) {
 
 func respondWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWriter, string) {
 	return func(w http.ResponseWriter, own string) {
-		signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: "k"}}, nil)
+		signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: signingKey, KeyID: "k"}}, nil)
 		require.NoError(t, err)
 		all := map[string]any{"iss": own, "aud": "hoist", "sub": "1", "nonce": "n", "exp": time.Now().Add(time.Minute).Unix(), "email": "ann@example.com"}
 		for name, value := range claims {
@@ -137,7 +137,7 @@ func respondWithClaims(t *testing.T, claims map[string]any) func(http.ResponseWr
 }
 
 func TestFinish_ExplainsFailedSignIn(t *testing.T) {
-	user, err := signs(t, issuer(t, itself, respondWithClaims(t, map[string]any{"groups": "ops"})), "state=s&code=c")
+	user, err := finishSignIn(t, startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"groups": "ops"})), "state=s&code=c")
 	require.NoError(t, err)
 	require.Equal(t, []string{"ops"}, user.Groups)
 
@@ -145,7 +145,7 @@ func TestFinish_ExplainsFailedSignIn(t *testing.T) {
 		w.WriteHeader(http.StatusBadRequest)
 		_, _ = w.Write([]byte(`{"error":"invalid_grant"}`))
 	}
-	down := issuer(t, itself, rejects)
+	down := startIssuer(t, ownURLAsIssuerName, rejects)
 	closed, err := freeport.Addresses(1) // reserved, and refuses connections
 	require.NoError(t, err)
 	down.Issuer = "http://" + closed[0]
@@ -153,25 +153,25 @@ func TestFinish_ExplainsFailedSignIn(t *testing.T) {
 		config     *Config
 		query, why string
 	}{
-		"another issuer":         {issuer(t, func(string) string { return "https://other.example.com" }, rejects), "state=s&code=c", "cannot query"},
+		"another issuer":         {startIssuer(t, func(string) string { return "https://other.example.com" }, rejects), "state=s&code=c", "cannot query"},
 		"down":                   {down, "state=s&code=c", "tokens keep working"},
-		"expired code":           {issuer(t, itself, rejects), "state=s&code=c", "was used already, or is too old"},
-		"another sign-in":        {issuer(t, itself, rejects), "state=x&code=c", "belongs to another sign-in"},
-		"rejected by the issuer": {issuer(t, itself, rejects), "state=s&error=access_denied", "denied the sign-in: access_denied"},
-		"clock":                  {issuer(t, itself, respondWithClaims(t, map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})), "state=s&code=c", "correct the clock of this server"},
-		"another audience":       {issuer(t, itself, respondWithClaims(t, map[string]any{"aud": "other"})), "state=s&code=c", "cannot be trusted"},
-		"replayed":               {issuer(t, itself, respondWithClaims(t, map[string]any{"nonce": "m"})), "state=s&code=c", "belongs to another sign-in"},
-		"nameless":               {issuer(t, itself, respondWithClaims(t, map[string]any{"email": nil})), "state=s&code=c", "has no claim email, and its UserInfo endpoint failed"},
-		"unverified":             {issuer(t, itself, respondWithClaims(t, map[string]any{"email_verified": false})), "state=s&code=c", "has not verified"},
+		"expired code":           {startIssuer(t, ownURLAsIssuerName, rejects), "state=s&code=c", "was used already, or is too old"},
+		"another sign-in":        {startIssuer(t, ownURLAsIssuerName, rejects), "state=x&code=c", "belongs to another sign-in"},
+		"rejected by the issuer": {startIssuer(t, ownURLAsIssuerName, rejects), "state=s&error=access_denied", "denied the sign-in: access_denied"},
+		"clock":                  {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"exp": time.Now().Add(-time.Hour).Unix()})), "state=s&code=c", "correct the clock of this server"},
+		"another audience":       {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"aud": "other"})), "state=s&code=c", "cannot be trusted"},
+		"replayed":               {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"nonce": "m"})), "state=s&code=c", "belongs to another sign-in"},
+		"nameless":               {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email": nil})), "state=s&code=c", "has no claim email, and its UserInfo endpoint failed"},
+		"unverified":             {startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, map[string]any{"email_verified": false})), "state=s&code=c", "has not verified"},
 	} {
-		_, err := signs(t, c.config, c.query)
+		_, err := finishSignIn(t, c.config, c.query)
 		require.ErrorContains(t, err, c.why, name)
 	}
 }
 
 // The URL and the cookie carry all state, even behind a proxy with a path prefix and when another server handles the callback.
 func TestFinish_WorksOnAnyServer(t *testing.T) {
-	c := issuer(t, itself, respondWithClaims(t, nil))
+	c := startIssuer(t, ownURLAsIssuerName, respondWithClaims(t, nil))
 	w := httptest.NewRecorder()
 	require.NoError(t, (&Flow{Config: c}).Begin(w, httptest.NewRequest(http.MethodGet, "/ui/login", nil), "env=dev"))
 	to, err := url.Parse(w.Header().Get("Location"))

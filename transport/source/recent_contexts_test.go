@@ -18,7 +18,7 @@ func userContext(key, plan string) *evaluator.Context {
 	return evaluator.NewContext(key, evaluator.Attribute{Name: "plan", Value: evaluator.String(plan)})
 }
 
-func TestPeople_KeepsMostRecentContexts(t *testing.T) {
+func TestRecentContexts_KeepsMostRecent(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
 	for i := range MaxContexts + 5 {
 		p.trusted.remember(Origin{}, userContext(fmt.Sprint(i), "free"))
@@ -31,7 +31,7 @@ func TestPeople_KeepsMostRecentContexts(t *testing.T) {
 	require.Contains(t, string(all[1]), "10004")
 }
 
-func TestPeople_StaysWithinMemoryBudget(t *testing.T) {
+func TestRecentContexts_StaysWithinMemoryBudget(t *testing.T) {
 	const budget = 100_000
 	p := newRecentContexts(2 * budget) // half is for client tokens
 	p.trusted.remember(Origin{}, userContext("larger than anybody", strings.Repeat("x", maxContextBytes)))
@@ -52,7 +52,7 @@ func TestPeople_StaysWithinMemoryBudget(t *testing.T) {
 	require.NotEmpty(t, p.Contexts())
 }
 
-func TestPeople_ExpiresAfterOneHour(t *testing.T) {
+func TestRecentContexts_ExpiresAfterOneHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRecentContexts(contextMemoryBudget)
 		p.Saw(userContext("ann", "free"))
@@ -68,7 +68,7 @@ func TestPeople_ExpiresAfterOneHour(t *testing.T) {
 	})
 }
 
-func TestPeople_SamplesUnderLoad(t *testing.T) {
+func TestRecentContexts_SamplesUnderLoad(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
 	ann := userContext("ann", "free")
 	p.Saw(ann)
@@ -82,7 +82,7 @@ func TestPeople_SamplesUnderLoad(t *testing.T) {
 }
 
 // Deleting an environment discards its contexts and returns its budget to the others.
-func TestPlaces_DivideContextBudget(t *testing.T) {
+func TestServedEnvironments_DivideContextBudget(t *testing.T) {
 	environments := &ServedEnvironments{}
 	one, other := &ServedEnvironment{People: newRecentContexts(0)}, &ServedEnvironment{People: newRecentContexts(0)}
 	environments.replace(map[model.Scope]*ServedEnvironment{{Environment: "one"}: one, {Environment: "other"}: other})
@@ -92,7 +92,7 @@ func TestPlaces_DivideContextBudget(t *testing.T) {
 	require.Nil(t, (*environments.Known.Load())[model.Scope{Environment: "other"}])
 }
 
-func TestPeople_ClientTokensDisplaceNothing(t *testing.T) {
+func TestRecentContexts_ClientTokensDisplaceNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newRecentContexts(100_000)
 		backend, browser := Origin{Application: "backend"}, Origin{"web", true}
@@ -101,8 +101,8 @@ func TestPeople_ClientTokensDisplaceNothing(t *testing.T) {
 			p.Record(browser, userContext(fmt.Sprint(i), strings.Repeat("x", 1500)))
 		}
 		p.Record(backend, userContext("bob", "pro")) // in the same sampling window
-		p.AddReported(reported(browser, `{"targetingKey":"ann","plan":"forged"}`), false)
-		p.AddReported(reported(backend, `{"targetingKey":"bob","plan":"forged"}`), true)
+		p.AddReported(batchWithContexts(browser, `{"targetingKey":"ann","plan":"forged"}`), false)
+		p.AddReported(batchWithContexts(backend, `{"targetingKey":"bob","plan":"forged"}`), true)
 
 		all, _ := p.Recent()
 		for i, user := range []string{"bob", "ann"} {
@@ -114,7 +114,7 @@ func TestPeople_ClientTokensDisplaceNothing(t *testing.T) {
 	})
 }
 
-func reported(from Origin, contexts ...string) *hoistv1.UsageBatch {
+func batchWithContexts(from Origin, contexts ...string) *hoistv1.UsageBatch {
 	u := &hoistv1.ApplicationUsage{Application: from.Application, ClientToken: from.ClientToken}
 	for _, c := range contexts {
 		u.SampledContexts = append(u.SampledContexts, []byte(c))
@@ -122,10 +122,10 @@ func reported(from Origin, contexts ...string) *hoistv1.UsageBatch {
 	return &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{u}}
 }
 
-func TestPeople_ReportsUnusableSamples(t *testing.T) {
+func TestRecentContexts_ReportsUnusableSamples(t *testing.T) {
 	for _, text := range []string{`[`, `"ann"`, `{"targetingKey":7.5}`, `{"a":"` + strings.Repeat("x", maxContextBytes) + `"}`} {
 		p := newRecentContexts(contextMemoryBudget)
-		p.AddReported(reported(Origin{Application: strings.Repeat("a", 1000)}, text, `{"targetingKey":"ann"}`), false)
+		p.AddReported(batchWithContexts(Origin{Application: strings.Repeat("a", 1000)}, text, `{"targetingKey":"ann"}`), false)
 		all, skipped := p.Recent()
 		require.True(t, skipped, text)
 		require.Len(t, all, 1)
@@ -133,7 +133,7 @@ func TestPeople_ReportsUnusableSamples(t *testing.T) {
 	}
 }
 
-func TestPeople_TakeForUpstreamIsBounded(t *testing.T) {
+func TestRecentContexts_TakeForUpstreamIsBounded(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
 	for i := range 1000 {
 		p.trusted.remember(Origin{}, userContext(fmt.Sprint(i), strings.Repeat("x", 1000)))
@@ -146,7 +146,7 @@ func TestPeople_TakeForUpstreamIsBounded(t *testing.T) {
 
 func TestRecentContexts_IgnoresOldBatch(t *testing.T) {
 	p := newRecentContexts(contextMemoryBudget)
-	batch := reported(Origin{Application: "shop"}, `{"targetingKey":"ann"}`)
+	batch := batchWithContexts(Origin{Application: "shop"}, `{"targetingKey":"ann"}`)
 	for want, age := range []int64{maxReportAge.Milliseconds() + 1, maxReportAge.Milliseconds()} {
 		batch.AgeMs = age
 		p.AddReported(batch, false)

@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/transport/stream"
 )
 
-// recordsOf summarizes each record of a frame: its body, "form N" if the body is omitted, or "gone" for a removal.
-func recordsOf(m *hoistv1.FollowResponse) map[string]string {
+// summarizeRecords summarizes each record of a frame: its body, "form N" if the body is omitted, or "gone" for a removal.
+func summarizeRecords(m *hoistv1.FollowResponse) map[string]string {
 	out := map[string]string{}
 	for _, r := range slices.Concat(m.GetSnapshot().GetRecords(), m.GetDifference().GetUpserts()) {
 		out[r.GetKey()] = string(r.GetBody())
@@ -30,7 +30,7 @@ func recordsOf(m *hoistv1.FollowResponse) map[string]string {
 }
 
 // Each subscriber gets the records that its format supports, and never a flag without its segments and prerequisites.
-func TestHub_FiltersRecordsBySubscriberFormat(t *testing.T) {
+func TestHub_FiltersRecordsBySubscriberSchemaVersion(t *testing.T) {
 	const (
 		head  = `"type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off"`
 		newer = `"if":[{"attribute":"plan","operator":"share","values":["20%"],"salt":"s"}]`
@@ -39,8 +39,8 @@ func TestHub_FiltersRecordsBySubscriberFormat(t *testing.T) {
 	)
 	const newest = evaluator.NewestSchemaVersion
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
 		put := func(flags, segments []string) {
 			now := s.live.Snapshot()
@@ -73,18 +73,18 @@ func TestHub_FiltersRecordsBySubscriberFormat(t *testing.T) {
 			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", Form: schemaVersion})
 			require.NoError(t, err)
 			defer c.Close()
-			require.Len(t, recordsOf(message(t, next(t, c))), 5)
-			require.NotNil(t, message(t, next(t, c)).GetProgress())
+			require.Len(t, summarizeRecords(decodeFrame(t, nextFrame(t, c))), 5)
+			require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
 			followers[schemaVersion] = c
 		}
 		hear := func(want map[uint32]map[string]string) {
 			t.Helper()
 			for schemaVersion, c := range followers {
-				m := message(t, next(t, c))
+				m := decodeFrame(t, nextFrame(t, c))
 				for m.GetProgress() != nil {
-					m = message(t, next(t, c))
+					m = decodeFrame(t, nextFrame(t, c))
 				}
-				got := recordsOf(m)
+				got := summarizeRecords(m)
 				for key, body := range want[schemaVersion] {
 					require.Equal(t, body, got[key], "%s in form %d", key, schemaVersion)
 				}
@@ -100,7 +100,7 @@ func TestHub_FiltersRecordsBySubscriberFormat(t *testing.T) {
 		for _, schemaVersion := range []uint32{0, 1} { // a new subscriber gets the same records
 			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", Form: schemaVersion})
 			require.NoError(t, err)
-			got := recordsOf(message(t, next(t, c)))
+			got := summarizeRecords(decodeFrame(t, nextFrame(t, c)))
 			require.Equal(t, plain, got["plain"])
 			require.Len(t, got, map[uint32]int{0: 1, 1: 5}[schemaVersion])
 			c.Close()

@@ -18,19 +18,19 @@ import (
 	"github.com/hoistflags/hoist/transport/stream"
 )
 
-// source is one environment of a node.
-type source struct {
+// fakeEnvironment is one environment of a node.
+type fakeEnvironment struct {
 	live *evaluator.Live
 
-	mu        sync.Mutex
-	published []time.Duration // propagation delay of each change; read only when the hub is idle
+	mu                sync.Mutex
+	propagationDelays []time.Duration // propagation delay of each change; read only when the hub is idle
 }
 
-func newSource() *source {
-	return &source{live: evaluator.NewLive(evaluator.EmptySnapshot("epoch"))}
+func newFakeEnvironment() *fakeEnvironment {
+	return &fakeEnvironment{live: evaluator.NewLive(evaluator.EmptySnapshot("epoch"))}
 }
 
-func (s *source) hub() *stream.Hub {
+func (s *fakeEnvironment) newHub() *stream.Hub {
 	return stream.NewHub(stream.Config{
 		Live: func(_, environment string) (*evaluator.Live, bool) { return s.live, environment == "dev" },
 		Applied: func(string, string) uint64 {
@@ -43,14 +43,14 @@ func (s *source) hub() *stream.Hub {
 }
 
 // Published and Sent implement stream.Observer.
-func (s *source) Published(since time.Duration) {
+func (s *fakeEnvironment) Published(since time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.published = append(s.published, since)
+	s.propagationDelays = append(s.propagationDelays, since)
 }
-func (s *source) Sent(uint64) {}
+func (s *fakeEnvironment) Sent(uint64) {}
 
-func compile(t *testing.T, key, text string) *evaluator.Compiled {
+func compileFlag(t *testing.T, key, text string) *evaluator.Compiled {
 	t.Helper()
 	f, err := evaluator.DecodeFlag([]byte(`{"key":"` + key + `","type":"string","enabled":true,"variants":[{"key":"a","value":"` + text + `"}],"default":{"variant":"a"}}`))
 	require.NoError(t, err)
@@ -59,29 +59,29 @@ func compile(t *testing.T, key, text string) *evaluator.Compiled {
 	return compiled
 }
 
-// put publishes the next revision, in which one flag changes.
-func (s *source) put(t *testing.T, key, text string) uint64 {
+// publishFlag publishes the next revision, in which one flag changes.
+func (s *fakeEnvironment) publishFlag(t *testing.T, key, text string) uint64 {
 	t.Helper()
 	now := s.live.Snapshot()
-	s.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compile(t, key, text)}}))
+	s.live.Publish(now.With(evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli(), Flags: []*evaluator.Compiled{compileFlag(t, key, text)}}))
 	return now.Revision() + 1
 }
 
-func open(t *testing.T, h *stream.Hub, at stream.Position) *stream.Cursor {
+func openCursor(t *testing.T, h *stream.Hub, at stream.Position) *stream.Cursor {
 	t.Helper()
 	c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", At: at})
 	require.NoError(t, err)
 	return c
 }
 
-func next(t *testing.T, c *stream.Cursor) *stream.Frame {
+func nextFrame(t *testing.T, c *stream.Cursor) *stream.Frame {
 	t.Helper()
 	f, err := c.Next(t.Context())
 	require.NoError(t, err)
 	return f
 }
 
-func message(t *testing.T, f *stream.Frame) *hoistv1.FollowResponse {
+func decodeFrame(t *testing.T, f *stream.Frame) *hoistv1.FollowResponse {
 	t.Helper()
 	binary, _ := stream.Codecs()
 	data, err := binary.Marshal(f)
@@ -93,39 +93,39 @@ func message(t *testing.T, f *stream.Frame) *hoistv1.FollowResponse {
 
 func TestHub_SubscribersShareFrames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
-		at := stream.Position{Epoch: "epoch", Revision: s.put(t, "a", "x")}
-		first, second := open(t, h, at), open(t, h, at)
+		at := stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}
+		first, second := openCursor(t, h, at), openCursor(t, h, at)
 		defer first.Close()
 		defer second.Close()
-		require.NotNil(t, message(t, next(t, first)).GetProgress())
-		require.NotNil(t, message(t, next(t, second)).GetProgress())
-		s.put(t, "b", "y")
-		require.Same(t, next(t, first), next(t, second), "encoded once")
+		require.NotNil(t, decodeFrame(t, nextFrame(t, first)).GetProgress())
+		require.NotNil(t, decodeFrame(t, nextFrame(t, second)).GetProgress())
+		s.publishFlag(t, "b", "y")
+		require.Same(t, nextFrame(t, first), nextFrame(t, second), "encoded once")
 	})
 }
 
 func TestCursor_CoalescesDifferenceForSlowSubscriber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
 		for i := range 10 {
-			s.put(t, fmt.Sprint("flag-", i), "x")
+			s.publishFlag(t, fmt.Sprint("flag-", i), "x")
 		}
 		at := stream.Position{Epoch: "epoch", Revision: s.live.Snapshot().Revision()}
-		slow := open(t, h, at)
+		slow := openCursor(t, h, at)
 		defer slow.Close()
-		next(t, slow)
+		nextFrame(t, slow)
 		for i := range 1000 { // far beyond the window
-			s.put(t, "flag-1", fmt.Sprint(i))
+			s.publishFlag(t, "flag-1", fmt.Sprint(i))
 			synctest.Wait()
 		}
 		own, frames := at.Revision, 0
 		for own < s.live.Snapshot().Revision() {
-			d := message(t, next(t, slow)).GetDifference()
+			d := decodeFrame(t, nextFrame(t, slow)).GetDifference()
 			require.LessOrEqual(t, d.GetFrom(), own)
 			own, frames = d.GetTo(), frames+1
 		}
@@ -137,105 +137,105 @@ func TestCursor_CoalescesDifferenceForSlowSubscriber(t *testing.T) {
 func TestCursor_CoalescesLargeDifferenceOnlyAfterASecond(t *testing.T) {
 	for delay, wantTo := range map[time.Duration]uint64{0: 2, 3 * time.Second: 3} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newSource()
-			h := s.hub()
+			s := newFakeEnvironment()
+			h := s.newHub()
 			defer h.Close()
-			s.put(t, "first", "x")
-			c := open(t, h, stream.Position{Epoch: "epoch", Revision: 1})
+			s.publishFlag(t, "first", "x")
+			c := openCursor(t, h, stream.Position{Epoch: "epoch", Revision: 1})
 			defer c.Close()
-			next(t, c)
+			nextFrame(t, c)
 			large := make([]*evaluator.Compiled, 100)
 			for i := range large {
-				large[i] = compile(t, fmt.Sprint("large-", i), strings.Repeat("x", 50_000))
+				large[i] = compileFlag(t, fmt.Sprint("large-", i), strings.Repeat("x", 50_000))
 			}
 			s.live.Publish(s.live.Snapshot().With(evaluator.Changes{Revision: 2, Flags: large}))
 			synctest.Wait()
-			s.put(t, "small", "x")
+			s.publishFlag(t, "small", "x")
 			time.Sleep(delay)
 			synctest.Wait()
-			require.Equal(t, wantTo, message(t, next(t, c)).GetDifference().GetTo(), "after %s", delay)
+			require.Equal(t, wantTo, decodeFrame(t, nextFrame(t, c)).GetDifference().GetTo(), "after %s", delay)
 		})
 	}
 }
 
 func TestFeed_RebuildsSharedSnapshotAtMostEveryTenSeconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
 		for i := range 10 {
-			s.put(t, fmt.Sprint("flag-", i), "x")
+			s.publishFlag(t, fmt.Sprint("flag-", i), "x")
 		}
-		keepAlive := open(t, h, stream.Position{})
+		keepAlive := openCursor(t, h, stream.Position{})
 		defer keepAlive.Close()
-		blob := next(t, keepAlive)
-		newest := s.put(t, "flag-1", "y")
-		second := open(t, h, stream.Position{})
+		blob := nextFrame(t, keepAlive)
+		newest := s.publishFlag(t, "flag-1", "y")
+		second := openCursor(t, h, stream.Position{})
 		defer second.Close()
-		require.Same(t, blob, next(t, second))
-		d := message(t, next(t, second)).GetDifference()
+		require.Same(t, blob, nextFrame(t, second))
+		d := decodeFrame(t, nextFrame(t, second)).GetDifference()
 		require.Equal(t, newest, d.GetTo())
 		time.Sleep(11 * time.Second)
-		third := open(t, h, stream.Position{})
+		third := openCursor(t, h, stream.Position{})
 		defer third.Close()
-		require.Equal(t, newest, message(t, next(t, third)).GetSnapshot().GetRevision())
+		require.Equal(t, newest, decodeFrame(t, nextFrame(t, third)).GetSnapshot().GetRevision())
 	})
 }
 
 func TestCursor_CatchUpTerminatesAfterRemovals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
 		for i := range 10 {
-			s.put(t, fmt.Sprint("flag-", i), "x")
+			s.publishFlag(t, fmt.Sprint("flag-", i), "x")
 		}
-		keepAlive := open(t, h, stream.Position{})
+		keepAlive := openCursor(t, h, stream.Position{})
 		defer keepAlive.Close()
-		next(t, keepAlive)
+		nextFrame(t, keepAlive)
 		now := s.live.Snapshot()
 		gone := evaluator.Changes{Revision: now.Revision() + 1, At: time.Now().UnixMilli()}
 		for i := range 10 {
 			gone.RemovedFlags = append(gone.RemovedFlags, fmt.Sprint("flag-", i))
 		}
 		s.live.Publish(now.With(gone))
-		c := open(t, h, stream.Position{})
+		c := openCursor(t, h, stream.Position{})
 		defer c.Close()
-		require.NotNil(t, message(t, next(t, c)).GetSnapshot())
-		require.Len(t, message(t, next(t, c)).GetDifference().GetRemovals(), 10)
-		require.NotNil(t, message(t, next(t, c)).GetProgress())
+		require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetSnapshot())
+		require.Len(t, decodeFrame(t, nextFrame(t, c)).GetDifference().GetRemovals(), 10)
+		require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
 
 		// The difference is larger than the snapshot, which is now empty. A subscriber that did not get the old snapshot needs neither it
 		// nor the difference.
-		behind := open(t, h, stream.Position{Epoch: "epoch", Revision: now.Revision()})
+		behind := openCursor(t, h, stream.Position{Epoch: "epoch", Revision: now.Revision()})
 		defer behind.Close()
-		require.NotNil(t, message(t, next(t, behind)).GetSnapshot())
+		require.NotNil(t, decodeFrame(t, nextFrame(t, behind)).GetSnapshot())
 	})
 }
 
 func TestHub_RestoreEndsAllCursors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
-		at := stream.Position{Epoch: "epoch", Revision: s.put(t, "a", "x")}
-		c := open(t, h, at)
+		at := stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}
+		c := openCursor(t, h, at)
 		defer c.Close()
-		next(t, c)
+		nextFrame(t, c)
 		s.live.Publish(evaluator.EmptySnapshot("another"))
 		_, err := c.Next(t.Context())
 		require.ErrorIs(t, err, stream.ErrRestored)
-		s.put(t, "b", "y")
+		s.publishFlag(t, "b", "y")
 		synctest.Wait()
-		require.Equal(t, []time.Duration{0}, s.published, "the age of a backup is not how long a change took")
+		require.Equal(t, []time.Duration{0}, s.propagationDelays, "the age of a backup is not how long a change took")
 	})
 }
 
 func TestHub_StopsFeedAfterLastSubscriber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
-		a, b := open(t, h, stream.Position{}), open(t, h, stream.Position{})
+		s := newFakeEnvironment()
+		h := s.newHub()
+		a, b := openCursor(t, h, stream.Position{}), openCursor(t, h, stream.Position{})
 		require.Equal(t, 1, h.Feeds())
 		a.Close()
 		a.Close()
@@ -244,7 +244,7 @@ func TestHub_StopsFeedAfterLastSubscriber(t *testing.T) {
 		require.Zero(t, h.Feeds())
 		_, err := h.Follow(t.Context(), stream.Request{Environment: "nowhere"})
 		require.ErrorIs(t, err, stream.ErrUnknown)
-		c := open(t, h, stream.Position{})
+		c := openCursor(t, h, stream.Position{})
 		h.Drain()
 		for err == nil || err != io.EOF { //nolint:errorlint // Next returns it bare
 			_, err = c.Next(t.Context())
@@ -260,44 +260,44 @@ func TestHub_StopsFeedAfterLastSubscriber(t *testing.T) {
 func TestCursor_HasPendingOnlyIfNextDoesNotWait(t *testing.T) {
 	for _, requested := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newSource()
-			h := s.hub()
+			s := newFakeEnvironment()
+			h := s.newHub()
 			defer h.Close()
-			c := open(t, h, stream.Position{Epoch: "epoch", Revision: s.put(t, "a", "x")})
+			c := openCursor(t, h, stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")})
 			defer c.Close()
 			c.ShouldConfirm = func(string, uint64) bool { return requested }
-			require.NotNil(t, message(t, next(t, c)).GetProgress())
+			require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
 			require.False(t, c.HasPending())
 
-			revision := s.put(t, "a", "y")
+			revision := s.publishFlag(t, "a", "y")
 			synctest.Wait()
 			h.RequestConfirmation("", "dev", revision)
 			synctest.Wait()
-			require.Equal(t, revision, message(t, next(t, c)).GetDifference().GetTo())
+			require.Equal(t, revision, decodeFrame(t, nextFrame(t, c)).GetDifference().GetTo())
 			require.Equal(t, requested, c.HasPending())
 			if requested {
-				require.Equal(t, revision, message(t, next(t, c)).GetConfirm().GetRevision())
+				require.Equal(t, revision, decodeFrame(t, nextFrame(t, c)).GetConfirm().GetRevision())
 				require.False(t, c.HasPending())
 			}
-			revision = s.put(t, "a", "z")
-			require.Equal(t, revision, message(t, next(t, c)).GetDifference().GetTo())
+			revision = s.publishFlag(t, "a", "z")
+			require.Equal(t, revision, decodeFrame(t, nextFrame(t, c)).GetDifference().GetTo())
 		})
 	}
 }
 
 func TestCursor_DeliversLastChangeBeforeItExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
-		c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", At: stream.Position{Epoch: "epoch", Revision: s.put(t, "a", "x")}, Age: time.Minute})
+		c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", At: stream.Position{Epoch: "epoch", Revision: s.publishFlag(t, "a", "x")}, Age: time.Minute})
 		require.NoError(t, err)
 		defer c.Close()
-		require.NotNil(t, message(t, next(t, c)).GetProgress())
-		revision := s.put(t, "a", "y")
+		require.NotNil(t, decodeFrame(t, nextFrame(t, c)).GetProgress())
+		revision := s.publishFlag(t, "a", "y")
 		time.Sleep(2 * time.Minute)
 		var received uint64
-		for m := message(t, next(t, c)); m.GetGoAway() == nil; m = message(t, next(t, c)) {
+		for m := decodeFrame(t, nextFrame(t, c)); m.GetGoAway() == nil; m = decodeFrame(t, nextFrame(t, c)) {
 			received = max(received, m.GetDifference().GetTo())
 		}
 		require.Equal(t, revision, received)
@@ -306,15 +306,15 @@ func TestCursor_DeliversLastChangeBeforeItExpires(t *testing.T) {
 
 func TestHub_SendsSnapshotToSubscriberWithOtherEpoch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSource()
-		h := s.hub()
+		s := newFakeEnvironment()
+		h := s.newHub()
 		defer h.Close()
-		revision := s.put(t, "a", "x")
+		revision := s.publishFlag(t, "a", "x")
 		last := &stream.Change{Epoch: "epoch", Revision: revision, ChangedAt: s.live.Snapshot().ChangedAt()}
 		for _, epoch := range []string{"", "other"} {
 			c, err := h.Follow(t.Context(), stream.Request{Environment: "dev", At: stream.Position{Epoch: epoch, Revision: revision}, LastChange: last})
 			require.NoError(t, err)
-			require.Len(t, message(t, next(t, c)).GetSnapshot().GetRecords(), 1, "epoch %q", epoch)
+			require.Len(t, decodeFrame(t, nextFrame(t, c)).GetSnapshot().GetRecords(), 1, "epoch %q", epoch)
 			c.Close()
 		}
 	})

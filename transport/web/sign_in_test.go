@@ -16,7 +16,7 @@ import (
 	"github.com/hoistflags/hoist/transport/web"
 )
 
-func signIn() *web.SignIn {
+func newSignIn() *web.SignIn {
 	return &web.SignIn{
 		Authenticate: func(h http.Header) *model.Error {
 			if h.Get("Authorization") == "" {
@@ -31,7 +31,7 @@ func signIn() *web.SignIn {
 	}
 }
 
-func post(h http.HandlerFunc, token, body string) (code, responded string, status int) {
+func postToHandler(h http.HandlerFunc, token, body string) (code, responded string, status int) {
 	r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(body))
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
@@ -44,45 +44,45 @@ func post(h http.HandlerFunc, token, body string) (code, responded string, statu
 }
 
 func TestSignIn_CodeIsSingleUse(t *testing.T) {
-	s := signIn()
-	code, _, _ := post(s.IssueCode, "secret", "")
+	s := newSignIn()
+	code, _, _ := postToHandler(s.IssueCode, "secret", "")
 	require.NotEmpty(t, code)
-	_, token, _ := post(s.RedeemCode, "", `{"code":"`+code+`"}`)
+	_, token, _ := postToHandler(s.RedeemCode, "", `{"code":"`+code+`"}`)
 	require.Equal(t, "secret", token)
-	_, token, status := post(s.RedeemCode, "", `{"code":"`+code+`"}`)
+	_, token, status := postToHandler(s.RedeemCode, "", `{"code":"`+code+`"}`)
 	require.Empty(t, token)
 	require.Equal(t, http.StatusTeapot, status)
 }
 
 func TestSignIn_CodeExpiresAfterOneMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := signIn()
-		first, _, _ := post(s.IssueCode, "secret", "")
-		second, _, _ := post(s.IssueCode, "secret", "")
+		s := newSignIn()
+		first, _, _ := postToHandler(s.IssueCode, "secret", "")
+		second, _, _ := postToHandler(s.IssueCode, "secret", "")
 		time.Sleep(59 * time.Second)
-		_, token, _ := post(s.RedeemCode, "", `{"code":"`+first+`"}`)
+		_, token, _ := postToHandler(s.RedeemCode, "", `{"code":"`+first+`"}`)
 		require.Equal(t, "secret", token)
 		time.Sleep(2 * time.Second)
-		_, token, _ = post(s.RedeemCode, "", `{"code":"`+second+`"}`)
+		_, token, _ = postToHandler(s.RedeemCode, "", `{"code":"`+second+`"}`)
 		require.Empty(t, token)
 	})
 }
 
 func TestSignIn_RequiresValidToken(t *testing.T) {
-	s := signIn()
-	code, _, status := post(s.IssueCode, "", "")
+	s := newSignIn()
+	code, _, status := postToHandler(s.IssueCode, "", "")
 	require.Empty(t, code)
 	require.Equal(t, http.StatusTeapot, status)
-	_, token, _ := post(s.RedeemCode, "", `{"code":""}`)
+	_, token, _ := postToHandler(s.RedeemCode, "", `{"code":""}`)
 	require.Empty(t, token)
 }
 
 func TestSignIn_LimitsPendingCodes(t *testing.T) {
-	s := signIn()
+	s := newSignIn()
 	for range 1000 {
-		_, _, status := post(s.IssueCode, "secret", "")
+		_, _, status := postToHandler(s.IssueCode, "secret", "")
 		require.Equal(t, http.StatusOK, status)
 	}
-	_, _, status := post(s.IssueCode, "secret", "")
+	_, _, status := postToHandler(s.IssueCode, "secret", "")
 	require.Equal(t, http.StatusTeapot, status)
 }

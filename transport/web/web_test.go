@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/transport/web"
 )
 
-func get(t *testing.T, path, known string) *http.Response {
+func getAsset(t *testing.T, path, known string) *http.Response {
 	r := httptest.NewRequest(http.MethodGet, path, nil)
 	r.Header.Set("If-None-Match", known)
 	w := httptest.NewRecorder()
@@ -25,17 +25,17 @@ func TestHandler_SetsContentSecurityPolicy(t *testing.T) {
 		"/ui/": "text/html; charset=utf-8", "/ui/app.js": "text/javascript; charset=utf-8", "/ui/style.css": "text/css; charset=utf-8",
 		"/ui/icon.svg": "image/svg+xml", "/ui/licenses.txt": "text/plain; charset=utf-8",
 	} {
-		got := get(t, path, "")
+		got := getAsset(t, path, "")
 		require.Equal(t, http.StatusOK, got.StatusCode, path)
 		require.Equal(t, kind, got.Header.Get("Content-Type"), path)
 		require.Contains(t, got.Header.Get("Content-Security-Policy"), "default-src 'none'", path)
-		require.Equal(t, http.StatusNotModified, get(t, path, got.Header.Get("Etag")).StatusCode, path)
+		require.Equal(t, http.StatusNotModified, getAsset(t, path, got.Header.Get("Etag")).StatusCode, path)
 	}
 }
 
 func TestHandler_RejectsUnknownFiles(t *testing.T) {
 	for _, path := range []string{"/ui/missing.js", "/ui/../web.go", "/ui//etc/passwd", "/ui/."} {
-		require.Equal(t, http.StatusNotFound, get(t, path, "").StatusCode, path)
+		require.Equal(t, http.StatusNotFound, getAsset(t, path, "").StatusCode, path)
 	}
 }
 

@@ -35,7 +35,7 @@ func requireSameCall(t *testing.T, c *wire.EvaluateCall, err error, m *hoistv1.E
 	}
 }
 
-var callsInJSON = map[string]bool{ // whether the fast path accepts the request
+var jsonRequestCases = map[string]bool{ // whether the fast path accepts the request
 	`{}`: true,
 	` {"key" : "a" , "environment":"dev","context":{"targetingKey":"u","n":-1.5,"b":true,"z":null,"o":{"l":[1,"ü",{}]}}} `: true,
 	`{"key":"a","context":{}}`:                         true,
@@ -67,14 +67,14 @@ var callsInJSON = map[string]bool{ // whether the fast path accepts the request
 
 func TestReadJSON_AcceptsOnlySimpleRequests(t *testing.T) {
 	var c wire.EvaluateCall
-	for text, plain := range callsInJSON {
+	for text, plain := range jsonRequestCases {
 		require.Equal(t, plain, c.ReadJSON([]byte(text)), text)
 	}
 }
 
 // FuzzCallInJSON checks that the fast path decodes the same request as the protobuf library.
 func FuzzCallInJSON(f *testing.F) {
-	for text := range callsInJSON {
+	for text := range jsonRequestCases {
 		f.Add([]byte(text))
 	}
 	for depth := 28; depth < 36; depth++ {
@@ -91,8 +91,8 @@ func FuzzCallInJSON(f *testing.F) {
 	})
 }
 
-// callsInProto returns encoded requests, and whether the fast path accepts each.
-func callsInProto(t testing.TB) map[string]bool {
+// protoRequestCases returns encoded requests, and whether the fast path accepts each.
+func protoRequestCases(t testing.TB) map[string]bool {
 	of := func(m *hoistv1.EvaluateRequest) string {
 		data, err := proto.MarshalOptions{Deterministic: true}.Marshal(m)
 		require.NoError(t, err)
@@ -125,14 +125,14 @@ func callsInProto(t testing.TB) map[string]bool {
 
 func TestReadProto_AcceptsOnlySimpleRequests(t *testing.T) {
 	var c wire.EvaluateCall
-	for data, plain := range callsInProto(t) {
+	for data, plain := range protoRequestCases(t) {
 		require.Equal(t, plain, c.ReadProto([]byte(data)), "%q", data)
 	}
 }
 
 // FuzzCallInProtobuf checks that the fast path decodes the same request as the protobuf library.
 func FuzzCallInProtobuf(f *testing.F) {
-	for data := range callsInProto(f) {
+	for data := range protoRequestCases(f) {
 		f.Add([]byte(data))
 	}
 	deep := structpb.NewBoolValue(true)

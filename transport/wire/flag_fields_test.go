@@ -29,26 +29,26 @@ var releasedFields = map[int]string{
 
 const newestReleasedSchemaVersion = 3
 
-func TestFlagFields_EveryStepIsDone(t *testing.T) {
-	checkFields(t, evaluator.DecodeFlag, func(f *evaluator.Flag) (*evaluator.Flag, error) {
+func TestFlagFields_AreFullySupported(t *testing.T) {
+	requireEveryFieldSupported(t, evaluator.DecodeFlag, func(f *evaluator.Flag) (*evaluator.Flag, error) {
 		return wire.DecodeFlag(wire.EncodeFlag(f))
 	})
 }
 
-func TestSegmentFields_EveryStepIsDone(t *testing.T) {
-	checkFields(t, evaluator.DecodeSegment, func(s *evaluator.Segment) (*evaluator.Segment, error) {
+func TestSegmentFields_AreFullySupported(t *testing.T) {
+	requireEveryFieldSupported(t, evaluator.DecodeSegment, func(s *evaluator.Segment) (*evaluator.Segment, error) {
 		return wire.DecodeSegment(wire.EncodeSegment(s))
 	})
 }
 
-func TestNewestForm_IsAStateVersion(t *testing.T) {
+func TestNewestSchemaVersion_DoesNotExceedStateVersion(t *testing.T) {
 	require.LessOrEqual(t, evaluator.NewestSchemaVersion, fsm.StateVersion)
 }
 
 func TestClauseEqual_ComparesEveryField(t *testing.T) {
-	for _, field := range fieldsOf(reflect.TypeFor[evaluator.Clause](), nil) {
+	for _, field := range fieldPathsOf(reflect.TypeFor[evaluator.Clause](), nil) {
 		var c evaluator.Clause
-		setField(t, reflect.ValueOf(&c).Elem(), field.path)
+		setNonZeroField(t, reflect.ValueOf(&c).Elem(), field.path)
 		assert.False(t, c.Equal(evaluator.Clause{}), "%s: compare it in Clause.Equal (evaluator/group.go), or diffs omit it", field.name)
 	}
 }
@@ -58,15 +58,15 @@ type definition interface {
 	Canonical() []byte
 }
 
-// checkFields sets each field of a definition in turn, at every place where its struct occurs, and checks each step that a field needs.
-func checkFields[T any, D interface {
+// requireEveryFieldSupported sets each field of a definition in turn, at every place where its struct occurs, and checks each step that a field needs.
+func requireEveryFieldSupported[T any, D interface {
 	*T
 	definition
 }](t *testing.T, decode func([]byte) (D, error), throughProto func(D) (D, error)) {
-	for _, field := range fieldsOf(reflect.TypeFor[T](), nil) {
+	for _, field := range fieldPathsOf(reflect.TypeFor[T](), nil) {
 		d := D(new(T))
-		setField(t, reflect.ValueOf(d).Elem(), field.path)
-		checkSchemaVersion(t, field.name, d.SchemaVersion())
+		setNonZeroField(t, reflect.ValueOf(d).Elem(), field.path)
+		requireValidSchemaVersion(t, field.name, d.SchemaVersion())
 
 		record := d.Canonical()
 		if !assert.Contains(t, string(record), `"`+field.json+`":`, "%s: write it in evaluator/canonical.go", field.name) {
@@ -83,7 +83,7 @@ func checkFields[T any, D interface {
 	}
 }
 
-func checkSchemaVersion(t *testing.T, name string, form int) {
+func requireValidSchemaVersion(t *testing.T, name string, form int) {
 	assert.LessOrEqual(t, form, evaluator.NewestSchemaVersion, "%s: raise NewestSchemaVersion in evaluator/schema_version_current.go", name)
 	if name == "Flag.Schema" || name == "Segment.Owner" { // never sent to subscribers; the put commands require their state version
 		return
@@ -106,7 +106,7 @@ type fieldPath struct {
 	path       []int
 }
 
-func fieldsOf(typ reflect.Type, enclosing []reflect.Type) (fields []fieldPath) {
+func fieldPathsOf(typ reflect.Type, enclosing []reflect.Type) (fields []fieldPath) {
 	for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice {
 		typ = typ.Elem()
 	}
@@ -117,7 +117,7 @@ func fieldsOf(typ reflect.Type, enclosing []reflect.Type) (fields []fieldPath) {
 		f := typ.Field(i)
 		json, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		fields = append(fields, fieldPath{typ.Name() + "." + f.Name, json, []int{i}})
-		for _, inner := range fieldsOf(f.Type, append(enclosing, typ)) {
+		for _, inner := range fieldPathsOf(f.Type, append(enclosing, typ)) {
 			inner.path = append([]int{i}, inner.path...)
 			fields = append(fields, inner)
 		}
@@ -125,26 +125,26 @@ func fieldsOf(typ reflect.Type, enclosing []reflect.Type) (fields []fieldPath) {
 	return fields
 }
 
-// setField gives the field at path an arbitrary value other than its zero value.
-func setField(t *testing.T, v reflect.Value, path []int) {
+// setNonZeroField gives the field at path an arbitrary value other than its zero value.
+func setNonZeroField(t *testing.T, v reflect.Value, path []int) {
 	switch {
 	case v.Type() == reflect.TypeFor[evaluator.Value]():
 		v.Set(reflect.ValueOf(evaluator.String("x")))
 	case v.Kind() == reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		setField(t, v.Elem(), path)
+		setNonZeroField(t, v.Elem(), path)
 	case v.Kind() == reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		setField(t, v.Index(0), path)
+		setNonZeroField(t, v.Index(0), path)
 	case v.Kind() == reflect.Map:
 		element := reflect.New(v.Type().Elem()).Elem()
-		setField(t, element, nil)
+		setNonZeroField(t, element, nil)
 		v.Set(reflect.MakeMap(v.Type()))
 		v.SetMapIndex(reflect.ValueOf("x"), element)
 	case v.Kind() == reflect.Struct && len(path) > 0:
-		setField(t, v.Field(path[0]), path[1:])
+		setNonZeroField(t, v.Field(path[0]), path[1:])
 	case v.Kind() == reflect.Struct:
-		setField(t, v.Field(0), nil)
+		setNonZeroField(t, v.Field(0), nil)
 	case v.Kind() == reflect.String:
 		v.SetString("x")
 	case v.Kind() == reflect.Bool:

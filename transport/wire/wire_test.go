@@ -30,14 +30,14 @@ func TestDefinitions_RoundTripThroughMessages(t *testing.T) {
 		for _, raw := range file.Flags {
 			f, err := evaluator.DecodeFlag(raw)
 			require.NoError(t, err)
-			back, err := wire.DecodeFlag(overTheWire(t, wire.EncodeFlag(f), new(hoistv1.Flag)))
+			back, err := wire.DecodeFlag(roundTripProto(t, wire.EncodeFlag(f), new(hoistv1.Flag)))
 			require.NoError(t, err)
 			require.Equal(t, string(f.Canonical()), string(back.Canonical()))
 		}
 		for _, raw := range file.Segments {
 			s, err := evaluator.DecodeSegment(raw)
 			require.NoError(t, err)
-			back, err := wire.DecodeSegment(overTheWire(t, wire.EncodeSegment(s), new(hoistv1.Segment)))
+			back, err := wire.DecodeSegment(roundTripProto(t, wire.EncodeSegment(s), new(hoistv1.Segment)))
 			require.NoError(t, err)
 			require.Equal(t, string(s.Canonical()), string(back.Canonical()))
 		}
@@ -53,12 +53,12 @@ func TestFlag_RoundTripsEveryField(t *testing.T) {
 		"then":{"split":{"by":"plan","salt":"s","hash":"murmur3-32","missing":"v","weights":[{"variant":"v","weight":100000}],"ranges":[{"variant":"v","from":1,"to":4294967296,"down":true}]},"label":"l"}}],
 		"default":{"variant":"w"}}`))
 	require.NoError(t, err)
-	back, err := wire.DecodeFlag(overTheWire(t, wire.EncodeFlag(f), new(hoistv1.Flag)))
+	back, err := wire.DecodeFlag(roundTripProto(t, wire.EncodeFlag(f), new(hoistv1.Flag)))
 	require.NoError(t, err)
 	require.Equal(t, string(f.Canonical()), string(back.Canonical()))
 }
 
-func overTheWire[M proto.Message](t testing.TB, in, out M) M {
+func roundTripProto[M proto.Message](t testing.TB, in, out M) M {
 	t.Helper()
 	data, err := proto.Marshal(in)
 	require.NoError(t, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 )
 
-// largest returns a tree of 2,002 flags with two property conditions each, the size of the largest real tree.
-func largest() fstest.MapFS {
+// largestSyntheticTree returns a tree of 2,002 flags with two property conditions each, the size of the largest real tree.
+func largestSyntheticTree() fstest.MapFS {
 	tree := fstest.MapFS{}
 	for i := range 2002 {
 		tree[fmt.Sprintf("experiments/flag-%04d.yaml", i)] = &fstest.MapFile{Data: fmt.Appendf(nil, `flag: flag-%04d
@@ -34,7 +34,7 @@ value: c
 
 func BenchmarkImportLargestTree(b *testing.B) {
 	for b.Loop() {
-		imported, err := cloudbees.Import(largest(), cloudbees.Options{})
+		imported, err := cloudbees.Import(largestSyntheticTree(), cloudbees.Options{})
 		require.NoError(b, err)
 		require.Zero(b, imported.Findings.Errors())
 		for _, f := range imported.Content.Flags {
@@ -45,7 +45,7 @@ func BenchmarkImportLargestTree(b *testing.B) {
 }
 
 func BenchmarkImportLargestRealTree(b *testing.B) {
-	dir := shared(b, "ekeren-cac-check", "production")
+	dir := sharedDataPath(b, "ekeren-cac-check", "production")
 	for b.Loop() {
 		imported, err := cloudbees.Import(os.DirFS(dir), cloudbees.Options{})
 		require.NoError(b, err)
@@ -54,7 +54,7 @@ func BenchmarkImportLargestRealTree(b *testing.B) {
 }
 
 func BenchmarkDiffOfLargestTree(b *testing.B) {
-	imported, err := cloudbees.Import(largest(), cloudbees.Options{})
+	imported, err := cloudbees.Import(largestSyntheticTree(), cloudbees.Options{})
 	require.NoError(b, err)
 	env := environmentWith(b, imported.Content)
 	changed := *imported.Content.Flags[7]
@@ -66,7 +66,7 @@ func BenchmarkDiffOfLargestTree(b *testing.B) {
 }
 
 func BenchmarkExportLargestTree(b *testing.B) {
-	imported, err := cloudbees.Import(largest(), cloudbees.Options{})
+	imported, err := cloudbees.Import(largestSyntheticTree(), cloudbees.Options{})
 	require.NoError(b, err)
 	for b.Loop() {
 		require.Empty(b, cloudbees.Export(imported.Content, cloudbees.Options{}).Findings)
@@ -74,7 +74,7 @@ func BenchmarkExportLargestTree(b *testing.B) {
 }
 
 func BenchmarkEvaluateEveryFlagOfTheLargestTree(b *testing.B) {
-	imported, err := cloudbees.Import(largest(), cloudbees.Options{})
+	imported, err := cloudbees.Import(largestSyntheticTree(), cloudbees.Options{})
 	require.NoError(b, err)
 	snapshot := environmentWith(b, imported.Content).Snapshot()
 	ctx := evaluator.NewContext("user-1", evaluator.Attribute{Name: "country", Value: evaluator.String("ES")})

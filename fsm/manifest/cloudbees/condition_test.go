@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// parse imports the given target group and experiment files.
-func parse(t *testing.T, files ...string) *cloudbees.Imported {
+// importFiles imports the given target group and experiment files.
+func importFiles(t *testing.T, files ...string) *cloudbees.Imported {
 	t.Helper()
 	tree := fstest.MapFS{}
 	for i, text := range files {
@@ -36,10 +36,10 @@ func parse(t *testing.T, files ...string) *cloudbees.Imported {
 	return got
 }
 
-// sound imports the files, and checks that there are no errors and that they round-trip through Export.
-func sound(t *testing.T, files ...string) *fsm.Environment {
+// mustImportAndRoundTrip imports the files, and checks that there are no errors and that they round-trip through Export.
+func mustImportAndRoundTrip(t *testing.T, files ...string) *fsm.Environment {
 	t.Helper()
-	got := parse(t, files...)
+	got := importFiles(t, files...)
 	require.Zero(t, got.Findings.Errors(), got.Findings.String())
 	exported := cloudbees.Export(got.Content, cloudbees.Options{})
 	require.Empty(t, exported.Findings)
@@ -49,8 +49,8 @@ func sound(t *testing.T, files ...string) *fsm.Environment {
 	return environmentWith(t, got.Content)
 }
 
-// about builds a context from the targetingKey and attributes in pairs.
-func about(pairs map[string]any) *evaluator.Context {
+// contextWith builds a context from the targetingKey and attributes in pairs.
+func contextWith(pairs map[string]any) *evaluator.Context {
 	var attributes []evaluator.Attribute
 	for _, name := range slices.Sorted(maps.Keys(pairs)) {
 		var v evaluator.Value
@@ -69,8 +69,8 @@ func about(pairs map[string]any) *evaluator.Context {
 	return evaluator.NewContext("user-1", attributes...)
 }
 
-func answer(env *fsm.Environment, flag string, pairs map[string]any) evaluator.Result {
-	return env.Snapshot().Evaluate(flag, about(pairs))
+func evaluateFlag(env *fsm.Environment, flag string, pairs map[string]any) evaluator.Result {
+	return env.Snapshot().Evaluate(flag, contextWith(pairs))
 }
 
 const groupA, groupB = "name: A\nconditions: [{property: a, operator: is-true}]\n", "name: B B\nconditions: [{property: b, operator: is-true}]\n"
@@ -86,8 +86,8 @@ func TestImport_CombinesTestsOfCondition(t *testing.T) {
 value: false
 `
 	other := "flag: other\nconditions:\n  - property: {name: d, operator: is-true}\n    value: true\nvalue: false\n"
-	all := sound(t, other, groupA, "flag: f\nconditions:\n  - acrossTypesLogicGate: and"+tests)
-	one := sound(t, other, groupA, "flag: f\nconditions:\n  - acrossTypesLogicGate: or"+tests)
+	all := mustImportAndRoundTrip(t, other, groupA, "flag: f\nconditions:\n  - acrossTypesLogicGate: and"+tests)
+	one := mustImportAndRoundTrip(t, other, groupA, "flag: f\nconditions:\n  - acrossTypesLogicGate: or"+tests)
 	for mask := range 16 {
 		pairs := map[string]any{}
 		for i, pair := range []struct {
@@ -98,14 +98,14 @@ value: false
 				pairs[pair.name] = pair.value
 			}
 		}
-		require.Equal(t, mask == 15, answer(all, "f", pairs).Value.AsBool(), "%v", pairs)
-		require.Equal(t, mask != 0, answer(one, "f", pairs).Value.AsBool(), "%v", pairs)
+		require.Equal(t, mask == 15, evaluateFlag(all, "f", pairs).Value.AsBool(), "%v", pairs)
+		require.Equal(t, mask != 0, evaluateFlag(one, "f", pairs).Value.AsBool(), "%v", pairs)
 	}
 }
 
 func TestImport_CombinesPropertyConditions(t *testing.T) {
 	for gate, want := range map[string][4]bool{"and": {false, false, false, true}, "or": {false, true, true, true}} {
-		env := sound(t, groupA, `flag: f
+		env := mustImportAndRoundTrip(t, groupA, `flag: f
 conditions:
   - group: {name: A}
     property:
@@ -124,9 +124,9 @@ value: false
 			if mask&2 == 2 {
 				pairs["y"] = "2020-06-01T00:00:00Z"
 			}
-			require.Equal(t, hold, answer(env, "f", pairs).Value.AsBool(), "%s %v", gate, pairs)
+			require.Equal(t, hold, evaluateFlag(env, "f", pairs).Value.AsBool(), "%s %v", gate, pairs)
 			pairs["a"] = false
-			require.False(t, answer(env, "f", pairs).Value.AsBool())
+			require.False(t, evaluateFlag(env, "f", pairs).Value.AsBool())
 		}
 	}
 }
@@ -140,22 +140,22 @@ func TestImport_GroupGates(t *testing.T) {
 		if operator != "" {
 			line = "operator: " + operator + ", "
 		}
-		env := sound(t, groupA, groupB, "flag: f\nconditions:\n  - group: {"+line+"name: [A, B B]}\n    value: true\nvalue: false\n")
+		env := mustImportAndRoundTrip(t, groupA, groupB, "flag: f\nconditions:\n  - group: {"+line+"name: [A, B B]}\n    value: true\nvalue: false\n")
 		for mask, hold := range want {
-			require.Equal(t, hold, answer(env, "f", map[string]any{"a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(), "%q %d", operator, mask)
+			require.Equal(t, hold, evaluateFlag(env, "f", map[string]any{"a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(), "%q %d", operator, mask)
 		}
 	}
 }
 
 func TestImport_NestedGroups(t *testing.T) {
 	for operator, want := range map[string][4]bool{"any-groups": {false, true, true, true}, "all-groups": {false, false, false, true}} {
-		env := sound(t, groupA, groupB, "name: outer\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: "+operator+", name: [A, B B]}\n",
+		env := mustImportAndRoundTrip(t, groupA, groupB, "name: outer\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: "+operator+", name: [A, B B]}\n",
 			"flag: f\nconditions:\n  - group: {name: outer}\n    value: true\nvalue: false\n")
 		for mask, hold := range want {
-			require.Equal(t, hold, answer(env, "f", map[string]any{"o": true, "a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(), "%s %d", operator, mask)
+			require.Equal(t, hold, evaluateFlag(env, "f", map[string]any{"o": true, "a": mask&1 == 1, "b": mask&2 == 2}).Value.AsBool(), "%s %d", operator, mask)
 		}
 	}
-	sound(t, groupA, groupB, "name: outer\noperator: or\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: all-groups, name: [A, B B]}\n")
+	mustImportAndRoundTrip(t, groupA, groupB, "name: outer\noperator: or\nconditions:\n  - {property: o, operator: is-true}\n  - group: {operator: all-groups, name: [A, B B]}\n")
 }
 
 // Tests every operator with a matching, a non-matching, a missing and a wrongly typed attribute.
@@ -194,13 +194,13 @@ func TestImport_AllOperators(t *testing.T) {
 		"operator: in-between, operand: [2020-01-01,2020-02-01]": {[]any{"2020-01-15"}, []any{"2020-01-01", "2020-02-01", undefined}},
 	}
 	for test, c := range cases {
-		env := sound(t, "flag: f\nconditions:\n  - property: {name: p, "+test+"}\n    value: true\nvalue: false\n")
+		env := mustImportAndRoundTrip(t, "flag: f\nconditions:\n  - property: {name: p, "+test+"}\n    value: true\nvalue: false\n")
 		check := func(v any, want bool) {
 			pairs := map[string]any{}
 			if v != undefined {
 				pairs["p"] = v
 			}
-			require.Equal(t, want, answer(env, "f", pairs).Value.AsBool(), "%s with %#v", test, v)
+			require.Equal(t, want, evaluateFlag(env, "f", pairs).Value.AsBool(), "%s with %#v", test, v)
 		}
 		for _, v := range c.yes {
 			check(v, true)
@@ -213,14 +213,14 @@ func TestImport_AllOperators(t *testing.T) {
 
 // CloudBees writes true in quotes, and levels without a value or a first timestamp.
 func TestImport_AcceptsGeneratedValues(t *testing.T) {
-	env := sound(t, "flag: quoted\nvalue: 'true'\n", "flag: rule\nconditions:\n  - property: {name: p, operator: is-true}\n    value: \"True\"\nvalue: 'false'\n",
+	env := mustImportAndRoundTrip(t, "flag: quoted\nvalue: 'true'\n", "flag: rule\nconditions:\n  - property: {name: p, operator: is-true}\n    value: \"True\"\nvalue: 'false'\n",
 		"flag: share\nvalue:\n  - {percentage: '100', option: 'true'}\n", "flag: text\navailableValues: ['true', 'false']\nvalue: 'true'\n")
-	require.True(t, answer(env, "quoted", nil).Value.AsBool())
-	require.True(t, answer(env, "rule", map[string]any{"p": true}).Value.AsBool())
-	require.False(t, answer(env, "rule", nil).Value.AsBool())
-	require.True(t, answer(env, "share", nil).Value.AsBool())
-	require.Equal(t, "true", answer(env, "text", nil).Value.AsString(), "values that are listed as strings are strings")
-	require.Positive(t, parse(t, "flag: f\nvalue: 'yes'\n").Findings.Errors())
+	require.True(t, evaluateFlag(env, "quoted", nil).Value.AsBool())
+	require.True(t, evaluateFlag(env, "rule", map[string]any{"p": true}).Value.AsBool())
+	require.False(t, evaluateFlag(env, "rule", nil).Value.AsBool())
+	require.True(t, evaluateFlag(env, "share", nil).Value.AsBool())
+	require.Equal(t, "true", evaluateFlag(env, "text", nil).Value.AsString(), "values that are listed as strings are strings")
+	require.Positive(t, importFiles(t, "flag: f\nvalue: 'yes'\n").Findings.Errors())
 }
 
 func TestImport_LevelsWithoutValueOrStart(t *testing.T) {
@@ -231,17 +231,17 @@ func TestImport_LevelsWithoutValueOrStart(t *testing.T) {
 		"  - {from: 2026-01-01T00:00:00Z, percentage: 10}\n":               "2026-01-01T00:00:00.000Z",
 		"  - {from: 2026-01-01T00:00:00Z, percentage: 10, option: true}\n": "2026-01-01T00:00:00.000Z",
 	} {
-		sound(t, "flag: f\nvalue:\n"+first+later)
-		s := parse(t, "flag: f\nvalue:\n"+first+later).Content.Schedules[0]
+		mustImportAndRoundTrip(t, "flag: f\nvalue:\n"+first+later)
+		s := importFiles(t, "flag: f\nvalue:\n"+first+later).Content.Schedules[0]
 		require.Equal(t, "true", s.Variant)
 		require.Equal(t, []model.Level{{At: at, Weight: 10_000}, {At: "2027-01-01T00:00:00.000Z", Weight: 50_000}}, s.Levels)
 	}
-	require.Equal(t, "schedule-mixed", parse(t, "flag: f\nvalue:\n"+later+"  - {percentage: 60}\n").Findings[0].Rule)
+	require.Equal(t, "schedule-mixed", importFiles(t, "flag: f\nvalue:\n"+later+"  - {percentage: 60}\n").Findings[0].Rule)
 }
 
 // Earlier releases imported `ne false` as matching users without the property, and environments still hold such clauses.
 func TestExport_LegacyClausesYieldOriginalFile(t *testing.T) {
-	got := parse(t, "name: paying\nconditions: [{property: paid, operator: ne, operand: false}]\n",
+	got := importFiles(t, "name: paying\nconditions: [{property: paid, operator: ne, operand: false}]\n",
 		"flag: f\nconditions:\n  - property: {name: paid, operator: ne, operand: false}\n    value: true\nvalue: false\n")
 	want := cloudbees.Export(got.Content, cloudbees.Options{})
 	require.Empty(t, want.Findings)
@@ -254,7 +254,7 @@ func TestExport_LegacyClausesYieldOriginalFile(t *testing.T) {
 }
 
 func TestImport_DanglingReferences(t *testing.T) {
-	env := sound(t, groupA, `flag: f
+	env := mustImportAndRoundTrip(t, groupA, `flag: f
 conditions:
   - group: {name: [A, Gone]}
     value: true
@@ -272,40 +272,40 @@ conditions:
 value: false
 `, "archived flag: old\nvalue: true\n")
 	for name, want := range map[string]bool{"a": true, "all": false, "none": true, "f": true, "x": false} {
-		require.Equal(t, want, answer(env, "f", map[string]any{name: true}).Value.AsBool(), name)
+		require.Equal(t, want, evaluateFlag(env, "f", map[string]any{name: true}).Value.AsBool(), name)
 	}
-	got := parse(t, "flag: f\nconditions:\n  - group: {name: Gone}\n    value: true\nvalue: false\n")
+	got := importFiles(t, "flag: f\nconditions:\n  - group: {name: Gone}\n    value: true\nvalue: false\n")
 	require.Equal(t, []string{"Gone"}, got.Summary.UnknownGroups)
-	sound(t, "name: outer\nconditions:\n  - group: {operator: not, name: [Gone]}\n  - {property: o, operator: is-true}\n  - group: {operator: any-groups, name: [Gone]}\n")
+	mustImportAndRoundTrip(t, "name: outer\nconditions:\n  - group: {operator: not, name: [Gone]}\n  - {property: o, operator: is-true}\n  - group: {operator: any-groups, name: [Gone]}\n")
 }
 
 func TestImport_DisabledAbsentAndArchivedFlags(t *testing.T) {
-	env := sound(t, "flag: off\nenabled: false\nvalue: true\n", "flag: none\n", "flag: text\navailableValues: [a, b]\n", "archived flag: old\nvalue: true\n",
+	env := mustImportAndRoundTrip(t, "flag: off\nenabled: false\nvalue: true\n", "flag: none\n", "flag: text\navailableValues: [a, b]\n", "archived flag: old\nvalue: true\n",
 		"flag: platform\nplatforms:\n  - name: Mac OS\n    conditions:\n      - property: {name: p, operator: is-true}\n        value: true\n  - name: Mac-OS\nvalue: true\n",
 		"flag: needs\nconditions:\n  - dependency: {flag: 'off', value: 'false'}\n    value: true\nvalue: false\n")
-	got := answer(env, "off", nil)
+	got := evaluateFlag(env, "off", nil)
 	require.Equal(t, evaluator.ReasonDisabled, got.Reason)
 	require.False(t, got.HasValue)
-	require.False(t, answer(env, "none", nil).Value.AsBool())
-	require.True(t, answer(env, "none", nil).HasValue)
-	require.False(t, answer(env, "text", nil).HasValue)
-	require.Equal(t, evaluator.ErrorFlagNotFound, answer(env, "old", nil).ErrorCode)
-	require.True(t, answer(env, "platform", nil).Value.AsBool())
-	require.False(t, answer(env, "platform", map[string]any{"rox.platform": "Mac OS"}).Value.AsBool())
-	require.True(t, answer(env, "platform", map[string]any{"rox.platform": "Mac OS", "p": true}).Value.AsBool())
-	require.False(t, answer(env, "platform", map[string]any{"rox.platform": "Mac-OS"}).Value.AsBool())
-	require.True(t, answer(env, "needs", nil).Value.AsBool(), "a disabled flag counts as false")
+	require.False(t, evaluateFlag(env, "none", nil).Value.AsBool())
+	require.True(t, evaluateFlag(env, "none", nil).HasValue)
+	require.False(t, evaluateFlag(env, "text", nil).HasValue)
+	require.Equal(t, evaluator.ErrorFlagNotFound, evaluateFlag(env, "old", nil).ErrorCode)
+	require.True(t, evaluateFlag(env, "platform", nil).Value.AsBool())
+	require.False(t, evaluateFlag(env, "platform", map[string]any{"rox.platform": "Mac OS"}).Value.AsBool())
+	require.True(t, evaluateFlag(env, "platform", map[string]any{"rox.platform": "Mac OS", "p": true}).Value.AsBool())
+	require.False(t, evaluateFlag(env, "platform", map[string]any{"rox.platform": "Mac-OS"}).Value.AsBool())
+	require.True(t, evaluateFlag(env, "needs", nil).Value.AsBool(), "a disabled flag counts as false")
 }
 
 func TestImport_ConvertsNamesToKeys(t *testing.T) {
-	got := parse(t, "flag: a b\nvalue: true\n", "flag: a-b\nvalue: true\n", "flag: a/b\nvalue: true\n", "flag: '///'\nvalue: true\n",
+	got := importFiles(t, "flag: a b\nvalue: true\n", "flag: a-b\nvalue: true\n", "flag: a/b\nvalue: true\n", "flag: '///'\nvalue: true\n",
 		"flag: '_x (y)'\nvalue: true\n")
 	keys := map[string]string{}
 	for _, f := range got.Content.Flags {
 		keys[f.Key] = f.Annotations["cloudbees.name"]
 	}
 	require.Equal(t, map[string]string{"a-b": "", "a-b-2": "a b", "a-b-3": "a/b", "x": "///", "x-y": "_x (y)"}, keys)
-	clash := parse(t, "flag: Same\nvalue: true\n", "flag: same\nvalue: true\n")
+	clash := importFiles(t, "flag: Same\nvalue: true\n", "flag: same\nvalue: true\n")
 	require.Equal(t, 1, clash.Findings.Errors())
 	require.Equal(t, "case-clash", clash.Findings[0].Rule)
 }
@@ -335,13 +335,13 @@ func TestImport_RenamedAttributesRoundTrip(t *testing.T) {
 }
 
 func TestImport_SkipsDependentsOfInvalidFiles(t *testing.T) {
-	got := parse(t, "flag: bad\nvalue: {}\n", "flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
+	got := importFiles(t, "flag: bad\nvalue: {}\n", "flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
 		"flag: above\nconditions:\n  - dependency: {flag: needs, value: 'true'}\n    value: true\n", "flag: good\nvalue: true\n")
 	require.Len(t, got.Content.Flags, 1)
 	require.Equal(t, "good", got.Content.Flags[0].Key)
 	require.Len(t, got.Skipped, 3)
 
-	got = parse(t, "flag: bad\nvalue: [\n", "flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
+	got = importFiles(t, "flag: bad\nvalue: [\n", "flag: needs\nconditions:\n  - dependency: {flag: bad, value: 'true'}\n    value: true\n",
 		"name: lost\nconditions: [\n", "flag: invites\nconditions:\n  - group: {name: lost}\n    value: true\n", "flag: good\nvalue: true\n")
 	require.Len(t, got.Content.Flags, 1, "an unresolved name may belong to an unreadable file: %s", got.Findings)
 	require.Contains(t, got.Findings.String(), `b.yml:4:24: error reference-invalid: conditions[0].dependency.flag: flag "bad", on which this depends, has errors in experiments/a.yml`)
@@ -349,22 +349,22 @@ func TestImport_SkipsDependentsOfInvalidFiles(t *testing.T) {
 
 func TestImport_RejectsOperandThatIsNotNumeric(t *testing.T) {
 	for _, operand := range []string{"many", "true", ".inf", ".nan"} {
-		got := parse(t, "flag: f\nconditions:\n  - property: {name: age, operator: gt, operand: "+operand+"}\n    value: true\nvalue: false\n")
+		got := importFiles(t, "flag: f\nconditions:\n  - property: {name: age, operator: gt, operand: "+operand+"}\n    value: true\nvalue: false\n")
 		require.Contains(t, got.Findings.String(), "is not a number", operand)
 		require.Empty(t, got.Content.Flags)
 	}
 }
 
 func TestExport_RejectsNegatedSecondGroupTest(t *testing.T) {
-	got := parse(t, groupA, groupB, "flag: f\nconditions:\n  - group: {operator: and, name: [A, B B]}\n    value: true\nvalue: false\n")
+	got := importFiles(t, groupA, groupB, "flag: f\nconditions:\n  - group: {operator: and, name: [A, B B]}\n    value: true\nvalue: false\n")
 	got.Content.Flags[0].Rules[0].If[1].Negate = true
 	require.Contains(t, cloudbees.Export(got.Content, cloudbees.Options{}).Findings.String(), "one target group test at most")
 }
 
 func TestExport_WritesNullForEmptyCondition(t *testing.T) {
 	const file = "flag: f\nflagType: string\navailableValues: [a, b]\nconditions:\n  - value: null\nvalue: a\n"
-	sound(t, file)
-	exported := cloudbees.Export(parse(t, file).Content, cloudbees.Options{})
+	mustImportAndRoundTrip(t, file)
+	exported := cloudbees.Export(importFiles(t, file).Content, cloudbees.Options{})
 	require.Len(t, exported.Files, 1)
 	for _, text := range exported.Files {
 		require.Contains(t, string(text), "- value: null")
@@ -372,7 +372,7 @@ func TestExport_WritesNullForEmptyCondition(t *testing.T) {
 }
 
 func TestImport_RejectsTooFewOperands(t *testing.T) {
-	got := parse(t, "flag: f\nconditions:\n  - property: {name: at, operator: in-between, operand: [2026-01-01T00:00:00Z]}\n    value: true\nvalue: false\n")
+	got := importFiles(t, "flag: f\nconditions:\n  - property: {name: at, operator: in-between, operand: [2026-01-01T00:00:00Z]}\n    value: true\nvalue: false\n")
 	require.Contains(t, got.Findings.String(), "in-between does not take 1 operands")
 }
 

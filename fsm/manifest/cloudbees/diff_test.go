@@ -12,16 +12,16 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-type names struct{ Added, Modified, ModifiedInFormOnly, Removed, Unchanged []string }
+type namesByChangeType struct{ Added, Modified, ModifiedInFormOnly, Removed, Unchanged []string }
 
 type goldenDiff struct {
 	Source, Target      string
-	Flags, TargetGroups names
+	Flags, TargetGroups namesByChangeType
 }
 
 func TestDiff_RealEnvironmentsMatchGoldenFiles_Long(t *testing.T) {
 	var golden struct{ Diffs []goldenDiff }
-	readJSON(t, shared(t, "golden-diffs.json"), &golden)
+	readJSON(t, sharedDataPath(t, "golden-diffs.json"), &golden)
 	require.Len(t, golden.Diffs, 16)
 	for _, want := range golden.Diffs {
 		t.Run(want.Source+" to "+want.Target, func(t *testing.T) {
@@ -33,11 +33,11 @@ func TestDiff_RealEnvironmentsMatchGoldenFiles_Long(t *testing.T) {
 }
 
 // compareTrees applies target to an empty environment and returns the changes that applying source would make.
-func compareTrees(t *testing.T, source, target string) (flags, groups names) {
+func compareTrees(t *testing.T, source, target string) (flags, groups namesByChangeType) {
 	t.Helper()
 	from, to := importTree(t, source).Content, importTree(t, target).Content
 	env := environmentWith(t, to)
-	here, there := liveNames(from), liveNames(to)
+	here, there := sourceNamesByKey(from), sourceNamesByKey(to)
 	touched := map[string]bool{}
 	for _, c := range fsm.Diff(scope, env, from, true) {
 		switch c := c.(type) {
@@ -78,7 +78,7 @@ func compareTrees(t *testing.T, source, target string) (flags, groups names) {
 			list.Removed = append(list.Removed, name)
 		}
 	}
-	for _, n := range []*names{&flags, &groups} {
+	for _, n := range []*namesByChangeType{&flags, &groups} {
 		for _, list := range []*[]string{&n.Added, &n.Modified, &n.Removed, &n.Unchanged, &n.ModifiedInFormOnly} {
 			slices.Sort(*list)
 			*list = append([]string{}, *list...)
@@ -87,8 +87,8 @@ func compareTrees(t *testing.T, source, target string) (flags, groups names) {
 	return flags, groups
 }
 
-// liveNames maps every flag that is not archived, and every segment, to its name in the source.
-func liveNames(content fsm.Content) map[string]string {
+// sourceNamesByKey maps every flag that is not archived, and every segment, to its name in the source.
+func sourceNamesByKey(content fsm.Content) map[string]string {
 	out := map[string]string{}
 	for _, f := range content.Flags {
 		if !f.Archived {

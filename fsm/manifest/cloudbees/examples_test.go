@@ -35,7 +35,7 @@ func TestImport_SeedExamplesEvaluateAsExpected(t *testing.T) {
 			Expect     []expectation
 		}
 	}
-	readJSON(t, shared(t, "seed-examples", "expected.json"), &expected)
+	readJSON(t, sharedDataPath(t, "seed-examples", "expected.json"), &expected)
 	require.Len(t, expected.Examples, 6)
 	for _, example := range expected.Examples {
 		t.Run(example.Title, func(t *testing.T) {
@@ -44,23 +44,23 @@ func TestImport_SeedExamplesEvaluateAsExpected(t *testing.T) {
 				env := environmentWith(t, content)
 				switch {
 				case want.Value != nil:
-					got := evaluate(env.Snapshot(), content.Flags[0].Key, want)
+					got := evaluateExpectation(env.Snapshot(), content.Flags[0].Key, want)
 					require.Equal(t, *want.Value, got.Value.AsBool(), "expectation %d", i)
 				case want.Member != nil:
 					content.Flags = []*evaluator.Flag{memberFlag(map[bool]string{true: "QA", false: "DJ"}[example.Dir == "05-group-by-user-id"])}
-					got := evaluate(environmentWith(t, content).Snapshot(), "member", want)
+					got := evaluateExpectation(environmentWith(t, content).Snapshot(), "member", want)
 					require.Equal(t, *want.Member, got.Value.AsBool(), "expectation %d", i)
 				case want.Share != nil:
-					require.InDelta(t, want.Share["true"], float64(len(served(env, content.Flags[0].Key)))/100_000, want.Tolerance)
+					require.InDelta(t, want.Share["true"], float64(len(usersServedTrue(env, content.Flags[0].Key)))/100_000, want.Tolerance)
 				case want.RaiseTo > 0:
-					before := served(env, content.Flags[0].Key)
+					before := usersServedTrue(env, content.Flags[0].Key)
 					raised := *content.Flags[0]
 					serve := *raised.Default
 					split := *serve.Split
 					split.Weights = []evaluator.Weight{{Variant: "true", Weight: want.RaiseTo * 1000}, {Variant: "false", Weight: 100_000 - want.RaiseTo*1000}}
 					serve.Split, raised.Default = &split, &serve
 					content.Flags[0] = &raised
-					after := served(environmentWith(t, content), raised.Key)
+					after := usersServedTrue(environmentWith(t, content), raised.Key)
 					for key := range before {
 						require.True(t, after[key], "%s fell out when the share was raised", key)
 					}
@@ -77,7 +77,7 @@ func importWithGroups(t *testing.T, dir string) *cloudbees.Imported {
 		"target_groups/q.yml": {Data: []byte("type: target-group\nname: QA\nconditions: [{property: in.QA, operator: is-true}]\n")},
 		"target_groups/b.yml": {Data: []byte("type: target-group\nname: Beta Users\nconditions: [{property: in.Beta-Users, operator: is-true}]\n")},
 	}
-	root := os.DirFS(shared(t, dir))
+	root := os.DirFS(sharedDataPath(t, dir))
 	require.NoError(t, fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -104,7 +104,7 @@ func memberFlag(segment string) *evaluator.Flag {
 		Default: &evaluator.Serve{Variant: "false"}}
 }
 
-func evaluate(s *evaluator.Snapshot, flag string, want expectation) evaluator.Result {
+func evaluateExpectation(s *evaluator.Snapshot, flag string, want expectation) evaluator.Result {
 	var attributes []evaluator.Attribute
 	add := func(name string, v any) {
 		switch v := v.(type) {
@@ -131,8 +131,8 @@ func evaluate(s *evaluator.Snapshot, flag string, want expectation) evaluator.Re
 	return s.Evaluate(flag, evaluator.NewContext("u-1", attributes...))
 }
 
-// served returns which of 100,000 users get true.
-func served(env *fsm.Environment, flag string) map[string]bool {
+// usersServedTrue returns which of 100,000 users get true.
+func usersServedTrue(env *fsm.Environment, flag string) map[string]bool {
 	out := map[string]bool{}
 	for i := range 100_000 {
 		key := fmt.Sprintf("user-%d", i)

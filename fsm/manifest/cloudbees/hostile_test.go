@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 )
 
-// hostileCase is one entry of hostile/index.json.
-type hostileCase struct {
+// malformedCase is one entry of hostile/index.json.
+type malformedCase struct {
 	File, Tree, Note string
 	Findings         []struct {
 		Kind, Severity, Path string
@@ -24,8 +24,8 @@ type hostileCase struct {
 	}
 }
 
-// rules maps the index's rule names to this package's.
-var rules = map[string]string{
+// ruleNamesByIndexName maps the index's rule names to this package's.
+var ruleNamesByIndexName = map[string]string{
 	"available-values-empty": "available-empty", "condition-always-true": "condition-always", "condition-empty": "condition-empty",
 	"conditions-not-a-list": "shape", "date-invalid": "schedule-date", "dependency-cycle": "dependency-cycle",
 	"dependency-flag-missing": "key-missing", "dependency-flag-unknown": "dependency-unknown", "file-empty": "yaml",
@@ -41,45 +41,45 @@ var rules = map[string]string{
 	"yaml-more-than-one-document": "yaml", "yaml-syntax": "yaml", "yaml-tag-unknown": "yaml", "yaml-too-deep": "yaml", "yaml-too-large": "size",
 }
 
-func hostileCases(t testing.TB) []hostileCase {
+func malformedCases(t testing.TB) []malformedCase {
 	t.Helper()
-	var index struct{ Cases []hostileCase }
-	readJSON(t, shared(t, "hostile", "index.json"), &index)
+	var index struct{ Cases []malformedCase }
+	readJSON(t, sharedDataPath(t, "hostile", "index.json"), &index)
 	require.NotEmpty(t, index.Cases)
 	return index.Cases
 }
 
-// read imports the case, alone or as a tree.
-func (c hostileCase) read(t testing.TB) *cloudbees.Imported {
+// importCase imports the case, alone or as a tree.
+func (c malformedCase) importCase(t testing.TB) *cloudbees.Imported {
 	t.Helper()
 	if c.Tree != "" {
 		return importTree(t, filepath.Join("hostile", c.Tree))
 	}
-	data, err := os.ReadFile(shared(t, "hostile", c.File))
+	data, err := os.ReadFile(sharedDataPath(t, "hostile", c.File))
 	require.NoError(t, err)
-	return cloudbees.ImportFile(inTree(c.File), data, cloudbees.Options{})
+	return cloudbees.ImportFile(pathInTree(c.File), data, cloudbees.Options{})
 }
 
-// inTree returns the path that a malformed file would have in a tree.
-func inTree(file string) string {
+// pathInTree returns the path that a malformed file would have in a tree.
+func pathInTree(file string) string {
 	_, name, _ := strings.Cut(file, "/")
 	return name
 }
 
 func TestImport_MalformedFilesYieldExpectedFindings(t *testing.T) {
-	for _, c := range hostileCases(t) {
+	for _, c := range malformedCases(t) {
 		t.Run(c.File+c.Tree, func(t *testing.T) {
 			started := time.Now()
-			got := c.read(t)
+			got := c.importCase(t)
 			for tries := 1; time.Since(started) >= time.Second; tries++ { // retry: a busy machine is slow only sometimes, but a pathological file always is
 				require.Less(t, tries, 10, "it takes more than a second")
 				started = time.Now()
-				c.read(t)
+				c.importCase(t)
 			}
 			var want, have []string
 			for _, f := range c.Findings {
-				require.Contains(t, rules, f.Kind)
-				want = append(want, f.Severity+" "+rules[f.Kind]+" "+f.Path)
+				require.Contains(t, ruleNamesByIndexName, f.Kind)
+				want = append(want, f.Severity+" "+ruleNamesByIndexName[f.Kind]+" "+f.Path)
 			}
 			for _, f := range got.Findings {
 				if f.Severity != manifest.SeverityInfo {
@@ -105,7 +105,7 @@ func TestImport_MalformedFilesYieldExpectedFindings(t *testing.T) {
 }
 
 func TestImport_KeepsValidFileNextToInvalidFile(t *testing.T) {
-	for _, c := range hostileCases(t) {
+	for _, c := range malformedCases(t) {
 		if c.File == "" || !slices.ContainsFunc(c.Findings, func(f struct {
 			Kind, Severity, Path string
 			Line, LineFrom       int
@@ -114,17 +114,17 @@ func TestImport_KeepsValidFileNextToInvalidFile(t *testing.T) {
 		}) {
 			continue
 		}
-		data, err := os.ReadFile(shared(t, "hostile", c.File))
+		data, err := os.ReadFile(sharedDataPath(t, "hostile", c.File))
 		require.NoError(t, err)
 		got, err := cloudbees.Import(fstest.MapFS{
-			inTree(c.File):          {Data: data},
+			pathInTree(c.File):      {Data: data},
 			"experiments/zgood.yml": {Data: []byte("type: experiment\nflag: zgood\nvalue: true\n")},
 		}, cloudbees.Options{})
 		require.NoError(t, err)
 		require.Len(t, got.Content.Flags, 1, c.File)
 		require.Equal(t, "zgood", got.Content.Flags[0].Key)
 		require.Empty(t, got.Content.Segments, c.File)
-		require.Equal(t, []string{inTree(c.File)}, got.Skipped)
+		require.Equal(t, []string{pathInTree(c.File)}, got.Skipped)
 	}
 }
 
@@ -132,9 +132,9 @@ func FuzzManifest(f *testing.F) {
 	f.Add("experiments/a.yml", []byte("type: experiment\nflag: a\nvalue:\n  - option: true\n    percentage: 10\n"))
 	f.Add("target_groups/a.yml", []byte("type: target-group\nname: a\nconditions:\n  - {property: p, operator: in-array, operand: [x]}\n"))
 	if root := os.Getenv("HOIST_SHARED"); root != "" {
-		for _, c := range hostileCases(f) {
-			if data, err := os.ReadFile(shared(f, "hostile", c.File)); c.File != "" && err == nil {
-				f.Add(inTree(c.File), data)
+		for _, c := range malformedCases(f) {
+			if data, err := os.ReadFile(sharedDataPath(f, "hostile", c.File)); c.File != "" && err == nil {
+				f.Add(pathInTree(c.File), data)
 			}
 		}
 	}

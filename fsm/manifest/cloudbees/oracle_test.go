@@ -28,8 +28,8 @@ type oracleRow struct {
 
 // audience is one block of a description: tests, and the percentages or levels that they serve.
 type audience struct {
-	tests  []string
-	shares []string
+	tests       []string
+	percentages []string
 }
 
 func TestImport_AudiencesMatchOracle(t *testing.T) {
@@ -52,14 +52,14 @@ func TestImport_AudiencesMatchOracle(t *testing.T) {
 		if len(row.Differs) == 0 {
 			full++
 		}
-		row.compare(t)
+		row.requireMatchesImport(t)
 	}
 	require.NoError(t, lines.Err())
 	require.Equal(t, 998, rows)
 	require.Equal(t, 818, full)
 }
 
-func (row oracleRow) compare(t *testing.T) {
+func (row oracleRow) requireMatchesImport(t *testing.T) {
 	t.Helper()
 	differs := func(marks ...string) bool {
 		return slices.ContainsFunc(row.Differs, func(d string) bool {
@@ -70,11 +70,11 @@ func (row oracleRow) compare(t *testing.T) {
 	if differs("platform-missing", "branches") {
 		return
 	}
-	words, ours := parseAudience(row.Audience), row.audience(t)
+	words, ours := parseAudience(row.Audience), row.importedAudiences(t)
 	require.Len(t, ours, len(words), "%s %s %v\n%s", row.Platform, row.Audience, row.Differs, row.YAML)
 	for i := range words {
 		if !differs("value", "value-rounded") {
-			require.Equal(t, words[i].shares, ours[i].shares, "%s\n%s", row.Audience, row.YAML)
+			require.Equal(t, words[i].percentages, ours[i].percentages, "%s\n%s", row.Audience, row.YAML)
 		}
 		switch {
 		case differs("condition", "condition-extra"):
@@ -89,46 +89,46 @@ func (row oracleRow) compare(t *testing.T) {
 }
 
 var (
-	blockWords = regexp.MustCompile(`^(?:else )?if \((.*)\) (scheduled )?\{ (.*) \}$`)
-	shareWords = regexp.MustCompile(`(?:^|, )(?:from \([^)]*\) \w+ => ([0-9.]+)%|([0-9.]+)% => )`)
+	audienceBlockPattern = regexp.MustCompile(`^(?:else )?if \((.*)\) (scheduled )?\{ (.*) \}$`)
+	percentagePattern    = regexp.MustCompile(`(?:^|, )(?:from \([^)]*\) \w+ => ([0-9.]+)%|([0-9.]+)% => )`)
 )
 
 // parseAudience parses a description with one block per line.
 func parseAudience(text string) []audience {
 	var out []audience
 	for _, line := range strings.Split(strings.TrimSpace(text), "\n") {
-		m := blockWords.FindStringSubmatch(strings.TrimSpace(line))
+		m := audienceBlockPattern.FindStringSubmatch(strings.TrimSpace(line))
 		if m == nil {
 			m = []string{"", line, "", ""}
 		}
 		var a audience
 		for _, test := range strings.Split(m[1], " && ") {
-			if test = plainTest(test); test != "" {
+			if test = normalizeTest(test); test != "" {
 				a.tests = append(a.tests, test)
 			}
 		}
-		places := shareWords.FindAllStringSubmatchIndex(m[3], -1)
+		places := percentagePattern.FindAllStringSubmatchIndex(m[3], -1)
 		for i, at := range places {
 			end := len(m[3])
 			if i+1 < len(places) {
 				end = places[i+1][0]
 			}
 			if m[2] != "" {
-				a.shares = append(a.shares, "level "+number(m[3][at[2]:at[3]]))
+				a.percentages = append(a.percentages, "level "+normalizePercent(m[3][at[2]:at[3]]))
 				continue
 			}
-			a.add(number(m[3][at[4]:at[5]]), m[3][at[1]:end])
+			a.add(normalizePercent(m[3][at[4]:at[5]]), m[3][at[1]:end])
 		}
-		slices.Sort(a.shares)
+		slices.Sort(a.percentages)
 		if m[3] == "" || m[3] == " " {
-			a.shares = []string{"100 => in code"}
+			a.percentages = []string{"100 => in code"}
 		}
 		out = append(out, a)
 	}
 	return out
 }
 
-func number(text string) string {
+func normalizePercent(text string) string {
 	f, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		return text
@@ -141,12 +141,12 @@ func (a *audience) add(percentage, value string) {
 		value = "in code"
 	}
 	if percentage != "0" {
-		a.shares = append(a.shares, percentage+" => "+value)
+		a.percentages = append(a.percentages, percentage+" => "+value)
 	}
 }
 
-// plainTest normalizes equivalent spellings of a test, and returns "" for a test that always matches.
-func plainTest(test string) string {
+// normalizeTest normalizes equivalent spellings of a test, and returns "" for a test that always matches.
+func normalizeTest(test string) string {
 	switch test {
 	case "", "All Versions", "All Users", "matches any of (All Users)", "matches any of ()":
 		return ""
@@ -162,8 +162,8 @@ func plainTest(test string) string {
 	return test
 }
 
-// audience describes the result of importing the row's file.
-func (row oracleRow) audience(t *testing.T) []audience {
+// importedAudiences describes the result of importing the row's file.
+func (row oracleRow) importedAudiences(t *testing.T) []audience {
 	t.Helper()
 	d := &document{file: row.Path}
 	n, ok := d.parse([]byte(row.YAML))
@@ -171,7 +171,7 @@ func (row oracleRow) audience(t *testing.T) []audience {
 	parsed := d.parseExperiment(n, false)
 	x := parsed
 	if d.findings.Errors() == 0 {
-		x = row.importAndLift(t, parsed)
+		x = row.importAndConvertBack(t, parsed)
 	}
 	b := x.root
 	for _, p := range x.platforms {
@@ -181,13 +181,13 @@ func (row oracleRow) audience(t *testing.T) []audience {
 	}
 	var out []audience
 	for _, c := range b.conditions {
-		out = append(out, audience{tests: c.words(), shares: x.words(c.value)})
+		out = append(out, audience{tests: c.oracleText(), percentages: x.oracleText(c.value)})
 	}
-	return append(out, audience{shares: x.words(b.value)})
+	return append(out, audience{percentages: x.oracleText(b.value)})
 }
 
-// importAndLift imports the file with stubs for its references, and lifts the flag back.
-func (row oracleRow) importAndLift(t *testing.T, parsed *experiment) *experiment {
+// importAndConvertBack imports the file with stubs for its references, and lifts the flag back.
+func (row oracleRow) importAndConvertBack(t *testing.T, parsed *experiment) *experiment {
 	t.Helper()
 	var known fsm.Content
 	seen := map[string]bool{}
@@ -224,7 +224,7 @@ func (row oracleRow) importAndLift(t *testing.T, parsed *experiment) *experiment
 	return x
 }
 
-func (c condition) words() []string {
+func (c condition) oracleText() []string {
 	var out []string
 	if c.version != nil {
 		sign := map[string]string{"semver-gte": ">=", "semver-gt": ">", "semver-eq": "==", "semver-ne": "!=", "semver-lt": "<", "semver-lte": "<="}
@@ -239,13 +239,13 @@ func (c condition) words() []string {
 	}
 	if c.property != nil {
 		for _, p := range c.property.list {
-			out = append(out, p.words())
+			out = append(out, p.oracleText())
 		}
 	}
 	return out
 }
 
-func (p predicate) words() string {
+func (p predicate) oracleText() string {
 	var operands []string
 	for _, s := range p.operands {
 		operands = append(operands, s.text)
@@ -268,7 +268,7 @@ func (p predicate) words() string {
 	return head + sign[p.operator] + " " + all
 }
 
-func (x *experiment) words(v value) []string {
+func (x *experiment) oracleText(v value) []string {
 	a := audience{}
 	switch v.kind {
 	case noValue:
@@ -288,9 +288,9 @@ func (x *experiment) words(v value) []string {
 		}
 	case levelValue:
 		for _, l := range v.levels {
-			a.shares = append(a.shares, "level "+formatPercent(l.percentage))
+			a.percentages = append(a.percentages, "level "+formatPercent(l.percentage))
 		}
 	}
-	slices.Sort(a.shares)
-	return a.shares
+	slices.Sort(a.percentages)
+	return a.percentages
 }

@@ -35,7 +35,7 @@ func requireSameContent(t *testing.T, want, got fsm.Content) {
 }
 
 func TestExport_RealTreesRoundTrip_Long(t *testing.T) {
-	for _, tree := range trees(t) {
+	for _, tree := range realTrees(t) {
 		t.Run(tree.Dir, func(t *testing.T) {
 			first := importTree(t, tree.Dir)
 			exported := cloudbees.Export(first.Content, cloudbees.Options{})
@@ -57,7 +57,7 @@ func TestExport_RealTreesRoundTrip_Long(t *testing.T) {
 
 // An export matches the environment, including the salts and ranges of its splits.
 func TestExport_ThenApplyIsNoOp_Long(t *testing.T) {
-	for _, tree := range trees(t) {
+	for _, tree := range realTrees(t) {
 		t.Run(tree.Dir, func(t *testing.T) {
 			env := environmentWith(t, importTree(t, tree.Dir).Content)
 			exported := cloudbees.Export(env.Content(), cloudbees.Options{})

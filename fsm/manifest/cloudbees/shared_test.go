@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shared returns a path under the directory of real trees, and skips the test if it does not exist. HOIST_SHARED overrides the default
+// sharedDataPath returns a path under the directory of real trees, and skips the test if it does not exist. HOIST_SHARED overrides the default
 // location next to the module.
-func shared(t testing.TB, parts ...string) string {
+func sharedDataPath(t testing.TB, parts ...string) string {
 	t.Helper()
 	root := os.Getenv("HOIST_SHARED")
 	if root == "" {

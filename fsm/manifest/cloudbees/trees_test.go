@@ -12,8 +12,8 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 )
 
-// tree is one line of trees.json.
-type tree struct {
+// realTree is one line of trees.json.
+type realTree struct {
 	Dir                           string
 	Flags, TargetGroups           int
 	ArchivedFlags                 int
@@ -25,13 +25,13 @@ type tree struct {
 	UnknownFlagsReferenced        []string
 }
 
-func trees(t testing.TB) []tree {
+func realTrees(t testing.TB) []realTree {
 	t.Helper()
-	var list []tree
-	readJSON(t, shared(t, "trees.json"), &list)
+	var list []realTree
+	readJSON(t, sharedDataPath(t, "trees.json"), &list)
 	require.NotEmpty(t, list)
 	if testing.Short() { // parsing is single-threaded, so large trees add nothing under the slow race detector
-		slices.SortFunc(list, func(a, b tree) int { return cmp.Compare(a.Flags, b.Flags) })
+		slices.SortFunc(list, func(a, b realTree) int { return cmp.Compare(a.Flags, b.Flags) })
 		list = list[:min(4, len(list))]
 	}
 	return list
@@ -39,13 +39,13 @@ func trees(t testing.TB) []tree {
 
 func importTree(t testing.TB, dir string) *cloudbees.Imported {
 	t.Helper()
-	imported, err := cloudbees.Import(os.DirFS(shared(t, dir)), cloudbees.Options{})
+	imported, err := cloudbees.Import(os.DirFS(sharedDataPath(t, dir)), cloudbees.Options{})
 	require.NoError(t, err)
 	return imported
 }
 
 func TestImport_RealTreesHaveExpectedCounts(t *testing.T) {
-	for _, want := range trees(t) {
+	for _, want := range realTrees(t) {
 		t.Run(want.Dir, func(t *testing.T) {
 			got := importTree(t, want.Dir)
 			for _, f := range got.Findings {

@@ -12,10 +12,10 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/cloudbees"
 )
 
-const configured = "flag-configurations/Production/f.yaml"
+const flagConfigurationPath = "flag-configurations/Production/f.yaml"
 
-// unify imports one environment of a small Unify tree. more adds or replaces files.
-func unify(t *testing.T, environment string, more map[string]string) *cloudbees.Imported {
+// importUnifyTree imports one environment of a small Unify tree. more adds or replaces files.
+func importUnifyTree(t *testing.T, environment string, more map[string]string) *cloudbees.Imported {
 	t.Helper()
 	files := map[string]string{
 		"flags/f.yaml":                             "apiVersion: featuremanagement.cloudbees.io/v1alpha1\nkind: flag\nflag: f\nflagType: boolean\nlabels:\navailableValues:\n",
@@ -36,7 +36,7 @@ func unify(t *testing.T, environment string, more map[string]string) *cloudbees.
 	return got
 }
 
-func when(condition string) string {
+func configurationWithCondition(condition string) string {
 	return "{flag: f, enabled: true, defaultValue: false, conditions: [{flagValue: true, " + condition + "}]}"
 }
 
@@ -47,15 +47,15 @@ func TestUnify_SelectsEnvironment(t *testing.T) {
 		{"qa-east", "size", "SPLIT", "null"},
 		{"QA East", "f", "STATIC", "null"},
 	} {
-		got := unify(t, c.environment, nil)
+		got := importUnifyTree(t, c.environment, nil)
 		require.Empty(t, got.Findings)
-		r := environmentWith(t, got.Content).Snapshot().Evaluate(c.flag, about(map[string]any{"targetingKey": "u", "pro": true}))
+		r := environmentWith(t, got.Content).Snapshot().Evaluate(c.flag, contextWith(map[string]any{"targetingKey": "u", "pro": true}))
 		require.Equal(t, c.reason+" "+c.value, string(r.Reason)+" "+string(r.Value.AppendJSON(nil)), c)
 	}
-	got := unify(t, "dev", nil)
+	got := importUnifyTree(t, "dev", nil)
 	require.Contains(t, got.Findings.String(), `["Production" "QA East"]`)
 	require.Empty(t, got.Content.Flags)
-	require.Equal(t, 2, unify(t, "", map[string]string{configured: "{flag: f}", "properties/p.yaml": "name: p"}).Findings.Errors(), "of all, each once")
+	require.Equal(t, 2, importUnifyTree(t, "", map[string]string{flagConfigurationPath: "{flag: f}", "properties/p.yaml": "name: p"}).Findings.Errors(), "of all, each once")
 }
 
 // randomFormula returns a nested condition and whether it matches a user.
@@ -95,9 +95,9 @@ func TestUnify_RandomFormulasEvaluateCorrectly(t *testing.T) {
 		maps.DeleteFunc(evalContext, func(_ string, v any) bool { return v == nil })
 		text, holds := randomFormula(r, 3, evalContext)
 		for _, condition := range []string{text, "group: {name: g}"} {
-			got := unify(t, "production", map[string]string{configured: when(condition), "target-groups/g.yaml": "{name: g, conditions: {" + text + "}}"})
+			got := importUnifyTree(t, "production", map[string]string{flagConfigurationPath: configurationWithCondition(condition), "target-groups/g.yaml": "{name: g, conditions: {" + text + "}}"})
 			require.Zero(t, got.Findings.Errors(), got.Findings.String())
-			require.Equal(t, holds, environmentWith(t, got.Content).Snapshot().Evaluate("f", about(evalContext)).Value.AsBool(), "%s for %v", text, evalContext)
+			require.Equal(t, holds, environmentWith(t, got.Content).Snapshot().Evaluate("f", contextWith(evalContext)).Value.AsBool(), "%s for %v", text, evalContext)
 		}
 	}
 }
@@ -114,22 +114,22 @@ func TestUnify_SkipsInvalidFlags(t *testing.T) {
 		{rule: "key-unknown", text: "{flag: f, defaultValue: true, condition: []}"},
 		{rule: "value-type", text: "{flag: f, defaultValue: blue}"},
 		{rule: "split-sum", text: "{flag: f, defaultValue: [{percentage: 10, option: true}]}"},
-		{rule: "shape", text: when("allOf: []")},
-		{rule: "shape", text: when("not: " + pro + ", anyOf: [" + pro + "]")},
-		{rule: "operand-missing", text: when("property: {name: n, operator: eq, operands: [1, 2]}")},
-		{rule: "group-unknown", text: when("not: {group: {name: nobody}}")},
-		{rule: "dependency-unknown", text: when("flag: {name: none, value: false}")},
-		{rule: "dependency-cycle", text: when("not: {flag: {name: f, value: true}}")},
-		{rule: "limit", text: when(wide)},
-		{"group-cycle", when("group: {name: g}"), "target-groups/g.yaml", "{name: g, conditions: {not: {group: {name: g}}}}"},
-		{"duplicate", when("not: " + pro), "flag-configurations/Production/again.yaml", when("not: " + pro)},
-		{"type", when("not: " + pro), "flags/f.yaml", "{flag: f, flagType: json}"},
+		{rule: "shape", text: configurationWithCondition("allOf: []")},
+		{rule: "shape", text: configurationWithCondition("not: " + pro + ", anyOf: [" + pro + "]")},
+		{rule: "operand-missing", text: configurationWithCondition("property: {name: n, operator: eq, operands: [1, 2]}")},
+		{rule: "group-unknown", text: configurationWithCondition("not: {group: {name: nobody}}")},
+		{rule: "dependency-unknown", text: configurationWithCondition("flag: {name: none, value: false}")},
+		{rule: "dependency-cycle", text: configurationWithCondition("not: {flag: {name: f, value: true}}")},
+		{rule: "limit", text: configurationWithCondition(wide)},
+		{"group-cycle", configurationWithCondition("group: {name: g}"), "target-groups/g.yaml", "{name: g, conditions: {not: {group: {name: g}}}}"},
+		{"duplicate", configurationWithCondition("not: " + pro), "flag-configurations/Production/again.yaml", configurationWithCondition("not: " + pro)},
+		{"type", configurationWithCondition("not: " + pro), "flags/f.yaml", "{flag: f, flagType: json}"},
 	} {
-		files := map[string]string{configured: c.text}
+		files := map[string]string{flagConfigurationPath: c.text}
 		if c.file != "" {
 			files[c.file] = c.other
 		}
-		got := unify(t, "production", files)
+		got := importUnifyTree(t, "production", files)
 		require.Contains(t, got.Findings.String(), "error "+c.rule+":", c.text)
 		require.Len(t, got.Content.Flags, 1, c.text)
 		require.Equal(t, "size", got.Content.Flags[0].Key)

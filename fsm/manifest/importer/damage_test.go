@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-// damaged returns a copy of v with a few parts removed or altered. Types are preserved, so that most documents still decode.
-func damaged(r *rand.Rand, v any) any {
+// mutateDocument returns a copy of v with a few parts removed or altered. Types are preserved, so that most documents still decode.
+func mutateDocument(r *rand.Rand, v any) any {
 	odd := r.IntN(40) == 0
 	if r.IntN(150) == 0 {
 		return nil
@@ -23,13 +23,13 @@ func damaged(r *rand.Rand, v any) any {
 	case map[string]any:
 		out := map[string]any{}
 		for _, name := range importer.Sorted(v) {
-			out[name] = damaged(r, v[name])
+			out[name] = mutateDocument(r, v[name])
 		}
 		return out
 	case []any:
 		out := []any{}
 		for _, e := range v {
-			out = append(out, damaged(r, e))
+			out = append(out, mutateDocument(r, e))
 		}
 		if odd {
 			return out[:len(out)/2]
@@ -55,7 +55,7 @@ func TestImport_MutatedDocumentFailsOrCompiles(t *testing.T) {
 		require.NoError(t, json.NewDecoder(bytes.NewReader(data)).Decode(&head))
 		read := 0
 		for _, seed := range proptest.Seeds(t, 30) {
-			if result, err := systems[system].Import(toJSON(t, damaged(rand.New(rand.NewPCG(seed, 0)), head.Document)), importer.Options{}); err == nil {
+			if result, err := systems[system].Import(toJSON(t, mutateDocument(rand.New(rand.NewPCG(seed, 0)), head.Document)), importer.Options{}); err == nil {
 				_, err = importer.Snapshot(result.Content)
 				require.NoError(t, err, "%s, seed %d", system, seed)
 				read++

@@ -13,8 +13,8 @@ import (
 
 type context = map[string]any
 
-// each joins n copies of a format, numbered from 0.
-func each(n int, format string) string {
+// joinNumbered joins n copies of a format, numbered from 0.
+func joinNumbered(n int, format string) string {
 	parts := make([]string, n)
 	for i := range parts {
 		parts[i] = fmt.Sprintf(format, i)
@@ -22,11 +22,11 @@ func each(n int, format string) string {
 	return strings.Join(parts, ", ")
 }
 
-func launchDarklyWith(rules, segments string) string {
+func launchDarklyDocument(rules, segments string) string {
 	return `{flags: {f: {on: true, variations: [1, 2, 3], fallthrough: {variation: 0}, rules: [` + rules + `]}}, segments: {` + segments + `}}`
 }
 
-func flagsmithWith(condition string) string {
+func flagsmithDocument(condition string) string {
 	return `{feature_states: [{feature: {name: f}, feature_state_value: 1}], project: {segments: [{id: 1,
  rules: [{type: ALL, conditions: [` + condition + `]}], feature_states: [{feature: {name: f}, feature_state_value: 2}]}]}}`
 }
@@ -45,8 +45,8 @@ func TestImport_ReadsEveryFileFormat(t *testing.T) {
 		"features without a wrapper":   {"growthbook", `{f: {defaultValue: 1, rules: [{force: 2}]}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			result, snapshot := imported(t, systems[c.system], []byte(c.document), importer.Options{})
-			require.Equal(t, importer.Exact, item(t, result, "f").Status)
+			result, snapshot := mustImport(t, systems[c.system], []byte(c.document), importer.Options{})
+			require.Equal(t, importer.Exact, importedItem(t, result, "f").Status)
 			require.EqualValues(t, 2, snapshot.Evaluate("f", evaluator.NewContext("k")).Value.AsNumber())
 		})
 	}
@@ -60,18 +60,18 @@ func TestImport_CompactsLargeFlags(t *testing.T) {
 		document string
 		want     map[string]float64 // by user key
 	}{
-		"rules": {launchDarklyWith(each(50, `{variation: 1, clauses: [{attribute: key, op: in, values: [a%d]}]}`)+", "+
-			each(50, `{variation: 2, clauses: [{attribute: key, op: startsWith, values: [a%d]}]}`), ""), map[string]float64{"a49": 2, "a490": 3, "b": 1}},
-		"clauses": {launchDarklyWith(`{variation: 1, clauses: [`+each(40, `{attribute: key, op: in, values: [k, a%d]}`)+`]}`, ""), map[string]float64{"k": 2, "a0": 1}},
-		"patterns": {launchDarklyWith(`{variation: 1, clauses: [{attribute: key, op: matches, values: ["(?i)^x", `+each(8, `"^a%d$"`)+`]}]}`, ""),
+		"rules": {launchDarklyDocument(joinNumbered(50, `{variation: 1, clauses: [{attribute: key, op: in, values: [a%d]}]}`)+", "+
+			joinNumbered(50, `{variation: 2, clauses: [{attribute: key, op: startsWith, values: [a%d]}]}`), ""), map[string]float64{"a49": 2, "a490": 3, "b": 1}},
+		"clauses": {launchDarklyDocument(`{variation: 1, clauses: [`+joinNumbered(40, `{attribute: key, op: in, values: [k, a%d]}`)+`]}`, ""), map[string]float64{"k": 2, "a0": 1}},
+		"patterns": {launchDarklyDocument(`{variation: 1, clauses: [{attribute: key, op: matches, values: ["(?i)^x", `+joinNumbered(8, `"^a%d$"`)+`]}]}`, ""),
 			map[string]float64{"a7": 2, "X": 2, "A7": 1, "a77": 1}},
-		"rules of a segment": {launchDarklyWith(inSegment, `s: {rules: [`+each(70, `{clauses: [{attribute: key, op: endsWith, values: [a%d]}]}`)+`]}`),
+		"rules of a segment": {launchDarklyDocument(inSegment, `s: {rules: [`+joinNumbered(70, `{clauses: [{attribute: key, op: endsWith, values: [a%d]}]}`)+`]}`),
 			map[string]float64{"xa69": 2, "a70": 1}},
-		"members that no key can match": {launchDarklyWith(inSegment, `s: {included: [k, "", `+strings.Repeat("x", 600)+`]}`), map[string]float64{"k": 2, "b": 1}},
+		"members that no key can match": {launchDarklyDocument(inSegment, `s: {included: [k, "", `+strings.Repeat("x", 600)+`]}`), map[string]float64{"k": 2, "b": 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			result, snapshot := imported(t, systems["launchdarkly"], []byte(c.document), importer.Options{})
-			require.Equal(t, importer.Exact, item(t, result, "f").Status, item(t, result, "f").Notes)
+			result, snapshot := mustImport(t, systems["launchdarkly"], []byte(c.document), importer.Options{})
+			require.Equal(t, importer.Exact, importedItem(t, result, "f").Status, importedItem(t, result, "f").Notes)
 			for key, want := range c.want {
 				require.Equal(t, want, snapshot.Evaluate("f", evaluator.NewContext(key)).Value.AsNumber(), key)
 			}
@@ -80,42 +80,42 @@ func TestImport_CompactsLargeFlags(t *testing.T) {
 }
 
 func TestImport_InvalidMetadataDoesNotExcludeFlag(t *testing.T) {
-	result, _ := imported(t, systems["unleash"], []byte(`{features: [{name: f, description: "a\u202ab\nc\vd"}], segments: [{id: 1, name: "a\tb"}]}`), importer.Options{})
+	result, _ := mustImport(t, systems["unleash"], []byte(`{features: [{name: f, description: "a\u202ab\nc\vd"}], segments: [{id: 1, name: "a\tb"}]}`), importer.Options{})
 	require.Len(t, result.Content.Flags, 1)
 	require.Equal(t, "ab\nc d", result.Content.Flags[0].Description)
 	require.Equal(t, "a b", result.Content.Segments[0].Name)
 
-	result, _ = imported(t, systems["goff"], []byte(goffWith(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)), importer.Options{})
-	require.Len(t, item(t, result, "f").Notes, 2)
+	result, _ = mustImport(t, systems["goff"], []byte(goffDocument(`metadata: {hoist.x: 1, ticket: 12345678901234567890, team: web}`)), importer.Options{})
+	require.Len(t, importedItem(t, result, "f").Notes, 2)
 	require.Equal(t, []string{"team"}, importer.Sorted(result.Content.Flags[0].Metadata))
 }
 
 func TestImport_ReportsWhatServerWouldReject(t *testing.T) {
-	result, _ := imported(t, systems["unleash"], []byte(`features: [{name: newCart}, {name: NewCart}, {name: other}, {id: nameless}]`), importer.Options{})
+	result, _ := mustImport(t, systems["unleash"], []byte(`features: [{name: newCart}, {name: NewCart}, {name: other}, {id: nameless}]`), importer.Options{})
 	require.Len(t, result.Content.Flags, 1)
-	require.Contains(t, item(t, result, "newCart").Notes[0], "only in case")
-	require.Contains(t, item(t, result, "NewCart").Notes[0], "only in case")
+	require.Contains(t, importedItem(t, result, "newCart").Notes[0], "only in case")
+	require.Contains(t, importedItem(t, result, "NewCart").Notes[0], "only in case")
 }
 
 func TestImport_BooleanVariantKeepsServedName(t *testing.T) {
 	const variations = `f: {variations: {Default: false, "False": false, "True": true}, `
-	result, snapshot := imported(t, systems["goff"], []byte(variations+`defaultRule: {variation: "False"}}`), importer.Options{})
-	require.Equal(t, importer.Exact, item(t, result, "f").Status)
+	result, snapshot := mustImport(t, systems["goff"], []byte(variations+`defaultRule: {variation: "False"}}`), importer.Options{})
+	require.Equal(t, importer.Exact, importedItem(t, result, "f").Status)
 	require.Equal(t, "False", snapshot.Evaluate("f", evaluator.NewContext("k")).Variant)
 
-	result, _ = imported(t, systems["goff"], []byte(variations+`defaultRule: {variation: Default}, targeting: [{percentage: {"False": 0, "True": 100}}]}`), importer.Options{})
-	require.Equal(t, importer.Exact, item(t, result, "f").Status)
+	result, _ = mustImport(t, systems["goff"], []byte(variations+`defaultRule: {variation: Default}, targeting: [{percentage: {"False": 0, "True": 100}}]}`), importer.Options{})
+	require.Equal(t, importer.Exact, importedItem(t, result, "f").Status)
 
-	result, _ = imported(t, systems["goff"], []byte(variations+`defaultRule: {variation: Default}, targeting: [{query: x pr, variation: "False"}]}`), importer.Options{})
-	require.Contains(t, item(t, result, "f").Notes[0], "same value")
+	result, _ = mustImport(t, systems["goff"], []byte(variations+`defaultRule: {variation: Default}, targeting: [{query: x pr, variation: "False"}]}`), importer.Options{})
+	require.Contains(t, importedItem(t, result, "f").Notes[0], "same value")
 }
 
 func TestImport_FlagdFallsBackToTargetingKey(t *testing.T) {
 	for dialect, fallsBack := range map[string]bool{"v1": true, "v2": true, "v3": false} {
 		o := importer.Options{Dialect: dialect}
-		_, byKey := imported(t, systems["flagd"], []byte(flagdWith(`{fractional: [[a, 50], [b, 50]]}`)), o)
+		_, byKey := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [[a, 50], [b, 50]]}`)), o)
 		for _, hashed := range []string{"{var: email}", "null"} {
-			_, snapshot := imported(t, systems["flagd"], []byte(flagdWith(`{fractional: [`+hashed+`, [a, 50], [b, 50]]}`)), o)
+			_, snapshot := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [`+hashed+`, [a, 50], [b, 50]]}`)), o)
 			for i := range 50 {
 				evalContext, want := evaluator.NewContext(fmt.Sprint(i)), "a"
 				if fallsBack {
@@ -135,21 +135,21 @@ func TestImport_UncommonConditions(t *testing.T) {
 	}{
 		{"growthbook", notMobile, "f", context{"agent": "a Mobile"}, context{"agent": "a desktop"}},
 		{"growthbook", notMobile, "f", context{}, context{"agent": ""}},
-		{"flagsmith", flagsmithWith(`{property: "$.identity.traits['a.b']", operator: EQUAL, value: x}`), "f.value", context{}, context{"a.b": "x"}},
-		{"flagsmith", flagsmithWith(`{property_: plan, operator: EQUAL, value: x}`), "f.value",
+		{"flagsmith", flagsmithDocument(`{property: "$.identity.traits['a.b']", operator: EQUAL, value: x}`), "f.value", context{}, context{"a.b": "x"}},
+		{"flagsmith", flagsmithDocument(`{property_: plan, operator: EQUAL, value: x}`), "f.value",
 			context{}, context{"traits": context{"plan": context{"value": "x", "transient": true}}}},
 	} {
-		_, snapshot := imported(t, systems[c.system], []byte(c.document), importer.Options{})
-		require.EqualValues(t, 1, ask(t, systems[c.system], snapshot, c.key, c.outside).Value.AsNumber(), c.document)
-		require.EqualValues(t, 2, ask(t, systems[c.system], snapshot, c.key, c.inside).Value.AsNumber(), c.document)
+		_, snapshot := mustImport(t, systems[c.system], []byte(c.document), importer.Options{})
+		require.EqualValues(t, 1, evaluateFlag(t, systems[c.system], snapshot, c.key, c.outside).Value.AsNumber(), c.document)
+		require.EqualValues(t, 2, evaluateFlag(t, systems[c.system], snapshot, c.key, c.inside).Value.AsNumber(), c.document)
 	}
 }
 
 func TestImport_FreezesFlagdTimeBasedRollout(t *testing.T) {
 	const now = 1_767_225_600 // the time that imported uses
-	_, byClock := imported(t, systems["flagd"], []byte(flagdWith(fmt.Sprintf(
+	_, byClock := mustImport(t, systems["flagd"], []byte(flagdDocument(fmt.Sprintf(
 		`{fractional: [[b, {"-": [{var: $flagd.timestamp}, %d]}], [a, {"-": [%d, {var: $flagd.timestamp}]}]]}`, now-300, now+700))), importer.Options{})
-	_, fixed := imported(t, systems["flagd"], []byte(flagdWith(`{fractional: [[b, 30], [a, 70]]}`)), importer.Options{})
+	_, fixed := mustImport(t, systems["flagd"], []byte(flagdDocument(`{fractional: [[b, 30], [a, 70]]}`)), importer.Options{})
 	for i := range 200 {
 		evalContext := evaluator.NewContext(fmt.Sprint(i))
 		require.Equal(t, fixed.Evaluate("f", evalContext).Variant, byClock.Evaluate("f", evalContext).Variant)

@@ -13,20 +13,20 @@ import (
 	"github.com/hoistflags/hoist/fsm/manifest/importer"
 )
 
-func flagdWith(targeting string) string {
+func flagdDocument(targeting string) string {
 	return `{flags: {f: {state: ENABLED, variants: {a: 1, b: 2}, defaultVariant: a, targeting: ` + targeting + `}}, $evaluators: {loop: {and: [{$ref: loop}, {$ref: loop}]}}}`
 }
 
-func launchDarklyListed(rules string) string {
+func launchDarklyListDocument(rules string) string {
 	return `items: [{key: f, variations: [{value: 1}, {value: 2}], environments: {live: {on: true, fallthrough: {variation: 0}, rules: [` + rules + `]}}}]`
 }
 
-func goffWith(more string) string {
+func goffDocument(more string) string {
 	return `f: {variations: {a: 1, b: 2}, defaultRule: {variation: a}, ` + more + `}`
 }
 
-func goffQuery(query string) string {
-	return goffWith(`targeting: [{variation: b, query: '` + query + `'}]`)
+func goffDocumentWithQuery(query string) string {
+	return goffDocument(`targeting: [{variation: b, query: '` + query + `'}]`)
 }
 
 func TestImport_ReportsInexactTranslations(t *testing.T) {
@@ -35,26 +35,26 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 		status           importer.Status
 		note             string
 	}{
-		{"flagd", flagdWith(`{if: [{"==": [{var: x}, {var: y}]}, b]}`), importer.LeftOut, "two attributes"},
-		{"flagd", flagdWith(`{substr: [{var: x}, 1]}`), importer.LeftOut, "operator substr"},
-		{"flagd", flagdWith(`{startswith: [{var: x}, a]}`), importer.LeftOut, "operator startswith is unknown"},
-		{"flagd", flagdWith(`{fractionalEvaluation: [x, [a, 100]]}`), importer.LeftOut, "write fractional"},
-		{"flagd", flagdWith(`{fractional: [{var: x}, [a, 1], [b, 1]]}`), importer.Different, "without x"},
-		{"flagd", flagdWith(`{$ref: loop}`), importer.LeftOut, "refers to itself"},
-		{"flagd", flagdWith(`{if: [{$ref: loop}, b]}`), importer.LeftOut, "refers to itself"},
-		{"flagd", flagdWith(`{cat: [` + strings.Repeat(`{if: [{var: x}, a, b]},`, 40) + `]}`), importer.LeftOut, "too large"},
-		{"flagd", flagdWith(`{if: [{">": [{var: $flagd.timestamp}, 1893456000]}, b]}`), importer.Different, "2030-01-01T00:00:01Z"},
-		{"flagd", flagdWith(`{fractional: [[{if: [{var: x}, a, b]}, 1], [b, 2]]}`), importer.Different, "rounded"},
+		{"flagd", flagdDocument(`{if: [{"==": [{var: x}, {var: y}]}, b]}`), importer.LeftOut, "two attributes"},
+		{"flagd", flagdDocument(`{substr: [{var: x}, 1]}`), importer.LeftOut, "operator substr"},
+		{"flagd", flagdDocument(`{startswith: [{var: x}, a]}`), importer.LeftOut, "operator startswith is unknown"},
+		{"flagd", flagdDocument(`{fractionalEvaluation: [x, [a, 100]]}`), importer.LeftOut, "write fractional"},
+		{"flagd", flagdDocument(`{fractional: [{var: x}, [a, 1], [b, 1]]}`), importer.Different, "without x"},
+		{"flagd", flagdDocument(`{$ref: loop}`), importer.LeftOut, "refers to itself"},
+		{"flagd", flagdDocument(`{if: [{$ref: loop}, b]}`), importer.LeftOut, "refers to itself"},
+		{"flagd", flagdDocument(`{cat: [` + strings.Repeat(`{if: [{var: x}, a, b]},`, 40) + `]}`), importer.LeftOut, "too large"},
+		{"flagd", flagdDocument(`{if: [{">": [{var: $flagd.timestamp}, 1893456000]}, b]}`), importer.Different, "2030-01-01T00:00:01Z"},
+		{"flagd", flagdDocument(`{fractional: [[{if: [{var: x}, a, b]}, 1], [b, 2]]}`), importer.Different, "rounded"},
 		{"flagd", `flags: {f: {state: 5}}`, importer.LeftOut, "/state is a number, where a string is expected"},
-		{"goff", goffWith(`targeting: [{percentage: {a: "50"}}]`), importer.LeftOut, "/percentage/a is a string, where a number is expected"},
-		{"goff", goffWith(`experimentation: {end: tomorrow}`), importer.LeftOut, `/experimentation/end: invalid time "tomorrow"`},
-		{"goff", goffWith(`experimentation: {end: 2030-01-02}`), importer.Different, "2030-01-02T00:00:00Z"},
-		{"goff", goffWith(`experimentation: {end: 2030-01-02 3:04:05}`), importer.Different, "2030-01-02T03:04:05Z"},
-		{"goff", goffWith(`scheduledRollout: [{date: 2030-01-02 03:04:05+02:00}]`), importer.Different, "2030-01-02T03:04:05+02:00"},
+		{"goff", goffDocument(`targeting: [{percentage: {a: "50"}}]`), importer.LeftOut, "/percentage/a is a string, where a number is expected"},
+		{"goff", goffDocument(`experimentation: {end: tomorrow}`), importer.LeftOut, `/experimentation/end: invalid time "tomorrow"`},
+		{"goff", goffDocument(`experimentation: {end: 2030-01-02}`), importer.Different, "2030-01-02T00:00:00Z"},
+		{"goff", goffDocument(`experimentation: {end: 2030-01-02 3:04:05}`), importer.Different, "2030-01-02T03:04:05Z"},
+		{"goff", goffDocument(`scheduledRollout: [{date: 2030-01-02 03:04:05+02:00}]`), importer.Different, "2030-01-02T03:04:05+02:00"},
 		{"flagd", `flags: [{key: f, state: ENABLED}, {key: f, state: ENABLED}]`, importer.LeftOut, "two items have this key"},
 		{"flagd", `flags: [{key: f, state: ENABLED, metadata: {flagSetId: a}}, {key: f, state: ENABLED, metadata: {flagSetId: b}}]`, importer.LeftOut, "--project"},
-		{"flagd", flagdWith(`{fractional: [[a, {"-": [{var: $flagd.timestamp}, 5]}], [b, 1]]}`), importer.Different, "frozen"},
-		{"flagd", flagdWith(`{if: [{"<": [{"%": [{var: $flagd.timestamp}, 86400]}, 3600]}, b]}`), importer.LeftOut, "operator %"},
+		{"flagd", flagdDocument(`{fractional: [[a, {"-": [{var: $flagd.timestamp}, 5]}], [b, 1]]}`), importer.Different, "frozen"},
+		{"flagd", flagdDocument(`{if: [{"<": [{"%": [{var: $flagd.timestamp}, 86400]}, 3600]}, b]}`), importer.LeftOut, "operator %"},
 		{"growthbook", `features: {f: {defaultValue: [1]}}`, importer.Different, `{"value": …}`},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: {x: {$regex: "a(?=b)"}}}]}}`, importer.LeftOut, "look-around"},
 		{"growthbook", `features: {f: {rules: [{force: 1, parentConditions: [{id: f}]}]}}`, importer.LeftOut, "cycle"},
@@ -62,26 +62,26 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 		{"unleash", `features: [{name: f, strategies: [{name: gradualRolloutRandom, parameters: {percentage: 5}}]}]`, importer.Different, "at random on each call"},
 		{"launchdarkly", `{segments: {s: {unbounded: true}}, flags: {f: {variations: [1], fallthrough: {variation: 0},
 		  rules: [{variation: 0, clauses: [{op: segmentMatch, values: [s]}]}]}}}`, importer.LeftOut, "segment s, which is left out"},
-		{"launchdarkly", flagdWith(`{}`), importer.LeftOut, "no variations"},
+		{"launchdarkly", flagdDocument(`{}`), importer.LeftOut, "no variations"},
 		{"unleash", `features: [{name: f, environments: [{name: live, enabled: true}]}]`, importer.LeftOut, "admin API"},
 		{"growthbook", `features: {f: {rules: [{force: 1, condition: '{"x": 1}'}]}}`, importer.LeftOut, "is a string"},
-		{"launchdarkly", launchDarklyListed(`{rollout: {seed: 1, experimentAllocation: {defaultVariation: 0}, variations: [{variation: 1, weight: 5}]}}`),
+		{"launchdarkly", launchDarklyListDocument(`{rollout: {seed: 1, experimentAllocation: {defaultVariation: 0}, variations: [{variation: 1, weight: 5}]}}`),
 			importer.LeftOut, "experiment"},
-		{"goff", goffQuery(`a eq 1 AND b eq 1`), importer.Different, "may skip"},
-		{"goff", goffQuery(`a==1`), importer.Different, "may skip"},
-		{"goff", goffQuery(`a in [1, 2.5]`), importer.Different, "may skip"},
-		{"goff", goffWith(`targeting: [{variation: b, query: "a eq 1 or\n b eq 1"}]`), importer.Different, "may skip"},
-		{"goff", goffQuery(`not ( a.b in ["x", "y"] ) and (c >= -1.5 or d pr)`), importer.Exact, ""},
-		{"goff", goffQuery(`a eq 1 and b.c pr`), importer.Different, "if b is missing,"},
-		{"goff", goffQuery(`not (a co 5)`), importer.LeftOut, "5 where a string"},
-		{"goff", goffQuery(`not (a lt true)`), importer.LeftOut, "true where a number"},
-		{"goff", goffQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
-		{"goff", goffWith(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
+		{"goff", goffDocumentWithQuery(`a eq 1 AND b eq 1`), importer.Different, "may skip"},
+		{"goff", goffDocumentWithQuery(`a==1`), importer.Different, "may skip"},
+		{"goff", goffDocumentWithQuery(`a in [1, 2.5]`), importer.Different, "may skip"},
+		{"goff", goffDocument(`targeting: [{variation: b, query: "a eq 1 or\n b eq 1"}]`), importer.Different, "may skip"},
+		{"goff", goffDocumentWithQuery(`not ( a.b in ["x", "y"] ) and (c >= -1.5 or d pr)`), importer.Exact, ""},
+		{"goff", goffDocumentWithQuery(`a eq 1 and b.c pr`), importer.Different, "if b is missing,"},
+		{"goff", goffDocumentWithQuery(`not (a co 5)`), importer.LeftOut, "5 where a string"},
+		{"goff", goffDocumentWithQuery(`not (a lt true)`), importer.LeftOut, "true where a number"},
+		{"goff", goffDocumentWithQuery(`plan eq`), importer.LeftOut, "its end where a value is expected"},
+		{"goff", goffDocument(`scheduledRollout: [{date: "2030-01-01T00:00:00Z", disable: true}]`), importer.Different, "2030-01-01"},
 	} {
 		t.Run(c.note, func(t *testing.T) {
-			result, snapshot := imported(t, systems[c.system], []byte(strings.ReplaceAll(c.document, "\t", "")), importer.Options{})
-			require.Equal(t, c.status, item(t, result, "f").Status)
-			require.Contains(t, strings.Join(item(t, result, "f").Notes, "\n"), c.note)
+			result, snapshot := mustImport(t, systems[c.system], []byte(strings.ReplaceAll(c.document, "\t", "")), importer.Options{})
+			require.Equal(t, c.status, importedItem(t, result, "f").Status)
+			require.Contains(t, strings.Join(importedItem(t, result, "f").Notes, "\n"), c.note)
 			_, _, served := snapshot.Flag("f")
 			require.Equal(t, c.status != importer.LeftOut, served)
 		})
@@ -91,29 +91,29 @@ func TestImport_ReportsInexactTranslations(t *testing.T) {
 // Covers constructs that neither the conformance suites nor the random generators produce.
 func TestImport_FlagsEvaluateAsWritten(t *testing.T) {
 	for _, c := range []struct{ system, document, first, second string }{
-		{"goff", goffQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
-		{"goff", goffQuery(`a eq 1 or b eq 1 and c.d >= 1.5`), `[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
-		{"goff", goffQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
-		{"goff", goffQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \\\"c"}]`, `[{"x":0}]`},
-		{"goff", goffQuery(`v gt 1.9.0 and anonymous ne true`), `[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
-		{"goff", goffQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
-		{"goff", goffWith(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`), `[{}]`, `[{"x":1}]`},
-		{"goff", goffQuery(`v ge 3.0.0-12`), `[{"v":"3.0.0-9"}]`, `[{"v":"3.0.0-rc"}]`},
-		{"goff", goffQuery(`n gt 5 or n eq 0`), `[{"n":5.5},{"n":-1}]`, `[{"n":6},{"n":-0.5}]`},
-		{"launchdarkly", launchDarklyListed(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
+		{"goff", goffDocumentWithQuery(`key EW "@SHOP.example"`), `[{"key":"x"}]`, `[{"key":"ann@shop.example"}]`},
+		{"goff", goffDocumentWithQuery(`a eq 1 or b eq 1 and c.d >= 1.5`), `[{"a":1},{"a":"1","c":{"d":2}}]`, `[{"custom":{"b":1,"c":{"d":2}}}]`},
+		{"goff", goffDocumentWithQuery(`plan ne "free"`), `[{},{"plan":"FREE"},{"plan":1}]`, `[{"plan":"pro"}]`},
+		{"goff", goffDocumentWithQuery(`not (plan in ["a", "b \"c"]) and x pr`), `[{},{"x":0,"plan":"b \\\"c"}]`, `[{"x":0}]`},
+		{"goff", goffDocumentWithQuery(`v gt 1.9.0 and anonymous ne true`), `[{"v":"1.10"},{"v":"2.0.0","anonymous":true}]`, `[{"v":"1.10.0"}]`},
+		{"goff", goffDocumentWithQuery(`{"==": [{"var": "key"}, "k"]}`), `[{}]`, `[{"key":"k"}]`},
+		{"goff", goffDocument(`scheduledRollout: [{date: "2020-01-01T00:00:00Z", targeting: [{query: x pr, variation: b}]}]`), `[{}]`, `[{"x":1}]`},
+		{"goff", goffDocumentWithQuery(`v ge 3.0.0-12`), `[{"v":"3.0.0-9"}]`, `[{"v":"3.0.0-rc"}]`},
+		{"goff", goffDocumentWithQuery(`n gt 5 or n eq 0`), `[{"n":5.5},{"n":-1}]`, `[{"n":6},{"n":-0.5}]`},
+		{"launchdarkly", launchDarklyListDocument(`{disabled: true, variation: 1}, {variation: 1, clauses: [{attribute: key, op: in, values: [k]}]}`),
 			`[{"key":"x"}]`, `[{"key":"k"}]`},
-		{"flagd", flagdWith(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
-		{"flagd", flagdWith(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
-		{"flagd", flagdWith(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
-		{"flagd", flagdWith(`{if: [{"==": [{var: x}, 5]}, b]}`), `[{"x":"5a"}]`, `[{"x":"5.0"}]`},
+		{"flagd", flagdDocument(`{var: x}`), `[{},{"x":"a"}]`, `[{"x":"b"}]`},
+		{"flagd", flagdDocument(`{if: [{missing: [x, y]}, b]}`), `[{"x":1,"y":1}]`, `[{"x":1}]`},
+		{"flagd", flagdDocument(`{if: [{in: [{var: x}, "de at"]}, b]}`), `[{"x":"fr"},{}]`, `[{"x":"at"}]`},
+		{"flagd", flagdDocument(`{if: [{"==": [{var: x}, 5]}, b]}`), `[{"x":"5a"}]`, `[{"x":"5.0"}]`},
 		{"growthbook", `features: {f: {defaultValue: 1, rules: [{force: 2, condition: {x: {y: {z: [1]}}}}]}}`, `[{"x":{"y":{"z":[1,1]}}}]`, `[{"x":{"y":{"z":[1]}}}]`},
 	} {
-		_, snapshot := imported(t, systems[c.system], []byte(c.document), importer.Options{})
+		_, snapshot := mustImport(t, systems[c.system], []byte(c.document), importer.Options{})
 		for i, text := range []string{c.first, c.second} {
 			var contexts []map[string]any
 			require.NoError(t, json.Unmarshal([]byte(text), &contexts))
 			for _, context := range contexts {
-				require.EqualValues(t, i+1, ask(t, systems[c.system], snapshot, "f", context).Value.AsNumber(), "%s for %v", c.document, context)
+				require.EqualValues(t, i+1, evaluateFlag(t, systems[c.system], snapshot, "f", context).Value.AsNumber(), "%s for %v", c.document, context)
 			}
 		}
 	}
@@ -125,7 +125,7 @@ func TestImport_GOFeatureFlagPercentages(t *testing.T) {
 		`percentage: {a: 2, b: 1}`:       {1000, 3000},
 		`progressiveRollout: {initial: {variation: a, date: "2025-12-31T00:00:00Z"}, end: {variation: b, date: "2026-01-04T00:00:00Z"}}`: {25_000, 100_000},
 	} {
-		_, snapshot := imported(t, systems["goff"], []byte(goffWith(`targeting: [{`+rule+`}]`)), importer.Options{})
+		_, snapshot := mustImport(t, systems["goff"], []byte(goffDocument(`targeting: [{`+rule+`}]`)), importer.Options{})
 		for i := range 20_000 {
 			h := fnv.New32a()
 			fmt.Fprint(h, "f", i)
@@ -158,18 +158,18 @@ items:
 		_, err := systems[system].Import([]byte(document), importer.Options{})
 		require.ErrorContains(t, err, "live, test")
 		for environment, want := range map[string]string{"test": "on", "live": "off"} {
-			_, snapshot := imported(t, systems[system], []byte(document), importer.Options{Environment: environment})
+			_, snapshot := mustImport(t, systems[system], []byte(document), importer.Options{Environment: environment})
 			require.Equal(t, want, snapshot.Evaluate("f", evaluator.NewContext("k")).Variant)
 		}
 	}
-	result, _ := imported(t, systems["unleash"], []byte(export), importer.Options{Environment: "live", Project: "shop"})
+	result, _ := mustImport(t, systems["unleash"], []byte(export), importer.Options{Environment: "live", Project: "shop"})
 	require.Len(t, result.Items, 1)
 	_, err := systems["unleash"].Import([]byte(export), importer.Options{Environment: "live", Project: "shpo"})
 	require.ErrorContains(t, err, "blog, shop")
 }
 
 func TestImport_UnleashExportWithOnlyDisabledStrategiesIsOn(t *testing.T) {
-	_, snapshot := imported(t, systems["unleash"], []byte(`
+	_, snapshot := mustImport(t, systems["unleash"], []byte(`
 features: [{name: f}]
 featureEnvironments: [{featureName: f, environment: live, enabled: true}]
 featureStrategies: [{featureName: f, name: default, disabled: true}]`), importer.Options{})
@@ -177,7 +177,7 @@ featureStrategies: [{featureName: f, name: default, disabled: true}]`), importer
 }
 
 func TestRehash_PredictsFractionOfReassignedUsers(t *testing.T) {
-	result, before := imported(t, systems["unleash"], []byte(`features: [{name: f, enabled: true, strategies: [{name: gradualRolloutUserId,
+	result, before := mustImport(t, systems["unleash"], []byte(`features: [{name: f, enabled: true, strategies: [{name: gradualRolloutUserId,
   parameters: {percentage: 25, groupId: f}, variants: [{name: a, weight: 1}, {name: b, weight: 1}]}]}]`), importer.Options{})
 	changed, rehashed := importer.Rehash(result.Content, map[string]bool{"unleash/f": true})
 	after, err := importer.Snapshot(changed)
@@ -207,7 +207,7 @@ func TestImport_GOFeatureFlagReadsScalarsByFieldType(t *testing.T) {
 		"apiVersion: v1\nkind: ConfigMap\ndata:\n  flags.yaml: 'f: {variations: {True: 1}, defaultRule: {variation: True}}'":                  `f: {variations: {"True": 1}, defaultRule: {variation: "True"}}`,
 	} {
 		record := func(document string) string {
-			_, snapshot := imported(t, systems["goff"], []byte(document), importer.Options{})
+			_, snapshot := mustImport(t, systems["goff"], []byte(document), importer.Options{})
 			flag, _, ok := snapshot.Flag("f")
 			require.True(t, ok, document)
 			return string(flag.Record())
@@ -218,7 +218,7 @@ func TestImport_GOFeatureFlagReadsScalarsByFieldType(t *testing.T) {
 
 func TestImport_ListsLimitOnce(t *testing.T) {
 	const mobile = `{variations: [1], fallthrough: {variation: 0}, clientSideAvailability: {usingMobileKey: true}}`
-	result, _ := imported(t, systems["launchdarkly"], []byte(`flags: {f: `+mobile+`, g: `+mobile+`}`), importer.Options{})
+	result, _ := mustImport(t, systems["launchdarkly"], []byte(`flags: {f: `+mobile+`, g: `+mobile+`}`), importer.Options{})
 	require.Equal(t, 1, strings.Count(strings.Join(result.Limits, "\n"), "Flags for mobile apps"))
 }
 

@@ -38,15 +38,15 @@ type ldCase struct {
 // No case is excluded. LaunchDarkly reports a malformed flag at each evaluation, whereas hoist reports it once, at import.
 func TestImport_LaunchDarklySuite(t *testing.T) {
 	var counts struct{ Files map[string]int }
-	dir := suite(t, "launchdarkly-eval", &counts)
+	dir := conformanceSuiteDir(t, "launchdarkly-eval", &counts)
 	ran, total := map[string]int{}, 0
 	for _, name := range importer.Sorted(counts.Files) {
-		for _, file := range ldExpand(t, filepath.Join(dir, name)) {
-			result, snapshot := imported(t, launchdarkly.System, file.SDKData, importer.Options{})
+		for _, file := range expandSuiteFile(t, filepath.Join(dir, name)) {
+			result, snapshot := mustImport(t, launchdarkly.System, file.SDKData, importer.Options{})
 			for _, c := range file.Evaluations {
 				ran[name]++
 				total++
-				t.Run(name+"/"+file.Name+"/"+c.Name, func(t *testing.T) { c.check(t, result, snapshot) })
+				t.Run(name+"/"+file.Name+"/"+c.Name, func(t *testing.T) { c.requireExpectedResult(t, result, snapshot) })
 			}
 		}
 	}
@@ -54,11 +54,11 @@ func TestImport_LaunchDarklySuite(t *testing.T) {
 	require.Equal(t, 728, total)
 }
 
-func (c ldCase) check(t *testing.T, result *importer.Result, snapshot *evaluator.Snapshot) {
+func (c ldCase) requireExpectedResult(t *testing.T, result *importer.Result, snapshot *evaluator.Snapshot) {
 	if c.Context == nil {
 		c.Context = c.User
 	}
-	got, want := ask(t, launchdarkly.System, snapshot, importer.Key(c.FlagKey), c.Context), c.Expect.Reason
+	got, want := evaluateFlag(t, launchdarkly.System, snapshot, importer.Key(c.FlagKey), c.Context), c.Expect.Reason
 	kinds := map[string]evaluator.ValueKind{"bool": evaluator.KindBool, "int": evaluator.KindNumber, "double": evaluator.KindNumber, "string": evaluator.KindString}
 	value := got.Value
 	if c.Default.Kind() == evaluator.KindNull && c.Expect.Value.Kind() == evaluator.KindBool {
@@ -70,7 +70,7 @@ func (c ldCase) check(t *testing.T, result *importer.Result, snapshot *evaluator
 	require.True(t, importer.Same(c.Expect.Value, value), "want %s, got %s", toJSON(t, c.Expect), toJSON(t, got))
 	switch cmp.Or(want.ErrorKind, want.Kind) {
 	case "MALFORMED_FLAG":
-		require.NotEqual(t, importer.Exact, item(t, result, importer.Key(c.FlagKey)).Status)
+		require.NotEqual(t, importer.Exact, importedItem(t, result, importer.Key(c.FlagKey)).Status)
 	case "OFF":
 		require.Equal(t, evaluator.ReasonDisabled, got.Reason)
 	case "TARGET_MATCH":
@@ -84,23 +84,23 @@ func (c ldCase) check(t *testing.T, result *importer.Result, snapshot *evaluator
 	}
 }
 
-// ldExpand reads a suite file once per combination of its parameters. It substitutes in the JSON text: a whole "<X>" becomes the value, and
+// expandSuiteFile reads a suite file once per combination of its parameters. It substitutes in the JSON text: a whole "<X>" becomes the value, and
 // <X> inside a string becomes the value's string form.
-func ldExpand(t *testing.T, path string) []ldFile {
+func expandSuiteFile(t *testing.T, path string) []ldFile {
 	data, err := os.ReadFile(path)
 	require.NoError(t, err)
 	var document map[string]any
 	require.NoError(t, yaml.Unmarshal(data, &document))
 	constants, _ := document["constants"].(map[string]any)
 	var files []ldFile
-	for _, parameters := range ldCombinations(document["parameters"]) {
+	for _, parameters := range parameterCombinations(document["parameters"]) {
 		rest := maps.Clone(document)
 		delete(rest, "constants")
 		delete(rest, "parameters")
 		text := string(toJSON(t, rest))
 		for range 3 {
-			text = ldReplace(t, text, constants)
-			text = ldReplace(t, text, parameters)
+			text = substituteParameters(t, text, constants)
+			text = substituteParameters(t, text, parameters)
 		}
 		var file ldFile
 		require.NoError(t, json.Unmarshal([]byte(text), &file), text)
@@ -109,7 +109,7 @@ func ldExpand(t *testing.T, path string) []ldFile {
 	return files
 }
 
-func ldReplace(t *testing.T, text string, values map[string]any) string {
+func substituteParameters(t *testing.T, text string, values map[string]any) string {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		value := string(toJSON(t, values[name]))
 		inner := value
@@ -123,8 +123,8 @@ func ldReplace(t *testing.T, text string, values map[string]any) string {
 	return text
 }
 
-// ldCombinations returns one set of parameters per copy of the file.
-func ldCombinations(parameters any) []map[string]any {
+// parameterCombinations returns one set of parameters per copy of the file.
+func parameterCombinations(parameters any) []map[string]any {
 	list, _ := parameters.([]any)
 	if len(list) == 0 {
 		return []map[string]any{nil}
@@ -140,7 +140,7 @@ func ldCombinations(parameters any) []map[string]any {
 	for _, dimension := range list {
 		var next []map[string]any
 		for _, base := range all {
-			for _, p := range ldCombinations(dimension) {
+			for _, p := range parameterCombinations(dimension) {
 				joined := maps.Clone(base)
 				maps.Copy(joined, p)
 				next = append(next, joined)

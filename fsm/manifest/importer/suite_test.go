@@ -41,8 +41,8 @@ func readJSON(t *testing.T, path string, into any) {
 	require.NoError(t, json.Unmarshal(data, into))
 }
 
-// suite locates a conformance suite next to the project and reads its counts, or skips the test.
-func suite(t *testing.T, name string, counts any) string {
+// conformanceSuiteDir locates a conformance suite next to the project and reads its counts, or skips the test.
+func conformanceSuiteDir(t *testing.T, name string, counts any) string {
 	dir := "../../../../shared/data/conformance/" + name
 	if _, err := os.Stat(dir); err != nil {
 		t.Skipf("%s is not there", dir)
@@ -51,7 +51,7 @@ func suite(t *testing.T, name string, counts any) string {
 	return dir
 }
 
-func imported(t *testing.T, s *importer.System, document []byte, o importer.Options) (*importer.Result, *evaluator.Snapshot) {
+func mustImport(t *testing.T, s *importer.System, document []byte, o importer.Options) (*importer.Result, *evaluator.Snapshot) {
 	t.Helper()
 	o.Now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	result, err := s.Import(document, o)
@@ -61,14 +61,14 @@ func imported(t *testing.T, s *importer.System, document []byte, o importer.Opti
 	return result, snapshot
 }
 
-func item(t *testing.T, r *importer.Result, key string) *importer.Item {
+func importedItem(t *testing.T, r *importer.Result, key string) *importer.Item {
 	t.Helper()
 	at := slices.IndexFunc(r.Items, func(it *importer.Item) bool { return it.Key == key })
 	require.GreaterOrEqual(t, at, 0, "%s is not in the account", key)
 	return r.Items[at]
 }
 
-func ask(t *testing.T, s *importer.System, snapshot *evaluator.Snapshot, key string, foreign map[string]any) evaluator.Result {
+func evaluateFlag(t *testing.T, s *importer.System, snapshot *evaluator.Snapshot, key string, foreign map[string]any) evaluator.Result {
 	t.Helper()
 	context, err := s.ParseContext(foreign)
 	require.NoError(t, err)
@@ -84,7 +84,7 @@ func TestImport_UnleashSuite(t *testing.T) {
 	var counts struct {
 		Files map[string]struct{ Tests, VariantTests int }
 	}
-	dir, total := suite(t, "unleash-spec", &counts), 0
+	dir, total := conformanceSuiteDir(t, "unleash-spec", &counts), 0
 	for name, count := range counts.Files {
 		var file struct {
 			State               json.RawMessage
@@ -93,13 +93,13 @@ func TestImport_UnleashSuite(t *testing.T) {
 		readJSON(t, filepath.Join(dir, name), &file)
 		require.Len(t, file.Tests, count.Tests)
 		require.Len(t, file.VariantTests, count.VariantTests)
-		_, snapshot := imported(t, unleash.System, file.State, importer.Options{})
+		_, snapshot := mustImport(t, unleash.System, file.State, importer.Options{})
 		for _, c := range append(file.Tests, file.VariantTests...) {
 			total++
 			t.Run(name+"/"+c.Description, func(t *testing.T) {
 				key, enabled := importer.Key(c.ToggleName), c.ExpectedResult
 				if variant, ok := c.ExpectedResult.Field("name"); ok {
-					got := ask(t, unleash.System, snapshot, key+unleash.VariantSuffix, c.Context)
+					got := evaluateFlag(t, unleash.System, snapshot, key+unleash.VariantSuffix, c.Context)
 					require.Equal(t, variant.AsString(), cmp.Or(got.Variant, "disabled"))
 					if payload, ok := c.ExpectedResult.Field("payload"); ok {
 						value, _ := payload.Field("value")
@@ -107,7 +107,7 @@ func TestImport_UnleashSuite(t *testing.T) {
 					}
 					enabled, _ = c.ExpectedResult.Field("feature_enabled")
 				}
-				require.Equal(t, enabled.AsBool(), ask(t, unleash.System, snapshot, key, c.Context).Value.AsBool())
+				require.Equal(t, enabled.AsBool(), evaluateFlag(t, unleash.System, snapshot, key, c.Context).Value.AsBool())
 			})
 		}
 	}
@@ -130,8 +130,8 @@ func TestImport_MatchesRecordedEngineResults(t *testing.T) {
 				Keys     []string
 			}
 			require.NoError(t, lines.Decode(&head))
-			result, _ := imported(t, systems[name], head.Document, importer.Options{Dialect: dialect})
-			again, _ := imported(t, systems[name], head.Document, importer.Options{Dialect: dialect})
+			result, _ := mustImport(t, systems[name], head.Document, importer.Options{Dialect: dialect})
+			again, _ := mustImport(t, systems[name], head.Document, importer.Options{Dialect: dialect})
 			require.Equal(t, toJSON(t, result), toJSON(t, again), "one document, one outcome")
 			file, err := manifest.Export(result.Content)
 			require.NoError(t, err)
@@ -146,7 +146,7 @@ func TestImport_MatchesRecordedEngineResults(t *testing.T) {
 				}
 				require.NoError(t, lines.Decode(&line))
 				for i, key := range head.Keys {
-					require.True(t, line.Values[i].Equal(ask(t, systems[name], snapshot, key, line.Context).Value), "%s for %v", key, line.Context)
+					require.True(t, line.Values[i].Equal(evaluateFlag(t, systems[name], snapshot, key, line.Context).Value), "%s for %v", key, line.Context)
 				}
 			}
 		})

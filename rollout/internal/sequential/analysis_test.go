@@ -31,7 +31,7 @@ func TestCompare_CovariatesAndRatiosMatchGbstats(t *testing.T) {
 			m.Kind, m.Denominator = model.OutcomeMean, "order"
 		}
 		totals := sequential.Stratum{Control: want.Arms[0], Treatment: want.Arms[1]}
-		r := compare(t, m, totals)
+		r := mustCompare(t, m, totals)
 		tolerance := 1e-9
 		if m.IsRatio() && r.VarianceReduction > 0 {
 			tolerance = 1e-3 // the reference linearises each variant separately for CUPED's coefficient
@@ -51,8 +51,8 @@ func TestCompare_CovariatesAndRatiosMatchGbstats(t *testing.T) {
 	}
 }
 
-// draw returns random totals of all users of a design.
-func (d design) draw(random *rand.Rand) sequential.Stratum {
+// randomTotals returns random totals of all users of a design.
+func (d design) randomTotals(random *rand.Rand) sequential.Stratum {
 	var totals [2]model.OutcomeCount
 	for block := range d.blocks(random) {
 		for i := range totals {
@@ -66,14 +66,14 @@ func TestCompare_AnalysisOptionsKeepVerdictAndIntervalsConsistent(t *testing.T) 
 	random, significant, adjusted := rand.New(rand.NewPCG(3, 3)), 0, 0
 	for range 600 {
 		rate, sigma := 0.01+0.4*random.Float64(), float64(random.IntN(2))
-		d := design{population{burst, 1000 + random.IntN(2000), 0.2 + 0.6*random.Float64(), [2]float64{rate, rate * (1 + random.Float64()/2)}, sigma},
-			options{correlation: 0.9 * float64(random.IntN(2)), missing: random.Float64() / 2, ratio: sigma > 0 && random.IntN(2) == 0, scales: sigma > 0}}
+		d := design{population{burstTraffic, 1000 + random.IntN(2000), 0.2 + 0.6*random.Float64(), [2]float64{rate, rate * (1 + random.Float64()/2)}, sigma},
+			analysisOptions{correlation: 0.9 * float64(random.IntN(2)), missing: random.Float64() / 2, ratio: sigma > 0 && random.IntN(2) == 0, scales: sigma > 0}}
 		m := d.metric()
 		test := sequential.ForPrimary(&m, 1, 2000).WithPlannedEnd(2000)
 		if random.IntN(2) == 0 {
 			test = test.Final()
 		}
-		r, ok := test.Compare(d.draw(random))
+		r, ok := test.Compare(d.randomTotals(random))
 		if !ok {
 			continue
 		}
@@ -95,9 +95,9 @@ func TestCompare_AnalysisOptionsKeepVerdictAndIntervalsConsistent(t *testing.T) 
 }
 
 func TestCompare_FinalTest(t *testing.T) {
-	test := sequential.ForPrimary(&errorRate, 1, 2000).WithPlannedEnd(2000)
+	test := sequential.ForPrimary(&errorRateMetric, 1, 2000).WithPlannedEnd(2000)
 	// G is 6.0, between the χ² quantile for 2.5 % and the sequential boundary.
-	totals := counts(100, 1000, 135, 1000)
+	totals := rateStratum(100, 1000, 135, 1000)
 	early, _ := test.Compare(totals)
 	final, _ := test.Final().Compare(totals)
 	require.False(t, early.Significant)
@@ -106,15 +106,15 @@ func TestCompare_FinalTest(t *testing.T) {
 	require.InDelta(t, 2*math.Erfc(math.Sqrt(final.G()/2)), math.Exp(-final.LogE), 1e-12)
 	require.InDelta(t, 0.95, test.Confidence(), 1e-12)
 
-	rare, _ := test.Final().Compare(counts(280, 19_800, 0, 200))
+	rare, _ := test.Final().Compare(rateStratum(280, 19_800, 0, 200))
 	require.Greater(t, rare.G(), 5.0239)
 	require.False(t, rare.Significant, "this happens in 6 % of A/A tests")
 }
 
 func TestCompare_UnusableCovariateIsNotApplied(t *testing.T) {
-	d := design{population{burst, 4000, 0.5, [2]float64{0.5, 0.5}, 0.5}, options{correlation: 0.6}}
-	drawn := d.draw(rand.New(rand.NewPCG(4, 4)))
-	require.InDelta(t, 0.36, compare(t, revenue, drawn).VarianceReduction, 0.05)
+	d := design{population{burstTraffic, 4000, 0.5, [2]float64{0.5, 0.5}, 0.5}, analysisOptions{correlation: 0.6}}
+	drawn := d.randomTotals(rand.New(rand.NewPCG(4, 4)))
+	require.InDelta(t, 0.36, mustCompare(t, revenueMetric, drawn).VarianceReduction, 0.05)
 	plain := drawn
 	plain.Control.Covariate, plain.Treatment.Covariate = model.CovariateSums{}, model.CovariateSums{}
 	shift := func(c *model.CovariateSums, by float64) {
@@ -136,19 +136,19 @@ func TestCompare_UnusableCovariateIsNotApplied(t *testing.T) {
 	} {
 		totals := drawn
 		c.change(&totals)
-		r := compare(t, revenue, totals)
+		r := mustCompare(t, revenueMetric, totals)
 		require.Equal(t, c.imbalanced, r.Imbalanced, name)
 		require.Zero(t, r.VarianceReduction, name)
-		require.Equal(t, compare(t, revenue, plain).Difference(), r.Difference(), name)
+		require.Equal(t, mustCompare(t, revenueMetric, plain).Difference(), r.Difference(), name)
 	}
 }
 
 func TestWithinMargin_AdjustedRateUsesPercentagePoints(t *testing.T) {
-	totals := design{population{burst, 20_000, 0.5, [2]float64{0.1, 0.1}, 0}, options{correlation: 0.6}}.draw(rand.New(rand.NewPCG(5, 5)))
-	m := errorRate
+	totals := design{population{burstTraffic, 20_000, 0.5, [2]float64{0.1, 0.1}, 0}, analysisOptions{correlation: 0.6}}.randomTotals(rand.New(rand.NewPCG(5, 5)))
+	m := errorRateMetric
 	for margin, want := range map[model.Percent]bool{200: false, 2000: true} {
 		m.Margin = margin
-		r := compare(t, m, totals)
+		r := mustCompare(t, m, totals)
 		require.Positive(t, r.VarianceReduction)
 		require.Equal(t, want, r.WithinMargin(), "margin %s", margin)
 	}

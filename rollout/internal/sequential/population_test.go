@@ -15,20 +15,20 @@ import (
 // The traffic patterns and the users of the simulation.
 
 const (
-	slot = 10 * time.Second
-	day  = 24 * time.Hour
+	slotDuration = 10 * time.Second
+	day          = 24 * time.Hour
 )
 
-// arrivals is a traffic pattern. gap returns the mean time until the next user.
-type arrivals struct {
+// trafficPattern is a traffic pattern. gap returns the mean time until the next user.
+type trafficPattern struct {
 	name   string
 	perDay float64 // as given to the planner
 	gap    func(user int, now time.Duration) time.Duration
 }
 
 var (
-	burst        = arrivals{"one burst", 0, func(int, time.Duration) time.Duration { return 0 }}
-	afterTrickle = arrivals{"a burst after a trickle", float64(day / (5 * time.Millisecond)), func(user int, _ time.Duration) time.Duration {
+	burstTraffic      = trafficPattern{"one burst", 0, func(int, time.Duration) time.Duration { return 0 }}
+	burstAfterTrickle = trafficPattern{"a burst after a trickle", float64(day / (5 * time.Millisecond)), func(user int, _ time.Duration) time.Duration {
 		if user < 200 {
 			return time.Minute
 		}
@@ -36,20 +36,20 @@ var (
 	}}
 )
 
-func steady(perDay int) arrivals {
-	return arrivals{fmt.Sprint(perDay, " users a day"), float64(perDay), func(int, time.Duration) time.Duration { return day / time.Duration(perDay) }}
+func steadyTraffic(perDay int) trafficPattern {
+	return trafficPattern{fmt.Sprint(perDay, " users a day"), float64(perDay), func(int, time.Duration) time.Duration { return day / time.Duration(perDay) }}
 }
 
-// dailyCycles has nine times as much traffic at noon as at midnight.
-func dailyCycles(perDay int) arrivals {
-	return arrivals{fmt.Sprint("daily cycles, ", perDay, " a day"), float64(perDay), func(_ int, now time.Duration) time.Duration {
+// dailyCycleTraffic has nine times as much traffic at noon as at midnight.
+func dailyCycleTraffic(perDay int) trafficPattern {
+	return trafficPattern{fmt.Sprint("daily cycles, ", perDay, " a day"), float64(perDay), func(_ int, now time.Duration) time.Duration {
 		return time.Duration(float64(day) / float64(perDay) / (1 - 0.8*math.Cos(2*math.Pi*float64(now)/float64(day))))
 	}}
 }
 
 // population describes the users of a simulated comparison.
 type population struct {
-	arrivals
+	trafficPattern
 	users  int
 	weight float64    // of the treatment
 	rates  [2]float64 // probability of the event in the control and in the treatment
@@ -59,10 +59,10 @@ type population struct {
 // design is a population with the analysis options of its experiment.
 type design struct {
 	population
-	options
+	analysisOptions
 }
 
-type options struct {
+type analysisOptions struct {
 	tuned, plannedEnd bool    // at the population's number of users
 	correlation       float64 // of the covariate, which is the user's value in an earlier period; 0: none
 	missing           float64 // fraction of the users without the covariate
@@ -71,8 +71,8 @@ type options struct {
 	scales            bool // the treatment multiplies the values by rates[1] / rates[0] instead of adding buyers
 }
 
-// user draws the value and the number of orders of a user who has the event with a probability.
-func (d *design) user(rate float64, random *rand.Rand) (value, orders float64) {
+// randomUser draws the value and the number of orders of a user who has the event with a probability.
+func (d *design) randomUser(rate float64, random *rand.Rand) (value, orders float64) {
 	if random.Float64() >= rate {
 		return 0, 0
 	}
@@ -85,21 +85,21 @@ func (d *design) user(rate float64, random *rand.Rand) (value, orders float64) {
 	return orders * math.Exp(3+d.sigma*random.NormFloat64()), orders
 }
 
-// add draws one user of a variant and adds the user to its totals.
-func (d *design) add(c *model.OutcomeCount, arm int, random *rand.Rand) {
+// addRandomUser draws one user of a variant and adds the user to its totals.
+func (d *design) addRandomUser(c *model.OutcomeCount, arm int, random *rand.Rand) {
 	rate, lift := d.rates[arm], d.rates[arm]/d.rates[0]
 	if d.scales || d.correlation > 0 {
 		rate = d.rates[0]
 	}
-	y, orders := d.user(rate, random)
+	y, orders := d.randomUser(rate, random)
 	x := y // the covariate does not depend on the variant
 	if d.correlation > 0 && random.Float64() >= d.correlation {
-		x, _ = d.user(rate, random)
+		x, _ = d.randomUser(rate, random)
 	}
 	if d.scales {
 		y *= lift
 	} else if orders == 0 && rate < d.rates[arm] {
-		y, orders = d.user((d.rates[arm]-rate)/(1-rate), random)
+		y, orders = d.randomUser((d.rates[arm]-rate)/(1-rate), random)
 	}
 	if d.cap > 0 {
 		y = min(y, d.cap)
@@ -127,7 +127,7 @@ func (d design) blocks(random *rand.Rand) iter.Seq[[2]model.OutcomeCount] {
 		var now time.Duration
 		for user := range d.users {
 			next := now + time.Duration(random.ExpFloat64()*float64(d.gap(user, now)))
-			if user > 0 && next/slot != now/slot {
+			if user > 0 && next/slotDuration != now/slotDuration {
 				if !yield(block) {
 					return
 				}
@@ -138,7 +138,7 @@ func (d design) blocks(random *rand.Rand) iter.Seq[[2]model.OutcomeCount] {
 			if random.Float64() < d.weight {
 				arm = 1
 			}
-			d.add(&block[arm], arm, random)
+			d.addRandomUser(&block[arm], arm, random)
 		}
 		yield(block)
 	}
@@ -148,7 +148,7 @@ func (d design) metric() model.OutcomeMetric {
 	if d.sigma == 0 {
 		return model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Good: model.GoodUp}
 	}
-	m := revenue
+	m := revenueMetric
 	if m.Cap = d.cap; d.ratio {
 		m.Denominator = "order"
 	}
@@ -193,7 +193,7 @@ func (d design) metricText() string {
 	return fmt.Sprintf("revenue, %.4g %% buy, σ %g", 100*d.rates[0], d.sigma)
 }
 
-func (o options) text() string {
+func (o analysisOptions) text() string {
 	var parts []string
 	if o.plannedEnd {
 		parts = append(parts, "planned end")

@@ -12,20 +12,20 @@ import (
 )
 
 var (
-	errorRate = model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Good: model.GoodDown}
-	revenue   = model.OutcomeMetric{Key: "revenue", Kind: model.OutcomeMean, Good: model.GoodUp}
+	errorRateMetric = model.OutcomeMetric{Key: "errors", Kind: model.OutcomeRate, Good: model.GoodDown}
+	revenueMetric   = model.OutcomeMetric{Key: "revenue", Kind: model.OutcomeMean, Good: model.GoodUp}
 )
 
-func counts(eventsA, usersA, eventsB, usersB int64) sequential.Stratum {
+func rateStratum(eventsA, usersA, eventsB, usersB int64) sequential.Stratum {
 	return sequential.Stratum{Control: model.OutcomeCount{People: usersA, Events: eventsA}, Treatment: model.OutcomeCount{People: usersB, Events: eventsB}}
 }
 
-func values(users int64, mean, deviation float64) model.OutcomeCount {
+func meanCount(users int64, mean, deviation float64) model.OutcomeCount {
 	n := float64(users)
 	return model.OutcomeCount{People: users, Events: users, Sum: n * mean, Squares: n*mean*mean + (n-1)*deviation*deviation}
 }
 
-func compare(t *testing.T, m model.OutcomeMetric, strata ...sequential.Stratum) sequential.Result {
+func mustCompare(t *testing.T, m model.OutcomeMetric, strata ...sequential.Stratum) sequential.Result {
 	t.Helper()
 	r, ok := sequential.ForPrimary(&m, 1, 0).Compare(strata...)
 	require.True(t, ok)
@@ -39,15 +39,15 @@ func TestCompare_ReferenceVectors(t *testing.T) {
 		totals                               sequential.Stratum
 		tuned, g, threshold, logE, low, high float64
 	}{
-		{counts(1000, 10000, 1500, 10000), 10000, 114.9652, 9.3726, 52.6629, 1.3348, 1.6877},
-		{counts(26, 317, 82, 283), 10000, 45.1312, 19.7814, 7.0843, 1.4997, 10.1868},
-		{counts(12, 600, 0, 600), 10000, 16.7567, 13.6543, 3.7524, 0, 0.7597},
-		{counts(1, 80, 0, 80), 10000, 1.3926, 54.2373, 0.0187, 0, inf},
-		{counts(14, 600, 188, 600), 10000, 208.7794, 13.6543, 50.5861, 5.6349, 44.1286},
-		{counts(43, 2700, 87, 300), 500, 267.7542, 10.0828, 129.1814, 10.5933, 32.7612},
-		{counts(0, 50, 0, 50), 500, 0, 11.3157, -0.4753, 0, inf},
+		{rateStratum(1000, 10000, 1500, 10000), 10000, 114.9652, 9.3726, 52.6629, 1.3348, 1.6877},
+		{rateStratum(26, 317, 82, 283), 10000, 45.1312, 19.7814, 7.0843, 1.4997, 10.1868},
+		{rateStratum(12, 600, 0, 600), 10000, 16.7567, 13.6543, 3.7524, 0, 0.7597},
+		{rateStratum(1, 80, 0, 80), 10000, 1.3926, 54.2373, 0.0187, 0, inf},
+		{rateStratum(14, 600, 188, 600), 10000, 208.7794, 13.6543, 50.5861, 5.6349, 44.1286},
+		{rateStratum(43, 2700, 87, 300), 500, 267.7542, 10.0828, 129.1814, 10.5933, 32.7612},
+		{rateStratum(0, 50, 0, 50), 500, 0, 11.3157, -0.4753, 0, inf},
 	} {
-		r, ok := sequential.ForPrimary(&errorRate, 1, c.tuned).Compare(c.totals)
+		r, ok := sequential.ForPrimary(&errorRateMetric, 1, c.tuned).Compare(c.totals)
 		require.True(t, ok)
 		ratio := r.Ratio()
 		require.InDeltaSlice(t, []float64{c.g, c.threshold, c.logE, c.low, min(c.high, 1e9)},
@@ -63,15 +63,15 @@ func TestCompare_VerdictPValueAndIntervalsAgree(t *testing.T) {
 	}
 	significant := 0
 	for i := range 3000 {
-		m, a, b := errorRate, users(), users()
-		strata := []sequential.Stratum{counts(events(a), a, events(b), b)}
+		m, a, b := errorRateMetric, users(), users()
+		strata := []sequential.Stratum{rateStratum(events(a), a, events(b), b)}
 		switch i % 3 {
 		case 1:
-			strata = append(strata, counts(events(b), b, events(a), a))
+			strata = append(strata, rateStratum(events(b), b, events(a), a))
 		case 2:
-			m, strata[0] = revenue, sequential.Stratum{Control: values(a, random.NormFloat64()+1, 9*random.Float64()), Treatment: values(b, random.NormFloat64()+1, 9*random.Float64())}
+			m, strata[0] = revenueMetric, sequential.Stratum{Control: meanCount(a, random.NormFloat64()+1, 9*random.Float64()), Treatment: meanCount(b, random.NormFloat64()+1, 9*random.Float64())}
 		}
-		r := compare(t, m, strata...)
+		r := mustCompare(t, m, strata...)
 		require.Equal(t, r.Significant, math.Exp(-r.LogE) <= sequential.Alpha, "%+v", strata)
 		check := func(i sequential.Interval, null float64) {
 			require.True(t, i.Low <= i.Estimate && i.Estimate <= i.High && i.Low < i.High, "%+v: %+v", strata, i)
@@ -96,19 +96,19 @@ func TestCompare_VerdictPValueAndIntervalsAgree(t *testing.T) {
 
 func TestCompare_Strata(t *testing.T) {
 	t.Run("a base rate that rises with the weight is not an effect", func(t *testing.T) {
-		require.True(t, compare(t, errorRate, counts(99+400, 9900+5000, 1+400, 100+5000)).Significant, "pooled totals are confounded")
-		r := compare(t, errorRate, counts(99, 9900, 1, 100), counts(400, 5000, 400, 5000))
+		require.True(t, mustCompare(t, errorRateMetric, rateStratum(99+400, 9900+5000, 1+400, 100+5000)).Significant, "pooled totals are confounded")
+		r := mustCompare(t, errorRateMetric, rateStratum(99, 9900, 1, 100), rateStratum(400, 5000, 400, 5000))
 		require.False(t, r.Significant)
 		require.InDelta(t, 1, r.Ratio().Estimate, 1e-6)
 	})
 	t.Run("equal strata are equivalent to their sum", func(t *testing.T) {
-		whole, halves := compare(t, errorRate, counts(200, 2000, 300, 2000)), compare(t, errorRate, counts(100, 1000, 150, 1000), counts(100, 1000, 150, 1000))
+		whole, halves := mustCompare(t, errorRateMetric, rateStratum(200, 2000, 300, 2000)), mustCompare(t, errorRateMetric, rateStratum(100, 1000, 150, 1000), rateStratum(100, 1000, 150, 1000))
 		require.InDelta(t, whole.LogE, halves.LogE, 1e-6)
 		require.InDelta(t, whole.Ratio().Low, halves.Ratio().Low, 1e-6)
 		require.InDelta(t, whole.Difference().High, halves.Difference().High, 1e-6)
 	})
 	t.Run("a stratum with one variant is ignored", func(t *testing.T) {
-		require.Equal(t, compare(t, errorRate, counts(5, 100, 9, 100)).LogE, compare(t, errorRate, counts(5, 100, 9, 100), counts(0, 0, 900, 1000)).LogE)
+		require.Equal(t, mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100)).LogE, mustCompare(t, errorRateMetric, rateStratum(5, 100, 9, 100), rateStratum(0, 0, 900, 1000)).LogE)
 	})
 }
 
@@ -118,13 +118,13 @@ func TestCompare_NeedsUsersAndVariance(t *testing.T) {
 		totals sequential.Stratum
 		tested bool
 	}{
-		"19 users for a rate":     {errorRate, counts(0, 5000, 19, 19), false},
-		"20 users for a rate":     {errorRate, counts(0, 5000, 20, 20), true},
-		"99 users for a mean":     {revenue, sequential.Stratum{Control: values(99, 1, 1), Treatment: values(5000, 9, 1)}, false},
-		"100 users for a mean":    {revenue, sequential.Stratum{Control: values(100, 1, 1), Treatment: values(5000, 9, 1)}, true},
-		"only zeros":              {revenue, sequential.Stratum{Control: values(500, 0, 0), Treatment: values(500, 0, 0)}, false},
-		"one constant":            {revenue, sequential.Stratum{Control: values(333, 0.1, 0), Treatment: values(777, 0.1, 0)}, false},
-		"two different constants": {revenue, sequential.Stratum{Control: values(5000, 10, 0), Treatment: values(5000, 12, 0)}, true},
+		"19 users for a rate":     {errorRateMetric, rateStratum(0, 5000, 19, 19), false},
+		"20 users for a rate":     {errorRateMetric, rateStratum(0, 5000, 20, 20), true},
+		"99 users for a mean":     {revenueMetric, sequential.Stratum{Control: meanCount(99, 1, 1), Treatment: meanCount(5000, 9, 1)}, false},
+		"100 users for a mean":    {revenueMetric, sequential.Stratum{Control: meanCount(100, 1, 1), Treatment: meanCount(5000, 9, 1)}, true},
+		"only zeros":              {revenueMetric, sequential.Stratum{Control: meanCount(500, 0, 0), Treatment: meanCount(500, 0, 0)}, false},
+		"one constant":            {revenueMetric, sequential.Stratum{Control: meanCount(333, 0.1, 0), Treatment: meanCount(777, 0.1, 0)}, false},
+		"two different constants": {revenueMetric, sequential.Stratum{Control: meanCount(5000, 10, 0), Treatment: meanCount(5000, 12, 0)}, true},
 	} {
 		r, tested := sequential.ForPrimary(&c.metric, 1, 0).Compare(c.totals)
 		require.Equal(t, c.tested, tested, name)
@@ -134,45 +134,45 @@ func TestCompare_NeedsUsersAndVariance(t *testing.T) {
 
 func TestCompare_MeansUseTheLargerVariance(t *testing.T) {
 	// Unpooled: 1/9000 + 100/1000. Pooled: about 11 × (1/9000 + 1/1000).
-	require.InDelta(t, 1/(1./9000+0.1), compare(t, revenue, sequential.Stratum{Control: values(9000, 5, 1), Treatment: values(1000, 6, 10)}).G(), 1e-9)
+	require.InDelta(t, 1/(1./9000+0.1), mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 1), Treatment: meanCount(1000, 6, 10)}).G(), 1e-9)
 	pooled := (8999*100 + 999*1 + 900.) / 9999
-	require.InDelta(t, 1/(pooled*(1./9000+1./1000)), compare(t, revenue, sequential.Stratum{Control: values(9000, 5, 10), Treatment: values(1000, 6, 1)}).G(), 1e-9)
+	require.InDelta(t, 1/(pooled*(1./9000+1./1000)), mustCompare(t, revenueMetric, sequential.Stratum{Control: meanCount(9000, 5, 10), Treatment: meanCount(1000, 6, 1)}).G(), 1e-9)
 }
 
 func TestResult_WithinMargin(t *testing.T) {
 	mean := func(a, b float64) sequential.Stratum {
-		return sequential.Stratum{Control: values(50_000, a, 5), Treatment: values(50_000, b, 5)}
+		return sequential.Stratum{Control: meanCount(50_000, a, 5), Treatment: meanCount(50_000, b, 5)}
 	}
 	for name, c := range map[string]struct {
 		kind                         model.OutcomeKind
 		totals                       sequential.Stratum
 		whenGoodIsUp, whenGoodIsDown bool
 	}{
-		"equal rates":            {model.OutcomeRate, counts(1000, 10000, 1000, 10000), true, true},
-		"equal rates, few users": {model.OutcomeRate, counts(10, 100, 10, 100), false, false},
-		"higher by the margin":   {model.OutcomeRate, counts(1000, 10000, 1200, 10000), true, false},
-		"much lower":             {model.OutcomeRate, counts(1000, 10000, 100, 10000), false, true},
-		"no events":              {model.OutcomeRate, counts(0, 10000, 0, 10000), true, true},
+		"equal rates":            {model.OutcomeRate, rateStratum(1000, 10000, 1000, 10000), true, true},
+		"equal rates, few users": {model.OutcomeRate, rateStratum(10, 100, 10, 100), false, false},
+		"higher by the margin":   {model.OutcomeRate, rateStratum(1000, 10000, 1200, 10000), true, false},
+		"much lower":             {model.OutcomeRate, rateStratum(1000, 10000, 100, 10000), false, true},
+		"no events":              {model.OutcomeRate, rateStratum(0, 10000, 0, 10000), true, true},
 		"equal means":            {model.OutcomeMean, mean(10, 10), true, true},
 		"a mean lower by 2 %":    {model.OutcomeMean, mean(10, 9.8), false, true},
 		"equal negative means":   {model.OutcomeMean, mean(-10, -10), true, true},
 		"a lower negative mean":  {model.OutcomeMean, mean(-10, -10.2), false, true},
 	} {
 		for good, want := range map[model.Direction]bool{model.GoodUp: c.whenGoodIsUp, model.GoodDown: c.whenGoodIsDown} {
-			require.Equal(t, want, compare(t, model.OutcomeMetric{Kind: c.kind, Good: good, Margin: 2000}, c.totals).WithinMargin(), "%s, good %s", name, good)
-			require.False(t, compare(t, model.OutcomeMetric{Kind: c.kind, Good: good}, c.totals).WithinMargin(), "%s without a margin", name)
+			require.Equal(t, want, mustCompare(t, model.OutcomeMetric{Kind: c.kind, Good: good, Margin: 2000}, c.totals).WithinMargin(), "%s, good %s", name, good)
+			require.False(t, mustCompare(t, model.OutcomeMetric{Kind: c.kind, Good: good}, c.totals).WithinMargin(), "%s without a margin", name)
 		}
 	}
 }
 
 func TestTest_DividesTheErrorRate(t *testing.T) {
-	x := newExperiment(errorRate, 0.5, 0)
+	x := newExperiment(errorRateMetric, 0.5, 0)
 	require.InDelta(t, 0.95, sequential.ForExperiment(x, 0, 1).Confidence(), 1e-12)
 	x.Arms, x.Metrics = append(x.Arms, x.Arms[1]), append(x.Metrics, x.Metrics[0], x.Metrics[0], x.Metrics[0], x.Metrics[0])
 	require.InDelta(t, 1-0.05/2, sequential.ForExperiment(x, 0, 1).Confidence(), 1e-12, "two treatments")
 	require.InDelta(t, 1-2*0.05/8, sequential.ForExperiment(x, 1, 1).Confidence(), 1e-12, "four one-sided guardrails of two treatments")
 
-	r := &model.Rollout{Comparison: model.Comparison{Compared: newMetric(errorRate), StartVersion: model.VersionTotals}}
+	r := &model.Rollout{Comparison: model.Comparison{Compared: newMetric(errorRateMetric), StartVersion: model.VersionTotals}}
 	for _, weight := range []float64{0.01, 0.1, 0.5, 1} {
 		beginRound(r, weight, 0)
 	}
@@ -182,13 +182,13 @@ func TestTest_DividesTheErrorRate(t *testing.T) {
 }
 
 func TestScore_DependsOnTotalsOnly(t *testing.T) {
-	metric := errorRate
+	metric := errorRateMetric
 	metric.Margin = 8000
 	after := func(stored model.OutcomeProofs, blocks int64) model.MetricOutcomes {
 		x := newExperiment(metric, 0.5, 0)
 		x.Metrics[0].Evidence[0] = stored
 		for range blocks {
-			s := counts(1000/blocks, 10000/blocks, 1500/blocks, 10000/blocks)
+			s := rateStratum(1000/blocks, 10000/blocks, 1500/blocks, 10000/blocks)
 			x.Metrics[0] = addBlock(x.Metrics[0], sequential.ForExperiment(x, 0, 1), 0, s.Control, s.Treatment)
 		}
 		return x.Metrics[0]

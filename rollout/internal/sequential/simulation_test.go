@@ -20,24 +20,24 @@ import (
 // experiment. It looks after every ten-second slot that has a user, which is at least as often as a server does.
 // `make stats-sim` collects the logged rows.
 
-var runs = flag.Int("runs", 12, "runs for each row of the simulation")
+var simulationRuns = flag.Int("runs", 12, "runs for each row of the simulation")
 
 func newMetric(m model.OutcomeMetric) []model.MetricOutcomes {
 	return []model.MetricOutcomes{{Metric: m, Arms: make([]model.OutcomeCount, 2), Evidence: make([]model.OutcomeProofs, 1)}}
 }
 
-func percent(fraction float64) model.Percent {
+func toPercent(fraction float64) model.Percent {
 	return model.Percent(math.Round(fraction * float64(model.All)))
 }
 
 func newExperiment(m model.OutcomeMetric, weight float64, plannedUsers int64) *model.Experiment {
 	x := &model.Experiment{State: model.ExperimentCompleted, Metrics: newMetric(m)}
-	x.Arms, x.PlannedUsers = []model.ExperimentArm{{Variant: "a", Weight: percent(1 - weight)}, {Variant: "b", Weight: percent(weight)}}, plannedUsers
+	x.Arms, x.PlannedUsers = []model.ExperimentArm{{Variant: "a", Weight: toPercent(1 - weight)}, {Variant: "b", Weight: toPercent(weight)}}, plannedUsers
 	return x
 }
 
 func beginRound(r *model.Rollout, weight float64, at int64) {
-	r.Weight = percent(weight)
+	r.Weight = toPercent(weight)
 	r.Rounds = append(r.Rounds, model.ExperimentRound{At: at, Shares: []model.Percent{model.All - r.Weight, r.Weight}, People: make([]int64, 2)})
 }
 
@@ -48,8 +48,10 @@ func addBlock(m model.MetricOutcomes, test sequential.Test, until int64, arms ..
 	return m
 }
 
-// fraction runs a trial with fixed seeds and returns how often it reports true.
-func fraction(trial func(random *rand.Rand) bool) float64 { return fractionOf(*runs, trial) }
+// fractionOfRuns runs a trial with fixed seeds and returns how often it reports true.
+func fractionOfRuns(trial func(random *rand.Rand) bool) float64 {
+	return fractionOf(*simulationRuns, trial)
+}
 
 func fractionOf(runs int, trial func(random *rand.Rand) bool) float64 {
 	hits := 0
@@ -61,12 +63,12 @@ func fractionOf(runs int, trial func(random *rand.Rand) bool) float64 {
 	return float64(hits) / float64(runs)
 }
 
-// within checks a simulated fraction against a range, allowing for sampling error, and formats it.
-func within(t *testing.T, got, low, high float64) string {
+// checkAndFormatFraction checks a simulated fraction against a range, allowing for sampling error, and formats it.
+func checkAndFormatFraction(t *testing.T, got, low, high float64) string {
 	t.Helper()
-	noise := func(p float64) float64 { return 3 * math.Sqrt(p*(1-p)/float64(*runs)) }
+	noise := func(p float64) float64 { return 3 * math.Sqrt(p*(1-p)/float64(*simulationRuns)) }
 	assert.GreaterOrEqual(t, got, low-noise(low))
-	assert.LessOrEqual(t, got, high+noise(high)+1/float64(*runs))
+	assert.LessOrEqual(t, got, high+noise(high)+1/float64(*simulationRuns))
 	return fmt.Sprintf("%.1f %%", 100*got)
 }
 
@@ -80,8 +82,8 @@ func runExperiment(d design, m model.OutcomeMetric, random *rand.Rand) experimen
 	return experiment.Of(x, 0)
 }
 
-// everMisses reports whether the displayed interval excludes the true effect at any look.
-func everMisses(d design, random *rand.Rand) bool {
+// intervalEverMissesEffect reports whether the displayed interval excludes the true effect at any look.
+func intervalEverMissesEffect(d design, random *rand.Rand) bool {
 	x := d.experiment(d.metric())
 	test, totals := sequential.ForExperiment(x, 0, 1), x.Metrics[0].Arms
 	ratio := d.rates[1] / d.rates[0]
@@ -109,41 +111,41 @@ func everMisses(d design, random *rand.Rand) bool {
 
 func TestSimulation_FalseAlarmsAndCoverage_Long(t *testing.T) {
 	t.Log("| metric | options | treatment's weight | arrivals | users | false alarms | interval ever misses a true +40 % |")
-	none, end := options{}, options{plannedEnd: true}
+	none, end := analysisOptions{}, analysisOptions{plannedEnd: true}
 	for _, d := range []design{
-		{population{burst, 20_000, 0.5, [2]float64{0.1}, 0}, none},
-		{population{afterTrickle, 50_000, 0.1, [2]float64{0.04}, 0}, none},
-		{population{afterTrickle, 100_000, 0.01, [2]float64{0.001}, 0}, none},
-		{population{steady(30), 2000, 0.5, [2]float64{0.2}, 0}, none},
-		{population{steady(30), 2000, 0.1, [2]float64{0.01}, 0}, none},
-		{population{dailyCycles(1000), 2000, 0.5, [2]float64{0.5}, 0}, none},
-		{population{dailyCycles(100_000), 6000, 0.01, [2]float64{0.02}, 0}, none},
-		{population{burst, 50_000, 0.01, [2]float64{0.02}, 2}, none},
-		{population{afterTrickle, 50_000, 0.05, [2]float64{0.02}, 1.2}, none},
-		{population{afterTrickle, 50_000, 0.95, [2]float64{0.02}, 2}, none},
-		{population{steady(30), 2000, 0.5, [2]float64{0.1}, 1.2}, none},
-		{population{dailyCycles(500_000), 40_000, 0.1, [2]float64{0.02}, 1.2}, none},
+		{population{burstTraffic, 20_000, 0.5, [2]float64{0.1}, 0}, none},
+		{population{burstAfterTrickle, 50_000, 0.1, [2]float64{0.04}, 0}, none},
+		{population{burstAfterTrickle, 100_000, 0.01, [2]float64{0.001}, 0}, none},
+		{population{steadyTraffic(30), 2000, 0.5, [2]float64{0.2}, 0}, none},
+		{population{steadyTraffic(30), 2000, 0.1, [2]float64{0.01}, 0}, none},
+		{population{dailyCycleTraffic(1000), 2000, 0.5, [2]float64{0.5}, 0}, none},
+		{population{dailyCycleTraffic(100_000), 6000, 0.01, [2]float64{0.02}, 0}, none},
+		{population{burstTraffic, 50_000, 0.01, [2]float64{0.02}, 2}, none},
+		{population{burstAfterTrickle, 50_000, 0.05, [2]float64{0.02}, 1.2}, none},
+		{population{burstAfterTrickle, 50_000, 0.95, [2]float64{0.02}, 2}, none},
+		{population{steadyTraffic(30), 2000, 0.5, [2]float64{0.1}, 1.2}, none},
+		{population{dailyCycleTraffic(500_000), 40_000, 0.1, [2]float64{0.02}, 1.2}, none},
 
-		{population{burst, 5000, 0.5, [2]float64{0.1}, 0}, end},
-		{population{steady(30), 1000, 0.5, [2]float64{0.2}, 0}, end},
-		{population{afterTrickle, 20_000, 0.01, [2]float64{0.01}, 0}, end},
-		{population{afterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, end},
-		{population{afterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, options{plannedEnd: true, cap: 200}},
-		{population{steady(30), 1000, 0.5, [2]float64{0.2}, 0}, options{plannedEnd: true, correlation: 0.6}},
-		{population{afterTrickle, 30_000, 0.05, [2]float64{0.02}, 0}, options{correlation: 0.6, missing: 0.3}},
-		{population{dailyCycles(500_000), 10_000, 0.5, [2]float64{0.1}, 1.2}, options{plannedEnd: true, correlation: 0.6, missing: 0.3}},
-		{population{afterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, options{plannedEnd: true, correlation: 0.6}},
-		{population{afterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, options{ratio: true, scales: true}},
-		{population{steady(30), 1000, 0.5, [2]float64{0.3}, 1.2}, options{plannedEnd: true, ratio: true, scales: true}},
-		{population{afterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, options{plannedEnd: true, correlation: 0.6, ratio: true, scales: true}},
+		{population{burstTraffic, 5000, 0.5, [2]float64{0.1}, 0}, end},
+		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.2}, 0}, end},
+		{population{burstAfterTrickle, 20_000, 0.01, [2]float64{0.01}, 0}, end},
+		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, end},
+		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, analysisOptions{plannedEnd: true, cap: 200}},
+		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.2}, 0}, analysisOptions{plannedEnd: true, correlation: 0.6}},
+		{population{burstAfterTrickle, 30_000, 0.05, [2]float64{0.02}, 0}, analysisOptions{correlation: 0.6, missing: 0.3}},
+		{population{dailyCycleTraffic(500_000), 10_000, 0.5, [2]float64{0.1}, 1.2}, analysisOptions{plannedEnd: true, correlation: 0.6, missing: 0.3}},
+		{population{burstAfterTrickle, 20_000, 0.1, [2]float64{0.02}, 2}, analysisOptions{plannedEnd: true, correlation: 0.6}},
+		{population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, analysisOptions{ratio: true, scales: true}},
+		{population{steadyTraffic(30), 1000, 0.5, [2]float64{0.3}, 1.2}, analysisOptions{plannedEnd: true, ratio: true, scales: true}},
+		{population{burstAfterTrickle, 30_000, 0.1, [2]float64{0.05}, 1.2}, analysisOptions{plannedEnd: true, correlation: 0.6, ratio: true, scales: true}},
 	} {
 		d.rates[1] = d.rates[0]
-		alarms := fraction(func(random *rand.Rand) bool {
+		alarms := fractionOfRuns(func(random *rand.Rand) bool {
 			return runExperiment(d, d.metric(), random).Verdict != experiment.Undecided
 		})
 		d.rates[1] *= 1.4
-		misses := fraction(func(random *rand.Rand) bool { return everMisses(d, random) })
-		t.Logf("| %s | %s | %g %% | %s | %d | %s | %s |", d.metricText(), d.text(), 100*d.weight, d.name, d.users, within(t, alarms, 0, 0.05), within(t, misses, 0, 0.05))
+		misses := fractionOfRuns(func(random *rand.Rand) bool { return intervalEverMissesEffect(d, random) })
+		t.Logf("| %s | %s | %g %% | %s | %d | %s | %s |", d.metricText(), d.text(), 100*d.weight, d.name, d.users, checkAndFormatFraction(t, alarms, 0, 0.05), checkAndFormatFraction(t, misses, 0, 0.05))
 	}
 }
 
@@ -163,9 +165,9 @@ func usersToVerdict(d design, limit int, random *rand.Rand) float64 {
 	return math.Inf(1)
 }
 
-// sorted runs a trial with fixed seeds and returns its results in ascending order.
-func sorted(trial func(random *rand.Rand) float64) (results []float64) {
-	for run := range *runs {
+// sortedTrialResults runs a trial with fixed seeds and returns its results in ascending order.
+func sortedTrialResults(trial func(random *rand.Rand) float64) (results []float64) {
+	for run := range *simulationRuns {
 		results = append(results, trial(rand.New(rand.NewPCG(uint64(run), 27))))
 	}
 	slices.Sort(results)
@@ -174,8 +176,8 @@ func sorted(trial func(random *rand.Rand) float64) (results []float64) {
 
 const z80 = 0.8416 // the normal quantile of 80 % power
 
-// planned returns the design with the planner's sample size, and the size of a fixed-horizon test without a covariate or a cap.
-func (d design) planned(t *testing.T) (_ design, fixedHorizon float64) {
+// withPlannedSize returns the design with the planner's sample size, and the size of a fixed-horizon test without a covariate or a cap.
+func (d design) withPlannedSize(t *testing.T) (_ design, fixedHorizon float64) {
 	lift := d.rates[1] / d.rates[0]
 	q := experiment.SampleSizeInput{Rate: d.rates[0], Change: lift - 1, Tuned: d.tuned, PlannedEnd: d.plannedEnd, Correlation: d.correlation, UsersPerDay: d.perDay}
 	mean := d.moment(1)
@@ -193,61 +195,61 @@ func (d design) planned(t *testing.T) (_ design, fixedHorizon float64) {
 
 func TestSimulation_Power_Long(t *testing.T) {
 	t.Log("| metric | effect | options | arrivals | users by `plan` | power | users for 80 % power, over a fixed-horizon test |")
-	none, tuned, end := options{}, options{tuned: true}, options{plannedEnd: true}
+	none, tuned, end := analysisOptions{}, analysisOptions{tuned: true}, analysisOptions{plannedEnd: true}
 	for _, c := range []struct {
-		arrivals
+		trafficPattern
 		rate, sigma, change float64
-		options
+		analysisOptions
 		goal float64 // users over a fixed-horizon test; 0: not measured
 	}{
-		{steady(30), 0.2, 0, 0.5, tuned, 1.8},
-		{steady(100), 0.2, 0, 0.5, none, 0},
-		{dailyCycles(500), 0.2, 0, 0.4, tuned, 1.8},
-		{steady(100_000), 0.1, 0, 0.2, tuned, 1.8},
-		{steady(100_000), 0.1, 0, 0.2, none, 0},
-		{afterTrickle, 0.04, 0, 0.15, tuned, 1.8},
-		{burst, 0.1, 0, 0.2, tuned, 2}, // a single look cannot stop at a favourable moment, so it misses 1.8
-		{burst, 0.1, 0, 0.2, end, 1.25},
-		{steady(100), 0.2, 0, 0.5, end, 1.25},
-		{steady(100_000), 0.1, 0, 0.3, end, 1.25},
-		{steady(100_000), 0.2, 1, 0.3, end, 1.25},
-		{steady(100_000), 0.2, 2, 0.6, options{plannedEnd: true, cap: 500}, 1.25},
-		{steady(100), 0.5, 0.5, 0.25, options{plannedEnd: true, correlation: 0.6}, 0.85},
-		{steady(100_000), 0.3, 0, 0.1, options{plannedEnd: true, correlation: 0.6}, 0.85},
-		{steady(100_000), 0.2, 1, 0.3, options{tuned: true, correlation: 0.6}, 1.8},
+		{steadyTraffic(30), 0.2, 0, 0.5, tuned, 1.8},
+		{steadyTraffic(100), 0.2, 0, 0.5, none, 0},
+		{dailyCycleTraffic(500), 0.2, 0, 0.4, tuned, 1.8},
+		{steadyTraffic(100_000), 0.1, 0, 0.2, tuned, 1.8},
+		{steadyTraffic(100_000), 0.1, 0, 0.2, none, 0},
+		{burstAfterTrickle, 0.04, 0, 0.15, tuned, 1.8},
+		{burstTraffic, 0.1, 0, 0.2, tuned, 2}, // a single look cannot stop at a favourable moment, so it misses 1.8
+		{burstTraffic, 0.1, 0, 0.2, end, 1.25},
+		{steadyTraffic(100), 0.2, 0, 0.5, end, 1.25},
+		{steadyTraffic(100_000), 0.1, 0, 0.3, end, 1.25},
+		{steadyTraffic(100_000), 0.2, 1, 0.3, end, 1.25},
+		{steadyTraffic(100_000), 0.2, 2, 0.6, analysisOptions{plannedEnd: true, cap: 500}, 1.25},
+		{steadyTraffic(100), 0.5, 0.5, 0.25, analysisOptions{plannedEnd: true, correlation: 0.6}, 0.85},
+		{steadyTraffic(100_000), 0.3, 0, 0.1, analysisOptions{plannedEnd: true, correlation: 0.6}, 0.85},
+		{steadyTraffic(100_000), 0.2, 1, 0.3, analysisOptions{tuned: true, correlation: 0.6}, 1.8},
 	} {
-		if *runs < 100 && !c.plannedEnd {
+		if *simulationRuns < 100 && !c.plannedEnd {
 			continue // planning these rows takes seconds, and so few runs could not measure their power
 		}
 		c.scales = c.sigma > 0
-		d, fixed := design{population{c.arrivals, 0, 0.5, [2]float64{c.rate, c.rate * (1 + c.change)}, c.sigma}, c.options}.planned(t)
+		d, fixed := design{population{c.trafficPattern, 0, 0.5, [2]float64{c.rate, c.rate * (1 + c.change)}, c.sigma}, c.analysisOptions}.withPlannedSize(t)
 		trial := func(random *rand.Rand) bool { return !math.IsInf(usersToVerdict(d, d.users, random), 1) }
 		var power float64
 		overFixed := ""
 		switch {
 		case c.goal == 0:
-			power = fraction(trial)
-		case d.plannedEnd || d.name == burst.name:
+			power = fractionOfRuns(trial)
+		case d.plannedEnd || d.name == burstTraffic.name:
 			// One look decides, so the size for exactly 80 % follows from the normal approximation of the measured power.
 			z := 2.2414 // of α/2
 			if !d.plannedEnd {
 				z = 3.035 // of the sequential boundary at its tightest
 			}
-			power = fractionOf(3**runs, trial)
+			power = fractionOf(3**simulationRuns, trial)
 			powerAt := func(users float64) float64 {
 				return math.Erfc((z-(z+math.Sqrt2*math.Erfinv(2*power-1))*math.Sqrt(users/float64(d.users)))/math.Sqrt2) / 2
 			}
-			within(t, powerAt(c.goal*fixed), 0.8, 1)
+			checkAndFormatFraction(t, powerAt(c.goal*fixed), 0.8, 1)
 			overFixed = fmt.Sprintf("%.2f", float64(d.users)/fixed*math.Pow((z+z80)/(z+math.Sqrt2*math.Erfinv(2*power-1)), 2))
 		default:
-			needed := sorted(func(random *rand.Rand) float64 { return usersToVerdict(d, 2*d.users, random) })
+			needed := sortedTrialResults(func(random *rand.Rand) float64 { return usersToVerdict(d, 2*d.users, random) })
 			decidedBy := func(users float64) float64 {
 				decided, _ := slices.BinarySearch(needed, users+0.5)
-				return float64(decided) / float64(*runs)
+				return float64(decided) / float64(*simulationRuns)
 			}
-			within(t, decidedBy(c.goal*fixed), 0.8, 1)
-			power, overFixed = decidedBy(float64(d.users)), fmt.Sprintf("%.2f", needed[*runs*8/10]/fixed)
+			checkAndFormatFraction(t, decidedBy(c.goal*fixed), 0.8, 1)
+			power, overFixed = decidedBy(float64(d.users)), fmt.Sprintf("%.2f", needed[*simulationRuns*8/10]/fixed)
 		}
-		t.Logf("| %s | +%g %% | %s | %s | %d | %s | %s |", d.metricText(), 100*c.change, d.text(), d.name, d.users, within(t, power, 0.77, 0.85), overFixed)
+		t.Logf("| %s | +%g %% | %s | %s | %d | %s | %s |", d.metricText(), 100*c.change, d.text(), d.name, d.users, checkAndFormatFraction(t, power, 0.77, 0.85), overFixed)
 	}
 }

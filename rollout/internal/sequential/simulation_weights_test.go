@@ -13,15 +13,15 @@ import (
 	"github.com/hoistflags/hoist/rollout/internal/sequential"
 )
 
-// regulars are users who return at every weight. Each keeps a bucket and a risk, which multiplies the error rate of either variant.
-type regulars struct {
+// returningUsers are users who return at every weight. Each keeps a bucket and a risk, which multiplies the error rate of either variant.
+type returningUsers struct {
 	buckets, risks []float64
 	known          bool // their first exposure has passed, so only the tests of single weights count them
 }
 
-// newRegulars draws users. With unequal risks, a tenth of them has four fifths of the errors.
-func newRegulars(users int, unequal bool, random *rand.Rand) *regulars {
-	r := &regulars{}
+// newReturningUsers draws users. With unequal risks, a tenth of them has four fifths of the errors.
+func newReturningUsers(users int, unequal bool, random *rand.Rand) *returningUsers {
+	r := &returningUsers{}
 	for user := range users {
 		risk := 1.0
 		if unequal && user%10 == 0 {
@@ -35,7 +35,7 @@ func newRegulars(users int, unequal bool, random *rand.Rand) *regulars {
 }
 
 // blocks yields the counts of each slot at the weight of p. The users arrive in random order.
-func (r *regulars) blocks(p population, random *rand.Rand) iter.Seq[[2]model.OutcomeCount] {
+func (r *returningUsers) blocks(p population, random *rand.Rand) iter.Seq[[2]model.OutcomeCount] {
 	return func(yield func([2]model.OutcomeCount) bool) {
 		waiting := random.Perm(len(r.buckets))
 		p.users = len(waiting)
@@ -63,7 +63,7 @@ type simulatedRollout struct {
 	metric    model.OutcomeMetric
 	version   int // state version at its start
 	steps     []population
-	returning func(*rand.Rand) *regulars // nil: each step has new users
+	returning func(*rand.Rand) *returningUsers // nil: each step has new users
 }
 
 func rolloutOf(m model.OutcomeMetric, steps ...population) simulatedRollout {
@@ -74,13 +74,13 @@ func rolloutOf(m model.OutcomeMetric, steps ...population) simulatedRollout {
 func (s simulatedRollout) run(random *rand.Rand) (_ experiment.Verdict, users float64) {
 	plan := &model.Plan{}
 	for _, p := range s.steps {
-		weight := percent(p.weight)
+		weight := toPercent(p.weight)
 		plan.Steps = append(plan.Steps, model.Step{SetWeight: &weight})
 	}
 	r := model.NewRollout(plan, model.TargetDefault, "stable")
 	r.Compared, r.StartVersion = newMetric(s.metric), s.version
 	r.Compared[0].Accepted = true
-	var returning *regulars
+	var returning *returningUsers
 	if s.returning != nil {
 		returning = s.returning(random)
 	}
@@ -114,16 +114,16 @@ func (s simulatedRollout) run(random *rand.Rand) (_ experiment.Verdict, users fl
 	return experiment.RolloutResultOf(r, s.metric.Key).Verdict, users
 }
 
-// ends returns the fraction of the runs that end with a verdict.
-func (s simulatedRollout) ends(want experiment.Verdict) float64 {
-	return fraction(func(random *rand.Rand) bool {
+// fractionEndingWith returns the fraction of the runs that end with a verdict.
+func (s simulatedRollout) fractionEndingWith(want experiment.Verdict) float64 {
+	return fractionOfRuns(func(random *rand.Rand) bool {
 		verdict, _ := s.run(random)
 		return verdict == want
 	})
 }
 
-// sameAtEach returns one step per weight, all with the same number of users and the same rates.
-func sameAtEach(a arrivals, users int, rates [2]float64, weights ...float64) (steps []population) {
+// identicalSteps returns one step per weight, all with the same number of users and the same rates.
+func identicalSteps(a trafficPattern, users int, rates [2]float64, weights ...float64) (steps []population) {
 	for _, weight := range weights {
 		steps = append(steps, population{a, users, weight, rates, 0})
 	}
@@ -132,63 +132,63 @@ func sameAtEach(a arrivals, users int, rates [2]float64, weights ...float64) (st
 
 func TestSimulation_Rollouts_Long(t *testing.T) {
 	t.Log("| guarded rollouts and margins | arrivals | measured | goal |")
-	for _, a := range []arrivals{steady(30), dailyCycles(20_000)} {
-		users := sorted(func(random *rand.Rand) float64 {
-			verdict, users := rolloutOf(errorRate, sameAtEach(a, 3000, [2]float64{0.016, 0.29}, 0.1, 0.25, 0.5, 0.75)...).run(random)
+	for _, a := range []trafficPattern{steadyTraffic(30), dailyCycleTraffic(20_000)} {
+		users := sortedTrialResults(func(random *rand.Rand) float64 {
+			verdict, users := rolloutOf(errorRateMetric, identicalSteps(a, 3000, [2]float64{0.016, 0.29}, 0.1, 0.25, 0.5, 0.75)...).run(random)
 			require.Equal(t, experiment.Worse, verdict)
 			return users
 		})
-		require.LessOrEqual(t, users[*runs/2], 300.0)
-		t.Logf("| 29 %% errors against 1.6 %% at a weight of 10 %%, the first of 4: median users until the rollback | %s | %.0f | ≤ 300 |", a.name, users[*runs/2])
+		require.LessOrEqual(t, users[*simulationRuns/2], 300.0)
+		t.Logf("| 29 %% errors against 1.6 %% at a weight of 10 %%, the first of 4: median users until the rollback | %s | %.0f | ≤ 300 |", a.name, users[*simulationRuns/2])
 	}
-	t.Logf("| the same with 3000 users at one weight: rolled back | %s | %s | 100 %% |", burst.name,
-		within(t, rolloutOf(errorRate, population{burst, 3000, 0.1, [2]float64{0.016, 0.29}, 0}).ends(experiment.Worse), 1, 1))
+	t.Logf("| the same with 3000 users at one weight: rolled back | %s | %s | 100 %% |", burstTraffic.name,
+		checkAndFormatFraction(t, rolloutOf(errorRateMetric, population{burstTraffic, 3000, 0.1, [2]float64{0.016, 0.29}, 0}).fractionEndingWith(experiment.Worse), 1, 1))
 
-	a := dailyCycles(500_000)
+	a := dailyCycleTraffic(500_000)
 	rolledBack := func(text string, r simulatedRollout, low, high float64, goal string) {
-		t.Logf("| %s: rolled back | %s | %s | %s |", text, a.name, within(t, r.ends(experiment.Worse), low, high), goal)
+		t.Logf("| %s: rolled back | %s | %s | %s |", text, a.name, checkAndFormatFraction(t, r.fractionEndingWith(experiment.Worse), low, high), goal)
 	}
 	harmless := func(text string, r simulatedRollout) { rolledBack(text, r, 0, 0.01, "≤ 1 %") }
-	drift := rolloutOf(errorRate, population{a, 5000, 0.01, [2]float64{0.01, 0.01}, 0}, population{a, 5000, 0.1, [2]float64{0.02, 0.02}, 0},
+	drift := rolloutOf(errorRateMetric, population{a, 5000, 0.01, [2]float64{0.01, 0.01}, 0}, population{a, 5000, 0.1, [2]float64{0.02, 0.02}, 0},
 		population{a, 5000, 0.5, [2]float64{0.08, 0.08}, 0})
 	harmless("no harm, weights 1, 10 and 50 %, base rate rising from 1 to 8 %", drift)
 	drift.version = 0
 	harmless("the same, started before cluster version 4", drift)
 
 	equal, eleven := [2]float64{0.05, 0.05}, []float64{0.01, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9}
-	long := rolloutOf(errorRate, sameAtEach(a, 2000, equal, eleven...)...)
+	long := rolloutOf(errorRateMetric, identicalSteps(a, 2000, equal, eleven...)...)
 	harmless("no harm, 2000 new users at each of 11 weights", long)
-	long.returning = func(random *rand.Rand) *regulars { return newRegulars(2000, true, random) }
+	long.returning = func(random *rand.Rand) *returningUsers { return newReturningUsers(2000, true, random) }
 	harmless("no harm, the same 2000 users with very unequal error rates at 11 weights", long)
-	short := rolloutOf(errorRate, sameAtEach(a, 3000, equal, 0.1, 0.25, 0.5, 0.75)...)
-	short.returning = func(random *rand.Rand) *regulars { return newRegulars(3000, true, random) }
+	short := rolloutOf(errorRateMetric, identicalSteps(a, 3000, equal, 0.1, 0.25, 0.5, 0.75)...)
+	short.returning = func(random *rand.Rand) *returningUsers { return newReturningUsers(3000, true, random) }
 	harmless("the same with 3000 users at 4 weights", short)
 
 	clean, loaded := [2]float64{0.01, 0.01}, population{a, 2000, 0.5, [2]float64{0.01, 0.05}, 0}
 	rolledBack("5 % errors against 1 % among 2000 users at 50 %, after 100000 clean users at 10 %",
-		rolloutOf(errorRate, population{a, 100_000, 0.1, clean, 0}, loaded), 0.9, 1, "≥ 90 %")
+		rolloutOf(errorRateMetric, population{a, 100_000, 0.1, clean, 0}, loaded), 0.9, 1, "≥ 90 %")
 	rolledBack("the same, with the clean users at 1, 10 and 25 %",
-		rolloutOf(errorRate, append(sameAtEach(a, 33_334, clean, 0.01, 0.1, 0.25), loaded)...), 0.9, 1, "≥ 90 %")
-	active := rolloutOf(errorRate, sameAtEach(a, 600, [2]float64{0.02, 0.3}, 0.1, 0.5)...)
-	active.returning = func(random *rand.Rand) *regulars {
-		users := newRegulars(600, false, random)
+		rolloutOf(errorRateMetric, append(identicalSteps(a, 33_334, clean, 0.01, 0.1, 0.25), loaded)...), 0.9, 1, "≥ 90 %")
+	active := rolloutOf(errorRateMetric, identicalSteps(a, 600, [2]float64{0.02, 0.3}, 0.1, 0.5)...)
+	active.returning = func(random *rand.Rand) *returningUsers {
+		users := newReturningUsers(600, false, random)
 		users.known = true // all were exposed before the first weight had settled
 		return users
 	}
 	rolledBack("the same 600 users at 10 and 50 %, 30 % errors against 2 %", active, 0.99, 1, "≥ 99 %")
 
-	guarded := errorRate
+	guarded := errorRateMetric
 	guarded.Margin = 1000
 	atMargin := population{a, 20_000, 0.1, [2]float64{0.01, 0.02}, 0}
 	t.Logf("| 2 %% errors against 1 %% at a weight of 10 %%, margin 1 point: called safe | %s | %s | ≤ 5 %% |", a.name,
-		within(t, rolloutOf(guarded, atMargin).ends(experiment.Harmless), 0, 0.05))
+		checkAndFormatFraction(t, rolloutOf(guarded, atMargin).fractionEndingWith(experiment.Harmless), 0, 0.05))
 	atMargin.users, atMargin.weight = 2000, 0.5
 	t.Logf("| the same among 2000 users at 50 %%, after 20000 clean users at 10 %%: called safe | %s | %s | ≤ 5 %% |", a.name,
-		within(t, rolloutOf(guarded, population{a, 20_000, 0.1, clean, 0}, atMargin).ends(experiment.Harmless), 0, 0.05))
-	p, sales := population{afterTrickle, 100_000, 0.1, [2]float64{0.02, 0.018}, 1.2}, revenue
+		checkAndFormatFraction(t, rolloutOf(guarded, population{a, 20_000, 0.1, clean, 0}, atMargin).fractionEndingWith(experiment.Harmless), 0, 0.05))
+	p, sales := population{burstAfterTrickle, 100_000, 0.1, [2]float64{0.02, 0.018}, 1.2}, revenueMetric
 	sales.Margin = 10_000
-	safe := fraction(func(random *rand.Rand) bool {
+	safe := fractionOfRuns(func(random *rand.Rand) bool {
 		return runExperiment(design{population: p}, sales, random).Metrics[0].Arms[1].Difference.Safe
 	})
-	t.Logf("| experiment, revenue 10 %% lower at a weight of 10 %%, margin 10 %%: called safe | %s | %s | ≤ 5 %% |", p.name, within(t, safe, 0, 0.05))
+	t.Logf("| experiment, revenue 10 %% lower at a weight of 10 %%, margin 10 %%: called safe | %s | %s | ≤ 5 %% |", p.name, checkAndFormatFraction(t, safe, 0, 0.05))
 }

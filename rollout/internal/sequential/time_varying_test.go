@@ -13,7 +13,7 @@ import (
 // runWithDailyEffects runs an experiment on a rate of 10 % with 1,000 users a day, whose relative effect differs from day to day. It
 // reports whether the treatment is safe to ship at any look, or with onlyAtEnd after the last day.
 func runWithDailyEffects(effects []float64, minDays int, onlyAtEnd bool, random *rand.Rand) bool {
-	d := design{population: population{steady(1000), 1000, 0.5, [2]float64{0.1}, 0}}
+	d := design{population: population{steadyTraffic(1000), 1000, 0.5, [2]float64{0.1}, 0}}
 	x := d.experiment(d.metric())
 	x.State, x.MinDuration = model.ExperimentRunning, model.Duration(int64(minDays)*day.Milliseconds())
 	x.BeginRound(0)
@@ -50,10 +50,10 @@ func TestSimulation_Novelty_Long(t *testing.T) {
 		{"+60 %, +30 %, then 0: a net effect of +13 % after 7 days", decaying, 7, false, 0},
 		{"+60 %, +30 %, then a lasting +20 %", lasting, 7, false, 0},
 	} {
-		if *runs < 100 && c.goal == 0 {
+		if *simulationRuns < 100 && c.goal == 0 {
 			continue
 		}
-		safe := fraction(func(random *rand.Rand) bool { return runWithDailyEffects(c.effects, c.minDays, c.onlyAtEnd, random) })
+		safe := fractionOfRuns(func(random *rand.Rand) bool { return runWithDailyEffects(c.effects, c.minDays, c.onlyAtEnd, random) })
 		minimum, when, measured, goal := "none", "at any look", fmt.Sprintf("%.1f %%", 100*safe), ""
 		if c.minDays > 0 {
 			minimum = fmt.Sprint(c.minDays, " days")
@@ -62,7 +62,7 @@ func TestSimulation_Novelty_Long(t *testing.T) {
 			when = "after 14 days"
 		}
 		if c.goal > 0 {
-			measured, goal = within(t, safe, 0, c.goal), fmt.Sprintf("≤ %g %%", 100*c.goal)
+			measured, goal = checkAndFormatFraction(t, safe, 0, c.goal), fmt.Sprintf("≤ %g %%", 100*c.goal)
 		}
 		t.Logf("| %s | %s | %s | %s | %s |", c.name, minimum, when, measured, goal)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/hoistflags/hoist/transport/kube/kubetest"
 )
 
-// definition returns the CRD file for HTTPRoutes, from the release channel that has sessionPersistence.
-func definition(t *testing.T) string {
+// httpRouteCRDPath returns the CRD file for HTTPRoutes, from the release channel that has sessionPersistence.
+func httpRouteCRDPath(t *testing.T) string {
 	download := exec.Command("go", "mod", "download", "-json", "sigs.k8s.io/gateway-api@v1.3.0")
 	download.Dir = t.TempDir()
 	message, err := download.Output()
@@ -29,7 +29,7 @@ func definition(t *testing.T) string {
 // The test uses a real API server with the example's manifest and RBAC rules. It writes the status, as a gateway would.
 func TestOutput_SetsHTTPRouteWeights_Long(t *testing.T) {
 	k := kubetest.Start(t)
-	k.Define(t, definition(t))
+	k.Define(t, httpRouteCRDPath(t))
 	k.Kubectl(t, "", "create", "-f", "../../../examples/proxies/kubernetes.yaml")
 	k.Kubectl(t, "", "create", "service", "clusterip", "shop-v1", "--clusterip=None")
 	cluster, err := kube.Connect(k.KubeconfigOf(t, "default", "hoist-gateway"), "")

@@ -35,11 +35,11 @@ func shopRoute(t *testing.T, canary float64, weights [2]int, parentRefs string, 
 	return h
 }
 
-func parentEntry(ref string, generation int, accepted string) string {
+func parentStatusJSON(ref string, generation int, accepted string) string {
 	return fmt.Sprintf(`{"parentRef": %s, "conditions": [{"type": "Accepted", "status": %q, "reason": "Why", "observedGeneration": %d}]}`, ref, accepted, generation)
 }
 
-const web = `{"name": "web"}`
+const webParentRef = `{"name": "web"}`
 
 func TestState_IgnoresStaleStatusEntries(t *testing.T) {
 	const (
@@ -48,22 +48,22 @@ func TestState_IgnoresStaleStatusEntries(t *testing.T) {
 		pending = "has not accepted the new weights yet"
 		missing = "check that it exists"
 	)
-	current := parentEntry(web, 2, "True")
+	current := parentStatusJSON(webParentRef, 2, "True")
 	for name, c := range map[string]struct {
 		refs    string
 		parents []string
 		problem string
 	}{
-		"former gateway":             {web, []string{current, parentEntry(`{"name": "old"}`, 1, "True")}, ""},
-		"former namespace":           {web, []string{parentEntry(`{"name": "web", "namespace": "old"}`, 2, "False"), current}, ""},
-		"former controller":          {web, []string{parentEntry(web, 1, "False"), current, parentEntry(web, 1, "True")}, ""},
-		"former listener":            {https, []string{parentEntry(http, 2, "False"), parentEntry(https, 2, "True")}, ""},
-		"one entry for all":          {http + "," + https, []string{parentEntry(`{"name": "web", "namespace": "default"}`, 2, "True")}, ""},
-		"no observedGeneration":      {web, []string{parentEntry(web, 0, "True")}, ""},
-		"one listener lags":          {http + "," + https, []string{parentEntry(http, 2, "True"), parentEntry(https, 1, "True")}, pending},
-		"one listener rejects":       {web, []string{parentEntry(http, 2, "True"), parentEntry(https, 2, "False")}, "reports Why"},
-		"only another port":          {`{"name": "web", "port": 443}`, []string{parentEntry(`{"name": "web", "port": 80}`, 2, "True")}, missing},
-		"only a Service of the name": {web, []string{parentEntry(`{"name": "web", "kind": "Service"}`, 2, "True")}, missing},
+		"former gateway":             {webParentRef, []string{current, parentStatusJSON(`{"name": "old"}`, 1, "True")}, ""},
+		"former namespace":           {webParentRef, []string{parentStatusJSON(`{"name": "web", "namespace": "old"}`, 2, "False"), current}, ""},
+		"former controller":          {webParentRef, []string{parentStatusJSON(webParentRef, 1, "False"), current, parentStatusJSON(webParentRef, 1, "True")}, ""},
+		"former listener":            {https, []string{parentStatusJSON(http, 2, "False"), parentStatusJSON(https, 2, "True")}, ""},
+		"one entry for all":          {http + "," + https, []string{parentStatusJSON(`{"name": "web", "namespace": "default"}`, 2, "True")}, ""},
+		"no observedGeneration":      {webParentRef, []string{parentStatusJSON(webParentRef, 0, "True")}, ""},
+		"one listener lags":          {http + "," + https, []string{parentStatusJSON(http, 2, "True"), parentStatusJSON(https, 1, "True")}, pending},
+		"one listener rejects":       {webParentRef, []string{parentStatusJSON(http, 2, "True"), parentStatusJSON(https, 2, "False")}, "reports Why"},
+		"only another port":          {`{"name": "web", "port": 443}`, []string{parentStatusJSON(`{"name": "web", "port": 80}`, 2, "True")}, missing},
+		"only a Service of the name": {webParentRef, []string{parentStatusJSON(`{"name": "web", "kind": "Service"}`, 2, "True")}, missing},
 		"no parentRefs":              {"", []string{current}, "no gateway has accepted"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,8 +93,8 @@ func TestState_UnresolvedBackendBlocksOnlyIfTheSplitMayUseIt(t *testing.T) {
 		{10, `Service "backend-2" not found`, false},
 	} {
 		entry := fmt.Sprintf(`{"parentRef": %s, "conditions": [{"type": "Accepted", "status": "True"},
-			{"type": "ResolvedRefs", "status": "False", "message": %q}]}`, web, c.message)
-		state := shopRoute(t, float64(c.canary), [2]int{100 - c.canary, c.canary}, web, entry).state("hoist")
+			{"type": "ResolvedRefs", "status": "False", "message": %q}]}`, webParentRef, c.message)
+		state := shopRoute(t, float64(c.canary), [2]int{100 - c.canary, c.canary}, webParentRef, entry).state("hoist")
 		require.Equal(t, c.inEffect, state.Problem == nil, c.message)
 		require.Contains(t, fmt.Sprint(state.Note, state.Problem), c.message)
 	}
@@ -114,7 +114,7 @@ func TestState_ComparesProportions(t *testing.T) {
 		"all zero":                  {0, [2]int{0, 0}, 999, true, true, ""},
 		"rounded":                   {0.01, [2]int{999, 1}, 999, false, false, "the percentages are rounded to fit max_weight 999"},
 	} {
-		h := shopRoute(t, c.canary, c.weights, web, parentEntry(web, 2, "True"))
+		h := shopRoute(t, c.canary, c.weights, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
 		h.maxWeight = c.maxWeight
 		state := h.state("hoist")
 		require.Equal(t, []any{c.rewrite, c.edited, c.note}, []any{state.Rewrite, state.Editor != "", state.Note}, name)
@@ -153,7 +153,7 @@ func TestKind_ValidatesMaxWeight(t *testing.T) {
 }
 
 func TestState_NamesEditorOfRules(t *testing.T) {
-	h := shopRoute(t, 10, [2]int{50, 50}, web, parentEntry(web, 2, "True"))
+	h := shopRoute(t, 10, [2]int{50, 50}, webParentRef, parentStatusJSON(webParentRef, 2, "True"))
 	require.NoError(t, json.Unmarshal([]byte(`{"metadata": {"managedFields": [
 		{"manager": "hoist", "fieldsV1": {"f:spec": {"f:rules": {}}}},
 		{"manager": "controller", "fieldsV1": {"f:status": {}}},

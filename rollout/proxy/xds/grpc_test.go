@@ -24,7 +24,7 @@ import (
 	"github.com/hoistflags/hoist/rollout/proxy"
 )
 
-func backend(t *testing.T) (address string, stop func()) {
+func startBackend(t *testing.T) (address string, stop func()) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	s := grpc.NewServer()
@@ -34,8 +34,8 @@ func backend(t *testing.T) (address string, stop func()) {
 	return listener.Addr().String(), s.Stop
 }
 
-// dial connects with the example's configuration.
-func dial(t *testing.T, edge string) healthv1.HealthClient {
+// dialThroughXDS connects with the example's configuration.
+func dialThroughXDS(t *testing.T, edge string) healthv1.HealthClient {
 	bootstrap, err := os.ReadFile("../../../examples/proxies/grpc-bootstrap.json")
 	require.NoError(t, err)
 	resolver, err := grpcxds.NewXDSResolverWithConfigForTesting([]byte(strings.Replace(string(bootstrap), "127.0.0.1:18000", edge, 1)))
@@ -49,8 +49,8 @@ func dial(t *testing.T, edge string) healthv1.HealthClient {
 func TestServer_GRPCClientsFollowSplit(t *testing.T) {
 	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	v1, _ := backend(t)
-	v2, _ := backend(t)
+	v1, _ := startBackend(t)
+	v2, _ := startBackend(t)
 	s, err := open(proxy.Settings{Listen: free[0], Folder: t.TempDir(), Routes: []string{"shop"},
 		Targets: map[string][]string{"v1": {v1}, "v2": {strings.Replace(v2, "127.0.0.1", "localhost", 1)}, "own": {}}}, nil)
 	require.NoError(t, err)
@@ -73,7 +73,7 @@ func TestServer_GRPCClientsFollowSplit(t *testing.T) {
 	require.NoError(t, write("0,v1,3865470567,v2|X-Canary,always,v2,cookie:beta,1,v2"))
 	require.ErrorContains(t, state().Problem, "no xDS client")
 
-	client := dial(t, free[0])
+	client := dialThroughXDS(t, free[0])
 	call := func(headers ...string) string {
 		var from peer.Peer
 		_, err := client.Check(metadata.AppendToOutgoingContext(t.Context(), headers...), &healthv1.HealthCheckRequest{}, grpc.Peer(&from))

@@ -19,8 +19,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/proxy"
 )
 
-// halves returns a snapshot in which half of all users get the canary.
-func halves(t *testing.T) *evaluator.Snapshot {
+// snapshotWithEvenSplit returns a snapshot in which half of all users get the canary.
+func snapshotWithEvenSplit(t *testing.T) *evaluator.Snapshot {
 	flag, err := evaluator.DecodeFlag([]byte(`{"key":"checkout","type":"string","enabled":true,
 		"variants":[{"key":"stable","value":"s"},{"key":"canary","value":"c"}],
 		"default":{"split":{"salt":"s","weights":[{"variant":"stable","weight":50000},{"variant":"canary","weight":50000}]}}}`))
@@ -35,8 +35,8 @@ func halves(t *testing.T) *evaluator.Snapshot {
 func TestLoad_ReportsUnreachableTarget(t *testing.T) {
 	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	v1, _ := backend(t)
-	v2, crash := backend(t)
+	v1, _ := startBackend(t)
+	v2, crash := startBackend(t)
 	file, err := proxy.Parse(fmt.Appendf(nil, `web-1: {kind: xds, listen: %q, folder: %q, routes: [shop], targets: {v1: [%q], v2: [%q]}}`,
 		free[0], t.TempDir(), v1, v2), map[string]proxy.Kind{"xds": Kind(nil)})
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestLoad_ReportsUnreachableTarget(t *testing.T) {
 	var traffic atomic.Pointer[model.RouteTraffic]
 	route := &model.Route{RoutePlan: model.RoutePlan{Key: "shop", Flag: "checkout", User: "X-User",
 		Targets: []model.RouteTarget{{Variant: "stable", Target: "v1"}, {Variant: "canary", Target: "v2"}}}}
-	reconciler := &proxy.Reconciler{Proxies: *file, Live: evaluator.NewLive(halves(t)), Logger: slog.New(slog.DiscardHandler),
+	reconciler := &proxy.Reconciler{Proxies: *file, Live: evaluator.NewLive(snapshotWithEvenSplit(t)), Logger: slog.New(slog.DiscardHandler),
 		Exchange: func(_ context.Context, reports []fsm.RouteReport) ([]proxy.Route, error) {
 			for _, r := range reports {
 				traffic.Store(r.Traffic)
@@ -59,7 +59,7 @@ func TestLoad_ReportsUnreachableTarget(t *testing.T) {
 	defer cancel()
 	working.Go(func() { reconciler.Run(ctx) })
 
-	client := dial(t, free[0])
+	client := dialThroughXDS(t, free[0])
 	callUntil := func(holds func(*model.RouteTraffic) bool) {
 		t.Helper()
 		require.Eventually(t, func() bool {

@@ -20,7 +20,7 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-func notification(alerts ...string) []byte {
+func alertmanagerPayload(alerts ...string) []byte {
 	return []byte(`{"version":"4","status":"firing","alerts":[` + strings.Join(alerts, ",") + `]}`)
 }
 
@@ -31,41 +31,43 @@ func reserveOneMiB(bytes int64) error {
 	return nil
 }
 
-func read(t *testing.T, payload []byte) Notification {
+func mustReadNotification(t *testing.T, payload []byte) Notification {
 	t.Helper()
 	n, err := Read(bytes.NewReader(payload), reserveOneMiB)
 	require.NoError(t, err)
 	return n
 }
 
-func firing(t *testing.T, payload []byte) []model.Alert { return read(t, payload).Firing }
+func readFiringAlerts(t *testing.T, payload []byte) []model.Alert {
+	return mustReadNotification(t, payload).Firing
+}
 
-func entry(status, fingerprint, startsAt string) string {
+func alertJSON(status, fingerprint, startsAt string) string {
 	return fmt.Sprintf(`{"status":%q,"fingerprint":%q,"startsAt":%q,"labels":{"alertname":"Errors","code":500}}`, status, fingerprint, startsAt)
 }
 
 func TestRead_IdentifiesAlertmanagerAlerts(t *testing.T) {
 	const noon = "2026-03-01T12:00:00.5Z"
-	one := firing(t, notification(entry("firing", "a", noon), entry("resolved", "b", noon)))
+	one := readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", noon), alertJSON("resolved", "b", noon)))
 	require.Len(t, one, 1)
 	require.Equal(t, "Errors", one[0].Name)
-	require.Equal(t, one, firing(t, notification(entry("firing", "a", "2026-03-01T13:00:00.500+01:00"), entry("firing", "a", noon))))
-	require.NotEqual(t, one, firing(t, notification(entry("firing", "b", noon))))
-	require.NotEqual(t, one, firing(t, notification(entry("firing", "a", "2026-03-01T12:00:01Z"))))
-	require.Empty(t, firing(t, notification(entry("resolved", "a", noon))))
-	require.Empty(t, firing(t, []byte(`{"status":"resolved","alerts":[{}]}`)))
-	require.NotZero(t, firing(t, notification(entry("firing", "", noon)))[0].AlertID, "the labels replace a missing fingerprint")
+	require.Equal(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T13:00:00.500+01:00"), alertJSON("firing", "a", noon))))
+	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "b", noon))))
+	require.NotEqual(t, one, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", "2026-03-01T12:00:01Z"))))
+	require.Empty(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("resolved", "a", noon))))
+	require.Empty(t, readFiringAlerts(t, []byte(`{"status":"resolved","alerts":[{}]}`)))
+	require.NotZero(t, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "", noon)))[0].AlertID, "the labels replace a missing fingerprint")
 	for _, start := range []string{"", "yesterday", "0001-01-01T00:00:00Z"} {
-		require.Equal(t, []model.Alert{{Name: "Errors"}}, firing(t, notification(entry("firing", "a", start))), start)
+		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(alertJSON("firing", "a", start))), start)
 	}
 }
 
 func TestRead_KeepsNewestOfLargeGroup(t *testing.T) {
 	var list []string
 	for i := range 2 * model.MaxAlerts {
-		list = append(list, entry("firing", fmt.Sprint(i), fmt.Sprintf("2026-03-01T12:00:00.%03dZ", i)))
+		list = append(list, alertJSON("firing", fmt.Sprint(i), fmt.Sprintf("2026-03-01T12:00:00.%03dZ", i)))
 	}
-	got := firing(t, notification(list...))
+	got := readFiringAlerts(t, alertmanagerPayload(list...))
 	require.Len(t, got, model.MaxAlerts+1)
 	require.EqualValues(t, model.MaxAlerts-1, got[model.MaxAlerts].StartsAt%1000)
 }
@@ -77,7 +79,7 @@ func TestRead_OtherBodiesAlwaysFire(t *testing.T) {
 		`{"action":"triggered","data":{"triggered_rule":"New issue"}}`:            "New issue",
 		`{"event":{"event_type":"incident.triggered","data":{"title":"Outage"}}}`: "Outage",
 	} {
-		require.Equal(t, []model.Alert{{Name: name}}, firing(t, []byte(body)), body)
+		require.Equal(t, []model.Alert{{Name: name}}, readFiringAlerts(t, []byte(body)), body)
 	}
 }
 
@@ -98,7 +100,7 @@ func TestRecipes_Parse(t *testing.T) {
 	require.NoError(t, err)
 	blocks := regexp.MustCompile("(?s)```json\n(.*?)```").FindAllSubmatch(page, -1)
 	require.Len(t, blocks, 3)
-	require.Equal(t, []model.Alert{{Name: "$ALERT_TITLE"}}, firing(t, blocks[0][1]))
+	require.Equal(t, []model.Alert{{Name: "$ALERT_TITLE"}}, readFiringAlerts(t, blocks[0][1]))
 	var headers map[string]string
 	require.NoError(t, json.Unmarshal(blocks[1][1], &headers))
 	require.Contains(t, headers["Authorization"], "Bearer hst_trg_")
@@ -108,18 +110,18 @@ func TestRecipes_Parse(t *testing.T) {
 }
 
 func TestRead_FieldOrderDoesNotMatter(t *testing.T) {
-	require.Empty(t, firing(t, []byte(`{"alerts":[{}],"status":"resolved"}`)))
-	require.Len(t, firing(t, []byte(`{"alerts":[{},{"status":"resolved"}],"status":"firing"}`)), 1)
+	require.Empty(t, readFiringAlerts(t, []byte(`{"alerts":[{}],"status":"resolved"}`)))
+	require.Len(t, readFiringAlerts(t, []byte(`{"alerts":[{},{"status":"resolved"}],"status":"firing"}`)), 1)
 	sum := sha256.Sum256([]byte(`{"a":"\u003c","b":1}`)) // the ID that triggers have stored
-	require.Equal(t, hex.EncodeToString(sum[:8]), firing(t, notification(`{"labels":{"b":1, "a":"<"},"startsAt":"2026-03-01T12:00:00Z"}`))[0].Fingerprint)
+	require.Equal(t, hex.EncodeToString(sum[:8]), readFiringAlerts(t, alertmanagerPayload(`{"labels":{"b":1, "a":"<"},"startsAt":"2026-03-01T12:00:00Z"}`))[0].Fingerprint)
 }
 
 func TestRead_IgnoresGrafanaDatasourceAlerts(t *testing.T) {
 	for _, name := range []string{"DatasourceNoData", "DatasourceError"} {
 		generated := `{"status":"firing","labels":{"alertname":"` + name + `","rulename":"Errors","datasource_uid":"p"}}`
-		require.Equal(t, Notification{Ignored: true}, read(t, notification(generated)))
-		require.Equal(t, []model.Alert{{Name: "Errors"}}, firing(t, notification(generated, entry("firing", "", ""))))
-		require.Len(t, firing(t, notification(`{"labels":{"alertname":"`+name+`"}}`)), 1, "a user's rule with that name fires")
+		require.Equal(t, Notification{Ignored: true}, mustReadNotification(t, alertmanagerPayload(generated)))
+		require.Equal(t, []model.Alert{{Name: "Errors"}}, readFiringAlerts(t, alertmanagerPayload(generated, alertJSON("firing", "", ""))))
+		require.Len(t, readFiringAlerts(t, alertmanagerPayload(`{"labels":{"alertname":"`+name+`"}}`)), 1, "a user's rule with that name fires")
 	}
 }
 
@@ -129,19 +131,19 @@ func TestRead_FailsIfTheBodyBreaks(t *testing.T) {
 }
 
 func TestRead_KeepsAlertsBeforeAValueThatExceedsMemory(t *testing.T) {
-	n := read(t, notification(entry("firing", "", ""), `{"annotations":"`+strings.Repeat("a", 1<<20)+`"}`))
+	n := mustReadNotification(t, alertmanagerPayload(alertJSON("firing", "", ""), `{"annotations":"`+strings.Repeat("a", 1<<20)+`"}`))
 	require.Equal(t, Notification{Firing: []model.Alert{{Name: "Errors"}}, TooLarge: true}, n)
 }
 
 func TestRead_MemoryDoesNotGrowWithItems(t *testing.T) {
 	const items = 200_000
 	for name, payload := range map[string][]byte{
-		"alerts": notification(strings.Repeat("{},", items) + "{}"),
+		"alerts": alertmanagerPayload(strings.Repeat("{},", items) + "{}"),
 		"fields": []byte(`{"x":{` + strings.Repeat(`"a":[],`, items) + `"a":0}}`),
 	} {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		require.Equal(t, Notification{Firing: []model.Alert{{}}}, read(t, payload), name)
+		require.Equal(t, Notification{Firing: []model.Alert{{}}}, mustReadNotification(t, payload), name)
 		runtime.ReadMemStats(&after)
 		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(items), name)
 	}

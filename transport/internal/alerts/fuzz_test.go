@@ -19,7 +19,7 @@ import (
 func FuzzRead(f *testing.F) {
 	const noon = "2026-03-01T12:00:00.5Z"
 	for _, payload := range []string{
-		string(notification(entry("firing", "a", noon), entry("resolved", "b", noon), entry("firing", "", "2026-03-01T13:00:00+02:00"))),
+		string(alertmanagerPayload(alertJSON("firing", "a", noon), alertJSON("resolved", "b", noon), alertJSON("firing", "", "2026-03-01T13:00:00+02:00"))),
 		`{"alerts":[{"labels":{"alertname":"DatasourceError","rulename":"r"}},{"status":"firing"},7],"truncatedAlerts":2,"status":"resolved"}`,
 		`{"status":"firing","status":"resolved","alerts":[{"labels":{"alertname":"` + "\xff" + `"}}]} x`,
 		`{"title":"a\n\"b\" \\ \u202e\ud83d\ude00 <hst_trg_abc_DEF123>"}`,
@@ -54,13 +54,13 @@ func FuzzRead(f *testing.F) {
 			for _, alert := range got.Firing {
 				found[alert] = true
 			}
-			require.Equal(t, firingByLibrary(payload), found)
+			require.Equal(t, referenceFiringAlerts(payload), found)
 		}
 	})
 }
 
-// firingByLibrary returns the set of firing alerts in valid JSON, which it decodes with encoding/json.
-func firingByLibrary(payload []byte) map[model.Alert]bool {
+// referenceFiringAlerts returns the set of firing alerts in valid JSON, which it decodes with encoding/json.
+func referenceFiringAlerts(payload []byte) map[model.Alert]bool {
 	var entries []json.RawMessage
 	hasList := json.Unmarshal(valueAt(payload, "alerts"), &entries) == nil && entries != nil
 	groupStatus := stringAt(payload, "status")

@@ -11,16 +11,16 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// ConnectTo returns a client for the environment dev.
-func ConnectTo(t testing.TB, url string) *client.Services {
+// NewConnectClient returns a client for the environment dev.
+func NewConnectClient(t testing.TB, url string) *client.Services {
 	t.Helper()
 	c, err := client.OpenServices(client.ServicesConfig{Address: url, UserID: "ann", UserEmail: "ann@example.com"})
 	require.NoError(t, err)
 	return c
 }
 
-// RequireError checks the Connect code and the hoist error code, and returns the error details.
-func RequireError(t *testing.T, err error, code connect.Code, machine string) *hoistv1.ErrorInfo {
+// RequireConnectError checks the Connect code and the hoist error code, and returns the error details.
+func RequireConnectError(t *testing.T, err error, code connect.Code, machine string) *hoistv1.ErrorInfo {
 	t.Helper()
 	require.Error(t, err)
 	require.Equal(t, code, connect.CodeOf(err), err)
@@ -31,7 +31,7 @@ func RequireError(t *testing.T, err error, code connect.Code, machine string) *h
 	return info
 }
 
-// ReportRoute reports a proxy's status, as an edge does.
-func ReportRoute(t *testing.T, url, output string) Response {
+// ReportRouteStatus reports a proxy's status, as an edge does.
+func ReportRouteStatus(t *testing.T, url, output string) Response {
 	return Do(t, http.MethodPost, url+"/hoist.v1.RouteService/Report", `{"environment":"dev","reports":[{"route":"shop","output":`+output+`}]}`, "Content-Type", "application/json")
 }

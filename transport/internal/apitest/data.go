@@ -9,17 +9,17 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// FlagBody is the JSON of the flag "checkout".
-const FlagBody = `{"key":"checkout","type":"boolean","enabled":true,"tags":["shop"],"owner":"payments",
+// CheckoutFlagJSON is the JSON of the flag "checkout".
+const CheckoutFlagJSON = `{"key":"checkout","type":"boolean","enabled":true,"tags":["shop"],"owner":"payments",
 	"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`
 
-// SimpleFlag returns the JSON of a boolean flag that serves variant.
-func SimpleFlag(key, variant string) string {
+// BoolFlagServing returns the JSON of a boolean flag that serves variant.
+func BoolFlagServing(key, variant string) string {
 	return `{"key":"` + key + `","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"` + variant + `"}}`
 }
 
-// GoldenNode returns a node with the state that the golden responses assume: six flags, at revision 42.
-func GoldenNode(t testing.TB) *Node {
+// NewGoldenNode returns a node with the state that the golden responses assume: six flags, at revision 42.
+func NewGoldenNode(t testing.TB) *Node {
 	t.Helper()
 	n := NewNode(t)
 	for _, flag := range []string{
@@ -31,10 +31,10 @@ func GoldenNode(t testing.TB) *Node {
 		`{"key":"legacy","type":"string","variants":[{"key":"a","value":"a"}],"default":{"variant":"a"}}`,
 		`{"key":"hidden","type":"boolean","enabled":true,"archived":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`,
 	} {
-		n.Put(t, flag)
+		n.PutFlagJSON(t, flag)
 	}
-	n.SkipTo(42)
-	receipt := n.Put(t, `{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
+	n.SkipToRevision(42)
+	receipt := n.PutFlagJSON(t, `{"key":"banner","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"default":{"variant":"on"}}`)
 	require.Equal(t, uint64(42), receipt.Revision)
 	return n
 }
@@ -49,8 +49,8 @@ func (n *Node) Flag(t testing.TB, key string) *evaluator.Flag {
 	return record.Flag()
 }
 
-// OneUser is an OFREP request for the user "user-1".
-const OneUser = `{"context":{"targetingKey":"user-1"}}`
+// OFREPRequestBody is an OFREP request for the user "user-1".
+const OFREPRequestBody = `{"context":{"targetingKey":"user-1"}}`
 
 // PreviewResponse is the JSON of an impact preview.
 type PreviewResponse struct {
@@ -69,10 +69,10 @@ type PreviewResponse struct {
 	}
 }
 
-// PromotionOf returns the body of a promotion request. more is appended to its fields.
-func PromotionOf(from, to, kind, more string) string {
+// PromotionBody returns the body of a promotion request. more is appended to its fields.
+func PromotionBody(from, to, kind, more string) string {
 	return fmt.Sprintf(`{"sourceEnvironment":%q,"targetEnvironment":%q,"promotionType":%q%s}`, from, to, kind, more)
 }
 
-// PayFlag is the JSON of the enabled flag "pay".
-const PayFlag = `{"key":"pay","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`
+// PayFlagJSON is the JSON of the enabled flag "pay".
+const PayFlagJSON = `{"key":"pay","type":"boolean","enabled":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"on"}}`

@@ -47,7 +47,7 @@ func (s *EventStream) ReadPreamble() *EventStream {
 	require.Equal(s.t, "text/event-stream", s.Res.Header.Get("Content-Type"))
 	require.Equal(s.t, "no-store, no-transform", s.Res.Header.Get("Cache-Control"))
 	require.Equal(s.t, "no", s.Res.Header.Get("X-Accel-Buffering"))
-	first := s.Block()
+	first := s.ReadBlock()
 	require.Len(s.t, first, 2)
 	require.Regexp(s.t, `^retry: [12]\d{3}$`, first[0])
 	require.Equal(s.t, ":", first[1])
@@ -59,23 +59,23 @@ func (s *EventStream) AskedToRetry() bool {
 	s.t.Helper()
 	require.Equal(s.t, http.StatusOK, s.Res.StatusCode, "any other status ends an EventSource permanently")
 	require.Equal(s.t, "text/event-stream", s.Res.Header.Get("Content-Type"))
-	later, err := regexp.MatchString(`^retry: (1[0-4]|[5-9])\d{3}$`, s.Block()[0])
+	later, err := regexp.MatchString(`^retry: (1[0-4]|[5-9])\d{3}$`, s.ReadBlock()[0])
 	require.NoError(s.t, err)
 	return later
 }
 
-// AwaitEnd reads to the end of the stream and returns how long that took.
-func (s *EventStream) AwaitEnd() time.Duration {
+// WaitForEnd reads to the end of the stream and returns how long that took.
+func (s *EventStream) WaitForEnd() time.Duration {
 	s.t.Helper()
 	began := time.Now()
-	for s.Block() != nil {
+	for s.ReadBlock() != nil {
 	}
 	require.NoError(s.t, s.In.Err(), "an orderly end")
 	return time.Since(began)
 }
 
-// Block reads the lines up to the next empty line. It returns nil at the end of the stream.
-func (s *EventStream) Block() []string {
+// ReadBlock reads the lines up to the next empty line. It returns nil at the end of the stream.
+func (s *EventStream) ReadBlock() []string {
 	var lines []string
 	for s.In.Scan() {
 		if s.In.Text() == "" {
@@ -86,11 +86,11 @@ func (s *EventStream) Block() []string {
 	return nil
 }
 
-// Event reads the next event and returns its position, which is its id without the digest.
-func (s *EventStream) Event() string {
+// ReadEventPosition reads the next event and returns its position, which is its id without the digest.
+func (s *EventStream) ReadEventPosition() string {
 	s.t.Helper()
 	for {
-		lines := s.Block()
+		lines := s.ReadBlock()
 		require.NotNil(s.t, lines, "the stream ended")
 		if lines[0] == ":" {
 			continue
@@ -131,6 +131,6 @@ func EvaluateBulk(t *testing.T, web *http.Client, query string, headers ...strin
 // StreamURI returns the event stream URI of a bulk response.
 func StreamURI(t *testing.T, bulk Response) string {
 	t.Helper()
-	first := Field(t, bulk.Body, "eventStreams").([]any)[0].(map[string]any)
+	first := JSONField(t, bulk.Body, "eventStreams").([]any)[0].(map[string]any)
 	return "http://node" + first["endpoint"].(map[string]any)["requestUri"].(string)
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// KeysOf returns the keys of the items in a REST list.
-func KeysOf(t *testing.T, body string) []string {
+// ItemKeys returns the keys of the items in a REST list.
+func ItemKeys(t *testing.T, body string) []string {
 	t.Helper()
 	var list struct{ Items []struct{ Key string } }
 	require.NoError(t, json.Unmarshal([]byte(body), &list), body)
@@ -54,8 +54,8 @@ func Do(t testing.TB, method, url, body string, headers ...string) Response {
 	return Response{res.StatusCode, res.Header, string(text)}
 }
 
-// Field returns the value at path in a JSON document.
-func Field(t testing.TB, text string, path ...string) any {
+// JSONField returns the value at path in a JSON document.
+func JSONField(t testing.TB, text string, path ...string) any {
 	t.Helper()
 	var v any
 	require.NoError(t, json.Unmarshal([]byte(text), &v), text)
@@ -67,10 +67,10 @@ func Field(t testing.TB, text string, path ...string) any {
 	return v
 }
 
-// OFREPFlag evaluates one flag over OFREP with a token.
-func OFREPFlag(t *testing.T, url, key, token string, headers ...string) Response {
+// EvaluateOverOFREP evaluates one flag over OFREP with a token.
+func EvaluateOverOFREP(t *testing.T, url, key, token string, headers ...string) Response {
 	t.Helper()
-	return Post(t, url+"/ofrep/v1/evaluate/flags/"+key, OneUser, append(Bearer(token), headers...)...)
+	return Post(t, url+"/ofrep/v1/evaluate/flags/"+key, OFREPRequestBody, append(BearerHeader(token), headers...)...)
 }
 
 func (a Response) StatusText() string { return strconv.Itoa(a.Status) }
@@ -89,9 +89,9 @@ func OpenBrowserSession(t *testing.T, web *httptest.Server, token string) []stri
 	return []string{"Cookie", value, "Sec-Fetch-Site", "same-origin"}
 }
 
-// RequireCode checks the status and the hoist error code of a response.
-func RequireCode(t *testing.T, a Response, status int, code string) {
+// RequireHTTPError checks the status and the hoist error code of a response.
+func RequireHTTPError(t *testing.T, a Response, status int, code string) {
 	t.Helper()
 	require.Equal(t, status, a.Status, a.Body)
-	require.Equal(t, code, Field(t, a.Body, "code"), a.Body)
+	require.Equal(t, code, JSONField(t, a.Body, "code"), a.Body)
 }

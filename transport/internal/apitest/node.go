@@ -16,19 +16,19 @@ import (
 	"github.com/hoistflags/hoist/internal/format/valueschema"
 )
 
-// Load writes the definitions in one atomic batch, staged in parts if it is large.
-func (n *Node) Load(t *testing.T, flags, segments []json.RawMessage) {
+// WriteDefinitions writes the definitions in one atomic batch, staged in parts if it is large.
+func (n *Node) WriteDefinitions(t *testing.T, flags, segments []json.RawMessage) {
 	t.Helper()
-	batch := fsm.Batch{Scope: Dev}
+	batch := fsm.Batch{Scope: DevScope}
 	for _, data := range segments {
 		s, err := evaluator.DecodeSegment(data)
 		require.NoError(t, err)
-		batch.Commands = append(batch.Commands, fsm.PutSegment{Scope: Dev, Segment: s})
+		batch.Commands = append(batch.Commands, fsm.PutSegment{Scope: DevScope, Segment: s})
 	}
 	for _, data := range flags {
 		f, err := evaluator.DecodeFlag(data)
 		require.NoError(t, err)
-		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: Dev, Flag: f})
+		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: DevScope, Flag: f})
 	}
 	parts, err := fsm.Split(batch, "load")
 	require.NoError(t, err)
@@ -39,11 +39,11 @@ func (n *Node) Load(t *testing.T, flags, segments []json.RawMessage) {
 
 // PutExperimentFlag creates a flag with a running experiment that assigns 99.999 % of users to "on".
 func (n *Node) PutExperimentFlag(t testing.TB) {
-	n.Put(t, `{"key":"checkout","type":"boolean","enabled":true,"clientVisible":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`)
-	n.Write(t, fsm.PutMetric{Scope: Dev, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
-	n.Write(t, fsm.PutExperiment{Scope: Dev, Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "sales",
+	n.PutFlagJSON(t, `{"key":"checkout","type":"boolean","enabled":true,"clientVisible":true,"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`)
+	n.Write(t, fsm.PutMetric{Scope: DevScope, Metric: &model.OutcomeMetric{Key: "sales", Kind: model.OutcomeRate, Event: "purchase", Good: model.GoodUp, Window: 60_000}})
+	n.Write(t, fsm.PutExperiment{Scope: DevScope, Plan: &model.ExperimentPlan{Key: "button", Flag: "checkout", Metric: "sales",
 		Arms: []model.ExperimentArm{{Variant: "off", Weight: 1}, {Variant: "on", Weight: 99_999}}}})
-	n.Write(t, fsm.TransitionExperiment{Scope: Dev, Key: "button", Move: model.ExperimentStart})
+	n.Write(t, fsm.TransitionExperiment{Scope: DevScope, Key: "button", Move: model.ExperimentStart})
 }
 
 const (
@@ -53,13 +53,13 @@ const (
 
 // Node is a single-server log that applies each proposal immediately.
 type Node struct {
-	Mu        sync.Mutex
-	Store     *fsm.Store
-	Index     uint64
-	Fail      error // if set, Propose returns this error
-	Proposals []fsm.Proposal
-	DataAge   time.Duration
-	NoLeader  bool // ReadIndex fails
+	Mu         sync.Mutex
+	Store      *fsm.Store
+	Index      uint64
+	ProposeErr error // if set, Propose returns this error
+	Proposals  []fsm.Proposal
+	DataAge    time.Duration
+	NoLeader   bool // ReadIndex fails
 }
 
 // NewNode returns the node of a new cluster.
@@ -71,13 +71,13 @@ func NewNodeWithEpoch(t testing.TB, epoch string) *Node {
 	n := &Node{Store: fsm.NewStore()}
 	for _, c := range fsm.BootstrapCommands("s1", ClusterID, epoch) {
 		n.Index = 0
-		n.System(t, c)
+		n.ProposeAsSystem(t, c)
 	}
 	return n
 }
 
-// System proposes a command as the system actor.
-func (n *Node) System(t testing.TB, c fsm.Command) {
+// ProposeAsSystem proposes a command as the system actor.
+func (n *Node) ProposeAsSystem(t testing.TB, c fsm.Command) {
 	t.Helper()
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(t, err)
@@ -88,8 +88,8 @@ func (n *Node) System(t testing.TB, c fsm.Command) {
 func (n *Node) Propose(ctx context.Context, p *fsm.Proposal) (fsm.Receipt, error) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
-	if n.Fail != nil {
-		return fsm.Receipt{}, n.Fail
+	if n.ProposeErr != nil {
+		return fsm.Receipt{}, n.ProposeErr
 	}
 	n.Proposals = append(n.Proposals, *p)
 	stamped := *p
@@ -123,8 +123,8 @@ func (n *Node) SetAge(age time.Duration) {
 	n.DataAge = age
 }
 
-// SkipTo appends empty entries, so that the next write gets this revision.
-func (n *Node) SkipTo(revision uint64) {
+// SkipToRevision appends empty entries, so that the next write gets this revision.
+func (n *Node) SkipToRevision(revision uint64) {
 	n.Mu.Lock()
 	defer n.Mu.Unlock()
 	for n.Index+1 < revision {
@@ -152,11 +152,11 @@ func (n *Node) Write(t testing.TB, c fsm.Command) fsm.Receipt {
 	return receipt
 }
 
-// Dev is the environment that the fixture writes to.
-var Dev = model.Scope{Tenant: "default", Environment: "dev"}
+// DevScope is the environment that the fixture writes to.
+var DevScope = model.Scope{Tenant: "default", Environment: "dev"}
 
-// Put writes a flag given as JSON into dev.
-func (n *Node) Put(t testing.TB, flag string) fsm.Receipt {
+// PutFlagJSON writes a flag given as JSON into dev.
+func (n *Node) PutFlagJSON(t testing.TB, flag string) fsm.Receipt {
 	t.Helper()
 	f, err := evaluator.DecodeFlag([]byte(flag))
 	require.NoError(t, err)
@@ -165,11 +165,11 @@ func (n *Node) Put(t testing.TB, flag string) fsm.Receipt {
 
 func (n *Node) PutFlag(t testing.TB, f *evaluator.Flag) fsm.Receipt {
 	t.Helper()
-	return n.Write(t, fsm.PutFlag{Scope: Dev, Flag: f})
+	return n.Write(t, fsm.PutFlag{Scope: DevScope, Flag: f})
 }
 
-// Restarted returns a node that is rebuilt from this node's stored state.
-func (n *Node) Restarted(t *testing.T) *Node {
+// RestartedCopy returns a node that is rebuilt from this node's stored state.
+func (n *Node) RestartedCopy(t *testing.T) *Node {
 	t.Helper()
 	var kept bytes.Buffer
 	require.NoError(t, n.Store.State().Save(&kept))
@@ -178,10 +178,10 @@ func (n *Node) Restarted(t *testing.T) *Node {
 	return again
 }
 
-// NewestNode returns a node at the newest state version.
-func NewestNode(t *testing.T) *Node {
+// NewNodeAtNewestVersion returns a node at the newest state version.
+func NewNodeAtNewestVersion(t *testing.T) *Node {
 	t.Helper()
 	n := NewNode(t)
-	n.System(t, fsm.RaiseVersion{Version: fsm.StateVersion})
+	n.ProposeAsSystem(t, fsm.RaiseVersion{Version: fsm.StateVersion})
 	return n
 }

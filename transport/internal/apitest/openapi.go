@@ -16,7 +16,7 @@ import (
 // OpenAPIDocument returns the server's OpenAPI document, as JSON and decoded.
 func OpenAPIDocument(t *testing.T) (string, map[string]any) {
 	t.Helper()
-	web, _ := Serve(t, NewNode(t), WithCalendars)
+	web, _ := StartServer(t, NewNode(t), WithCalendars)
 	got := Do(t, "GET", web.URL+rest.OpenAPIPath, "")
 	require.Equal(t, http.StatusOK, got.Status)
 	var document map[string]any
@@ -24,8 +24,8 @@ func OpenAPIDocument(t *testing.T) (string, map[string]any) {
 	return web.URL, document
 }
 
-// Operations returns all documented operations, such as "GET /api/v1/rollouts/{id}".
-func Operations(t *testing.T) (names []string) {
+// OpenAPIOperations returns all documented operations, such as "GET /api/v1/rollouts/{id}".
+func OpenAPIOperations(t *testing.T) (names []string) {
 	t.Helper()
 	_, document := OpenAPIDocument(t)
 	for path, methods := range document["paths"].(map[string]any) {
@@ -36,8 +36,8 @@ func Operations(t *testing.T) (names []string) {
 	return names
 }
 
-// Validate checks a JSON body against the schema at a JSON pointer of the document.
-func Validate(t *testing.T, document map[string]any, pointer, body string) error {
+// ValidateAgainstSchema checks a JSON body against the schema at a JSON pointer of the document.
+func ValidateAgainstSchema(t *testing.T, document map[string]any, pointer, body string) error {
 	t.Helper()
 	compiler := jsonschema.NewCompiler()
 	require.NoError(t, compiler.AddResource("openapi.json", document))
@@ -69,7 +69,7 @@ func RequireMatchesOpenAPI(t *testing.T, document map[string]any, name string, g
 		require.GreaterOrEqual(t, got.Status, 400, "%s: %d is not described", name, got.Status)
 		require.Equal(t, "application/problem+json", got.Header.Get("Content-Type"))
 	}
-	require.NoError(t, Validate(t, document, pointer, got.Body), "%s returns %s", name, got.Body)
+	require.NoError(t, ValidateAgainstSchema(t, document, pointer, got.Body), "%s returns %s", name, got.Body)
 	require.NotEmpty(t, got.Header.Get("Hoist-Revision"), name)
 	require.NotEmpty(t, got.Header.Get("Hoist-Epoch"), name)
 }

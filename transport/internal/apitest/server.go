@@ -36,8 +36,8 @@ func StartEdge(t testing.TB, upstream string) string {
 	return web.URL
 }
 
-// Serve starts a server in front of the node.
-func Serve(t testing.TB, n *Node, edit ...func(*transport.Config)) (*httptest.Server, *transport.Server) {
+// StartServer starts a server in front of the node.
+func StartServer(t testing.TB, n *Node, edit ...func(*transport.Config)) (*httptest.Server, *transport.Server) {
 	t.Helper()
 	cfg := transport.Config{Store: n.Store, Node: n, NoAuth: true}
 	for _, e := range edit {
@@ -61,16 +61,18 @@ func Serve(t testing.TB, n *Node, edit ...func(*transport.Config)) (*httptest.Se
 	return web, server
 }
 
-// Pipes is a listener whose connections are in memory, for tests in virtual time.
-type Pipes struct {
+// PipeListener is a listener whose connections are in memory, for tests in virtual time.
+type PipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func NewPipes() *Pipes { return &Pipes{conns: make(chan net.Conn), closed: make(chan struct{})} }
+func NewPipeListener() *PipeListener {
+	return &PipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
+}
 
-func (p *Pipes) Accept() (net.Conn, error) {
+func (p *PipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.conns:
 		return c, nil
@@ -79,12 +81,12 @@ func (p *Pipes) Accept() (net.Conn, error) {
 	}
 }
 
-func (p *Pipes) Close() error { p.once.Do(func() { close(p.closed) }); return nil }
+func (p *PipeListener) Close() error { p.once.Do(func() { close(p.closed) }); return nil }
 
-func (p *Pipes) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
+func (p *PipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
 
 // Dial is an http.Transport.DialContext function.
-func (p *Pipes) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (p *PipeListener) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	client, server := net.Pipe()
 	select {
 	case p.conns <- server:
@@ -96,8 +98,8 @@ func (p *Pipes) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	}
 }
 
-// Bubble starts a server inside a synctest bubble and returns a client for it. stop shuts down both.
-func Bubble(t *testing.T, n *Node, edit ...func(*transport.Config)) (web *http.Client, server *transport.Server, stop func()) {
+// StartInMemoryServer starts a server inside a synctest bubble and returns a client for it. stop shuts down both.
+func StartInMemoryServer(t *testing.T, n *Node, edit ...func(*transport.Config)) (web *http.Client, server *transport.Server, stop func()) {
 	t.Helper()
 	cfg := transport.Config{Store: n.Store, Node: n, NoAuth: true}
 	for _, e := range edit {
@@ -105,7 +107,7 @@ func Bubble(t *testing.T, n *Node, edit ...func(*transport.Config)) (web *http.C
 	}
 	server, err := transport.NewCore(cfg)
 	require.NoError(t, err)
-	listener := NewPipes()
+	listener := NewPipeListener()
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(listener) }()
 	carrier := &http.Transport{DialContext: listener.Dial}

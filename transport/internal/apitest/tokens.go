@@ -14,14 +14,14 @@ import (
 // WithAuth enables authentication.
 func WithAuth(cfg *transport.Config) { cfg.NoAuth = false }
 
-// Token creates a token and returns its credential, which is derived from the name and kind.
-func (n *Node) Token(t testing.TB, name string, g model.Grant) string {
+// CreateToken creates a token and returns its credential, which is derived from the name and kind.
+func (n *Node) CreateToken(t testing.TB, name string, g model.Grant) string {
 	t.Helper()
-	return n.TokenFor(t, name, g, 0)
+	return n.CreateExpiringToken(t, name, g, 0)
 }
 
-// TokenFor creates a token that expires after life, or never if life is 0.
-func (n *Node) TokenFor(t testing.TB, name string, g model.Grant, life time.Duration) string {
+// CreateExpiringToken creates a token that expires after life, or never if life is 0.
+func (n *Node) CreateExpiringToken(t testing.TB, name string, g model.Grant, life time.Duration) string {
 	t.Helper()
 	if g.Tenant == "" {
 		g.Tenant = "default"
@@ -32,20 +32,20 @@ func (n *Node) TokenFor(t testing.TB, name string, g model.Grant, life time.Dura
 	if g.Owner == "" {
 		g.Owner = name
 	}
-	text := TokenText(g.Kind, name)
+	text := TokenCredential(g.Kind, name)
 	sum := model.CredentialDigest(text)
 	n.Write(t, fsm.CreateToken{ID: TokenID(name), Digest: hex.EncodeToString(sum[:]), Grant: g, For: model.Duration(life.Milliseconds())})
 	return text
 }
 
-func (n *Node) Revoke(t testing.TB, name string) {
+func (n *Node) RevokeToken(t testing.TB, name string) {
 	t.Helper()
 	n.Write(t, fsm.RevokeToken{Tenant: "default", ID: TokenID(name), Reason: "test"})
 }
 
 func TokenID(name string) string { return (name + "000000000000")[:12] }
 
-func TokenText(kind model.TokenKind, name string) string {
+func TokenCredential(kind model.TokenKind, name string) string {
 	return model.FormatCredential(kind, TokenID(name), (name + strings.Repeat("s", 43))[:43])
 }
 
@@ -59,5 +59,5 @@ func ClientGrant() model.Grant {
 	return model.Grant{Kind: model.TokenClient, Environments: []string{"dev"}, Origins: []string{"https://app.example.com", "http://localhost:*"}}
 }
 
-// Bearer returns the Authorization header as a name and value pair.
-func Bearer(token string) []string { return []string{"Authorization", "Bearer " + token} }
+// BearerHeader returns the Authorization header as a name and value pair.
+func BearerHeader(token string) []string { return []string{"Authorization", "Bearer " + token} }

@@ -24,7 +24,7 @@ func TestAwaitQuiet_ExtendsPauseOnlyDuringConfirmations(t *testing.T) {
 				e, began := newEnvironment(), time.Now()
 				e.BeginConfirm(7)
 				for i := range 34 {
-					r := reportOf(fmt.Sprint(i))
+					r := statusReport(fmt.Sprint(i))
 					r.Status.Revision = c.revision
 					time.AfterFunc(time.Duration(3*i)*time.Millisecond, func() { assert.NoError(t, e.Report(Caller{}, r)) })
 				}

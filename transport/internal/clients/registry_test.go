@@ -17,7 +17,7 @@ import (
 
 func newEnvironment() *Environment { return new(Registry).Environment(model.Scope{}) }
 
-func reportOf(session string) *hoistv1.ReportUseRequest {
+func statusReport(session string) *hoistv1.ReportUseRequest {
 	return &hoistv1.ReportUseRequest{Status: &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: session}, Sequence: 1}}
 }
 
@@ -28,19 +28,19 @@ func TestRegistry_Limits(t *testing.T) {
 			e.Polled(Caller{Protocol: OFREP, Token: &fsm.Token{ID: fmt.Sprint(i), Grant: model.Grant{Kind: model.TokenClient}}}, nil)
 		}
 		for i := range maxClients {
-			require.NoError(t, e.Report(Caller{}, reportOf(fmt.Sprint(i))))
+			require.NoError(t, e.Report(Caller{}, statusReport(fmt.Sprint(i))))
 		}
 		all := e.asReport()
 		require.Len(t, all.GetDownstream(), maxClients+maxClientTokenClients)
 		require.False(t, all.GetDownstreamIncomplete(), "client tokens have their own limit, and never block a confirmation")
 
-		require.NoError(t, e.Report(Caller{}, reportOf("one too many")))
+		require.NoError(t, e.Report(Caller{}, statusReport("one too many")))
 		list, incomplete, _ := e.Downstream()
 		require.Len(t, list, maxClients+maxClientTokenClients)
 		require.True(t, incomplete)
 
 		time.Sleep(2 * time.Minute)
-		require.NoError(t, e.Report(Caller{}, reportOf("replaces the silent ones")))
+		require.NoError(t, e.Report(Caller{}, statusReport("replaces the silent ones")))
 		require.Len(t, e.asReport().GetDownstream(), 1)
 		time.Sleep(retention + time.Second)
 		require.True(t, e.isEmpty())
@@ -49,9 +49,9 @@ func TestRegistry_Limits(t *testing.T) {
 
 func TestRegistry_BoundsUntrustedInput(t *testing.T) {
 	e := newEnvironment()
-	require.ErrorContains(t, e.Report(Caller{}, reportOf("")), "session")
+	require.ErrorContains(t, e.Report(Caller{}, statusReport("")), "session")
 
-	r := reportOf("s")
+	r := statusReport("s")
 	r.Status.Client.Application, r.Status.Client.Instance = "a\x1b[2J\n\u202eb", "x"+strings.Repeat("é", 5000)
 	r.Status.Unreadable, r.Status.Via, r.Status.CannotConfirm = []string{"short", strings.Repeat("k", 5000)}, "forged", true
 	require.NoError(t, e.Report(Caller{Protocol: Sync}, r))
@@ -67,7 +67,7 @@ func TestRegistry_BoundsUntrustedInput(t *testing.T) {
 func TestRegistry_RelaysUntilAccepted(t *testing.T) {
 	e := newEnvironment()
 	e.RelayAs("outer", func() {})
-	inner := reportOf("inner")
+	inner := statusReport("inner")
 	inner.Status.Client.Sdk = edgeSDK
 	for i := range 20 {
 		inner.Downstream = append(inner.Downstream, &hoistv1.ClientStatus{Client: &hoistv1.ClientInfo{Session: fmt.Sprint(i)}, Via: "inner"})
@@ -78,13 +78,13 @@ func TestRegistry_RelaysUntilAccepted(t *testing.T) {
 	require.Len(t, list, 21)
 	require.Equal(t, "outer", list[20].GetVia(), "an edge follows the clients behind it")
 
-	require.NoError(t, e.Report(Caller{}, reportOf("during the upload")))
+	require.NoError(t, e.Report(Caller{}, statusReport("during the upload")))
 	accepted()
 	list, _, _ = e.Downstream()
 	require.Len(t, list, 1)
 }
 
-func TestRegistry_Cost(t *testing.T) {
+func TestRegistry_UsesUnder1KiBPerClient(t *testing.T) {
 	const count = 5000
 	e, token := newEnvironment(), &fsm.Token{ID: "t"}
 	heap := func() int64 {
@@ -95,7 +95,7 @@ func TestRegistry_Cost(t *testing.T) {
 	}
 	before := heap()
 	for i := range count {
-		r := reportOf(fmt.Sprintf("%036d", i))
+		r := statusReport(fmt.Sprintf("%036d", i))
 		r.Status.Client.Application, r.Status.Client.Instance = fmt.Sprintf("%020d", i), fmt.Sprintf("%040d", i)
 		r.Status.Epoch, r.Status.LastChange = fmt.Sprintf("%032d", i), &hoistv1.LastChange{}
 		require.NoError(t, e.Report(Caller{Address: fmt.Sprintf("10.0.0.1:%d", i)}, r))

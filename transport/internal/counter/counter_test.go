@@ -13,8 +13,8 @@ import (
 	"github.com/hoistflags/hoist/evaluator"
 )
 
-// compile returns a new compilation of a flag, as after an edit.
-func compile(t testing.TB, key string) *evaluator.Compiled {
+// compileFlag returns a new compilation of a flag, as after an edit.
+func compileFlag(t testing.TB, key string) *evaluator.Compiled {
 	t.Helper()
 	f, err := evaluator.DecodeFlag(fmt.Appendf(nil, `{"key":%q,"type":"string","variants":[{"key":"on","value":"x"}],"default":{"variant":"on"}}`, key))
 	require.NoError(t, err)
@@ -24,8 +24,8 @@ func compile(t testing.TB, key string) *evaluator.Compiled {
 	return compiled
 }
 
-// drain adds everything that c has to totals, under "flag/variant", "?key" and "dropped".
-func drain(c *Counter, totals map[string]uint64) map[string]uint64 {
+// takeCountsInto adds everything that c has to totals, under "flag/variant", "?key" and "dropped".
+func takeCountsInto(c *Counter, totals map[string]uint64) map[string]uint64 {
 	for more := true; more; {
 		u, again := c.Take()
 		for _, count := range u.GetCounts() {
@@ -46,9 +46,9 @@ func TestCounter_ExactWhileTakingAndEditing(t *testing.T) {
 	const goroutines, rounds = 8, 20_000
 	var versions []*evaluator.Compiled
 	for range 50 {
-		versions = append(versions, compile(t, "edited"))
+		versions = append(versions, compileFlag(t, "edited"))
 	}
-	rare := compile(t, "rare")
+	rare := compileFlag(t, "rare")
 	var c Counter
 	var wg sync.WaitGroup
 	for range goroutines {
@@ -66,7 +66,7 @@ func TestCounter_ExactWhileTakingAndEditing(t *testing.T) {
 	done := make(chan struct{})
 	go func() { wg.Wait(); close(done) }()
 	totals := map[string]uint64{}
-	for running := true; running; drain(&c, totals) {
+	for running := true; running; takeCountsInto(&c, totals) {
 		select {
 		case <-done:
 			running = false
@@ -79,7 +79,7 @@ func TestCounter_ExactWhileTakingAndEditing(t *testing.T) {
 
 func TestCounter_RetiredCellLosesNothing(t *testing.T) {
 	var c Counter
-	flag := compile(t, "f")
+	flag := compileFlag(t, "f")
 	c.Evaluated(flag, "on", nil)
 	stale := c.index.Load()
 	for range idleTakes + 1 {
@@ -88,22 +88,22 @@ func TestCounter_RetiredCellLosesNothing(t *testing.T) {
 	require.Empty(t, c.variants)
 	require.Negative(t, stale.find(flag.Key(), "on").add(1), "a goroutine that still holds the cell must notice")
 	c.Evaluated(flag, "on", nil)
-	require.Equal(t, map[string]uint64{"f/on": 1}, drain(&c, map[string]uint64{}))
+	require.Equal(t, map[string]uint64{"f/on": 1}, takeCountsInto(&c, map[string]uint64{}))
 }
 
 func TestCounter_EditsDoNotGrowTheIndex(t *testing.T) {
 	var c Counter
 	for range 500 {
-		c.Evaluated(compile(t, "f"), "on", nil)
+		c.Evaluated(compileFlag(t, "f"), "on", nil)
 	}
 	require.LessOrEqual(t, len(c.index.Load().slots), 8)
-	require.Equal(t, map[string]uint64{"f/on": 500}, drain(&c, map[string]uint64{}))
+	require.Equal(t, map[string]uint64{"f/on": 500}, takeCountsInto(&c, map[string]uint64{}))
 }
 
 func TestCounter_BoundsHostileInput(t *testing.T) {
 	var c Counter
 	c.SampleContexts()
-	flag, long := compile(t, "f"), strings.Repeat("é", 5000)
+	flag, long := compileFlag(t, "f"), strings.Repeat("é", 5000)
 	c.Unknown("x"+long, evaluator.NewContext("", evaluator.Attribute{Name: long, Value: evaluator.Bool(true)}))
 	c.Unknown("\xff", evaluator.NewContext("", evaluator.Attribute{Name: "\xff", Value: evaluator.Bool(true)}))
 	c.Evaluated(flag, "on", evaluator.NewContext("large", evaluator.Attribute{Name: "text", Value: evaluator.String(long)}))
@@ -126,10 +126,10 @@ func TestCounter_BoundsHostileInput(t *testing.T) {
 	encoded, err := proto.Marshal(u)
 	require.NoError(t, err, "every string is valid UTF-8")
 	require.Less(t, len(encoded), 850<<10)
-	require.Len(t, drain(&c, map[string]uint64{}), countsPerTake+21)
+	require.Len(t, takeCountsInto(&c, map[string]uint64{}), countsPerTake+21)
 
 	c.Unknown("later", nil)
-	require.Equal(t, map[string]uint64{"?later": 1}, drain(&c, map[string]uint64{}), "the next report has the whole limit again")
+	require.Equal(t, map[string]uint64{"?later": 1}, takeCountsInto(&c, map[string]uint64{}), "the next report has the whole limit again")
 }
 
 func TestCounter_CopiesRequestBuffers(t *testing.T) {
@@ -145,7 +145,7 @@ func TestCounter_CopiesRequestBuffers(t *testing.T) {
 
 func TestCounter_ReportsAttributeTypesWithoutValues(t *testing.T) {
 	var c Counter
-	flag := compile(t, "f")
+	flag := compileFlag(t, "f")
 	for _, text := range []string{
 		`{"targetingKey":"secret","age":30,"beta":true,"none":null,"tags":["secret"],"teams":{"secret":1}}`,
 		`{"age":"secret","id":123456789012345678901234567890}`,
@@ -170,7 +170,7 @@ func TestCounter_ReportsAttributeTypesWithoutValues(t *testing.T) {
 func TestCounter_SamplesEachUserOnce(t *testing.T) {
 	var c Counter
 	c.SampleContexts()
-	flag := compile(t, "f")
+	flag := compileFlag(t, "f")
 	anonymous := evaluator.NewContext("", evaluator.Attribute{Name: "plan", Value: evaluator.String("pro")})
 	for range 2 {
 		for _, about := range []*evaluator.Context{nil, {}, evaluator.NewContext("u"), evaluator.NewContext("u"), anonymous, anonymous} {
@@ -186,8 +186,8 @@ func TestCounter_DropsEvaluationsBeyondVariantLimit(t *testing.T) {
 	for i := range maxVariants {
 		c.Add("full", fmt.Sprint(i), 1)
 	}
-	c.Evaluated(compile(t, "f"), "on", nil)
-	totals := drain(&c, map[string]uint64{})
+	c.Evaluated(compileFlag(t, "f"), "on", nil)
+	totals := takeCountsInto(&c, map[string]uint64{})
 	require.EqualValues(t, 1, totals["dropped"])
 	require.Zero(t, totals["f/on"])
 }

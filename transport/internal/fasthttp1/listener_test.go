@@ -17,15 +17,15 @@ import (
 	"github.com/hoistflags/hoist/transport/internal/fasthttp1"
 )
 
-// pipes is a listener without a network, so that time can be virtual.
-type pipes struct {
+// pipeListener is a listener without a network, so that time can be virtual.
+type pipeListener struct {
 	accepted chan net.Conn
 	closed   chan struct{}
 }
 
-func newPipes() *pipes { return &pipes{make(chan net.Conn), make(chan struct{})} }
+func newPipeListener() *pipeListener { return &pipeListener{make(chan net.Conn), make(chan struct{})} }
 
-func (p *pipes) Accept() (net.Conn, error) {
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.accepted:
 		return c, nil
@@ -34,20 +34,20 @@ func (p *pipes) Accept() (net.Conn, error) {
 	}
 }
 
-func (p *pipes) Close() error   { close(p.closed); return nil }
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p *pipeListener) Close() error   { close(p.closed); return nil }
+func (p *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-func (p *pipes) dial() net.Conn {
+func (p *pipeListener) dial() net.Conn {
 	here, there := net.Pipe()
 	p.accepted <- there
 	return here
 }
 
-// serve runs the fast path and an http.Server with the same handler. The X-By header identifies which one responded.
-func serve(t *testing.T, p net.Listener, h http.HandlerFunc) (*fasthttp1.Listener, func()) {
+// startServer runs the fast path and an http.Server with the same handler. The X-By header identifies which one responded.
+func startServer(t *testing.T, p net.Listener, h http.HandlerFunc) (*fasthttp1.Listener, func()) {
 	t.Helper()
-	l := fasthttp1.Listen(p, fasthttp1.Config{Prefixes: []string{"/flags", "/rpc/"}, Takes: plainHeader, Handler: by("fast", h)})
-	server := &http.Server{Handler: by("net/http", h)}
+	l := fasthttp1.Listen(p, fasthttp1.Config{Prefixes: []string{"/flags", "/rpc/"}, Takes: isFastPathRequest, Handler: withServedByHeader("fast", h)})
+	server := &http.Server{Handler: withServedByHeader("net/http", h)}
 	done := make(chan struct{})
 	go func() { defer close(done); _ = server.Serve(l) }() // ends with the listener
 	return l, func() {
@@ -57,32 +57,32 @@ func serve(t *testing.T, p net.Listener, h http.HandlerFunc) (*fasthttp1.Listene
 	}
 }
 
-// plainHeader sends requests that have X-Strange to net/http.
-func plainHeader(r *http.Request) bool { return r.Header.Get("X-Strange") == "" }
+// isFastPathRequest sends requests that have X-Strange to net/http.
+func isFastPathRequest(r *http.Request) bool { return r.Header.Get("X-Strange") == "" }
 
-func by(server string, h http.HandlerFunc) http.HandlerFunc {
+func withServedByHeader(server string, h http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["X-By"] = []string{server}
 		h(w, r)
 	}
 }
 
-func echo(w http.ResponseWriter, r *http.Request) {
+func echoHandler(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body) // a read error shows up as a truncated echo
 	fmt.Fprintf(w, "%s %s %s", r.URL.Path, r.Header.Get("X-Name"), body)
 }
 
-func post(path, header, body string) string {
+func rawPostRequest(path, header, body string) string {
 	return fmt.Sprintf("POST %s HTTP/1.1\r\nHost: x\r\n%sContent-Length: %d\r\n\r\n%s", path, header, len(body), body)
 }
 
-func send(t *testing.T, c net.Conn, text string) {
+func writeToConn(t *testing.T, c net.Conn, text string) {
 	t.Helper()
 	_, err := io.WriteString(c, text)
 	require.NoError(t, err)
 }
 
-func receive(t *testing.T, in *bufio.Reader) (*http.Response, string) {
+func readResponse(t *testing.T, in *bufio.Reader) (*http.Response, string) {
 	t.Helper()
 	r, err := http.ReadResponse(in, nil)
 	require.NoError(t, err)
@@ -93,42 +93,42 @@ func receive(t *testing.T, in *bufio.Reader) (*http.Response, string) {
 
 func TestListener_HandsOverAtFirstIneligibleRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		_, stop := serve(t, p, echo)
+		p := newPipeListener()
+		_, stop := startServer(t, p, echoHandler)
 		defer stop()
 		c := p.dial()
 		defer c.Close()
 		in := bufio.NewReader(c)
 		for i := range 3 {
-			go send(t, c, post("/flags/a", "X-Name: n\r\n", fmt.Sprint(i)))
-			r, body := receive(t, in)
+			go writeToConn(t, c, rawPostRequest("/flags/a", "X-Name: n\r\n", fmt.Sprint(i)))
+			r, body := readResponse(t, in)
 			require.Equal(t, "fast", r.Header.Get("X-By"))
 			require.Equal(t, fmt.Sprint("/flags/a n ", i), body)
 			require.NotEmpty(t, r.Header.Get("Date"))
 		}
-		go send(t, c, post("/flags/b", "", "4")+post("/other", "X-Name: m\r\n", "5")) // in one write
-		_, body := receive(t, in)
+		go writeToConn(t, c, rawPostRequest("/flags/b", "", "4")+rawPostRequest("/other", "X-Name: m\r\n", "5")) // in one write
+		_, body := readResponse(t, in)
 		require.Equal(t, "/flags/b  4", body)
-		r, body := receive(t, in)
+		r, body := readResponse(t, in)
 		require.Equal(t, "net/http", r.Header.Get("X-By"))
 		require.Equal(t, "/other m 5", body)
-		go send(t, c, post("/flags/c", "", "6"))
-		r, _ = receive(t, in)
+		go writeToConn(t, c, rawPostRequest("/flags/c", "", "6"))
+		r, _ = readResponse(t, in)
 		require.Equal(t, "net/http", r.Header.Get("X-By"), "there is no way back")
 	})
 }
 
 func TestListener_OffPassesAllConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
+		p := newPipeListener()
 		l := fasthttp1.Listen(p, fasthttp1.Config{Off: true})
-		others := &http.Server{Handler: by("net/http", echo)}
+		others := &http.Server{Handler: withServedByHeader("net/http", echoHandler)}
 		ended := make(chan error, 1)
 		go func() { ended <- others.Serve(l) }()
 		c := p.dial()
 		in := bufio.NewReader(c)
-		go send(t, c, post("/flags/a", "X-Name: n\r\n", "1"))
-		r, body := receive(t, in)
+		go writeToConn(t, c, rawPostRequest("/flags/a", "X-Name: n\r\n", "1"))
+		r, body := readResponse(t, in)
 		require.Equal(t, "net/http", r.Header.Get("X-By"))
 		require.Equal(t, "/flags/a n 1", body)
 		require.NoError(t, c.Close())
@@ -140,15 +140,15 @@ func TestListener_OffPassesAllConnections(t *testing.T) {
 // Clients that print a body as a line send a trailing newline, which net/http tolerates.
 func TestListener_IgnoresNewlinesAfterBody(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		_, stop := serve(t, p, echo)
+		p := newPipeListener()
+		_, stop := startServer(t, p, echoHandler)
 		defer stop()
 		c := p.dial()
 		defer c.Close()
 		in := bufio.NewReader(c)
 		for i, path := range []string{"/flags/a", "/flags/b", "/other", "/flags/c"} {
-			go send(t, c, post(path, "", fmt.Sprint(i))+"\r\n")
-			r, body := receive(t, in)
+			go writeToConn(t, c, rawPostRequest(path, "", fmt.Sprint(i))+"\r\n")
+			r, body := readResponse(t, in)
 			require.Equal(t, http.StatusOK, r.StatusCode, path)
 			require.Equal(t, fmt.Sprint(path, "  ", i), body)
 			synctest.Wait()
@@ -158,9 +158,9 @@ func TestListener_IgnoresNewlinesAfterBody(t *testing.T) {
 
 func TestResponse_TakeExchangesBuffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
+		p := newPipeListener()
 		var buffer []byte // reused across requests, as a handler would
-		_, stop := serve(t, p, func(w http.ResponseWriter, r *http.Request) {
+		_, stop := startServer(t, p, func(w http.ResponseWriter, r *http.Request) {
 			buffer = append(buffer[:0], strings.Repeat(r.Header.Get("X-Name"), 4<<10)...)
 			buffer = w.(interface{ Take([]byte) []byte }).Take(buffer)
 			for i := range buffer[:cap(buffer)] { // the handler owns the returned buffer
@@ -172,8 +172,8 @@ func TestResponse_TakeExchangesBuffers(t *testing.T) {
 		defer c.Close()
 		in := bufio.NewReader(c)
 		for _, name := range []string{"a", "b", "c", "d"} {
-			send(t, c, post("/flags", "X-Name: "+name+"\r\n", ""))
-			r, body := receive(t, in)
+			writeToConn(t, c, rawPostRequest("/flags", "X-Name: "+name+"\r\n", ""))
+			r, body := readResponse(t, in)
 			require.Equal(t, http.StatusOK, r.StatusCode)
 			require.Equal(t, strings.Repeat(name, 4<<10), body)
 		}
@@ -182,17 +182,17 @@ func TestResponse_TakeExchangesBuffers(t *testing.T) {
 
 func TestListener_ReassemblesFragmentedRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		_, stop := serve(t, p, echo)
+		p := newPipeListener()
+		_, stop := startServer(t, p, echoHandler)
 		defer stop()
 		c := p.dial()
 		defer c.Close()
 		go func() {
-			for _, b := range []byte(post("/flags/a", "", strings.Repeat("x", 5000))) {
+			for _, b := range []byte(rawPostRequest("/flags/a", "", strings.Repeat("x", 5000))) {
 				_, _ = c.Write([]byte{b}) // a write error shows up as a missing response
 			}
 		}()
-		_, body := receive(t, bufio.NewReader(c))
+		_, body := readResponse(t, bufio.NewReader(c))
 		require.Len(t, body, len("/flags/a  ")+5000)
 	})
 }
@@ -207,13 +207,13 @@ func TestListener_TimesOutSlowAndIdleClients(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPipes()
-				_, stop := serve(t, p, echo)
+				p := newPipeListener()
+				_, stop := startServer(t, p, echoHandler)
 				defer stop()
 				conn := p.dial()
 				began := time.Now()
 				if c.sent != "" {
-					send(t, conn, c.sent)
+					writeToConn(t, conn, c.sent)
 				}
 				_, err := conn.Read(make([]byte, 1))
 				require.ErrorIs(t, err, io.EOF)
@@ -226,14 +226,14 @@ func TestListener_TimesOutSlowAndIdleClients(t *testing.T) {
 // Load balancers reuse a connection that was idle for up to ten minutes. Closing it earlier causes occasional 502s.
 func TestListener_IdleTimeoutExceedsLoadBalancers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		_, stop := serve(t, p, echo)
+		p := newPipeListener()
+		_, stop := startServer(t, p, echoHandler)
 		defer stop()
 		c := p.dial()
 		in := bufio.NewReader(c)
 		for range 10 {
-			go send(t, c, post("/flags", "", ""))
-			receive(t, in)
+			go writeToConn(t, c, rawPostRequest("/flags", "", ""))
+			readResponse(t, in)
 			time.Sleep(10 * time.Minute)
 		}
 		began := time.Now()
@@ -245,10 +245,10 @@ func TestListener_IdleTimeoutExceedsLoadBalancers(t *testing.T) {
 
 func TestShutdown_WaitsForActiveButNotIdleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		l, stop := serve(t, p, func(w http.ResponseWriter, r *http.Request) { time.Sleep(time.Second); echo(w, r) })
+		p := newPipeListener()
+		l, stop := startServer(t, p, func(w http.ResponseWriter, r *http.Request) { time.Sleep(time.Second); echoHandler(w, r) })
 		silent, busy := p.dial(), p.dial()
-		send(t, busy, post("/flags", "", ""))
+		writeToConn(t, busy, rawPostRequest("/flags", "", ""))
 		synctest.Wait()
 		began := time.Now()
 		done := make(chan error)
@@ -256,7 +256,7 @@ func TestShutdown_WaitsForActiveButNotIdleConnections(t *testing.T) {
 		_, err := silent.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
 		require.Zero(t, time.Since(began))
-		r, _ := receive(t, bufio.NewReader(busy))
+		r, _ := readResponse(t, bufio.NewReader(busy))
 		require.True(t, r.Close, "the client is told to come back on another connection")
 		require.NoError(t, <-done)
 		require.Equal(t, time.Second, time.Since(began))
@@ -267,13 +267,13 @@ func TestShutdown_WaitsForActiveButNotIdleConnections(t *testing.T) {
 // An http.Server closes its listener first and then waits for its own connections, which may take a long time.
 func TestClose_ClosesIdleConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		l, stop := serve(t, p, echo)
+		p := newPipeListener()
+		l, stop := startServer(t, p, echoHandler)
 		defer stop()
 		silent := p.dial()
-		go send(t, silent, post("/flags", "", ""))
+		go writeToConn(t, silent, rawPostRequest("/flags", "", ""))
 		in := bufio.NewReader(silent)
-		receive(t, in)
+		readResponse(t, in)
 		synctest.Wait()
 		began := time.Now()
 		require.NoError(t, l.Close())
@@ -285,10 +285,10 @@ func TestClose_ClosesIdleConnections(t *testing.T) {
 
 func TestShutdown_ClosesActiveConnectionsAtDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		l, stop := serve(t, p, func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+		p := newPipeListener()
+		l, stop := startServer(t, p, func(w http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 		c := p.dial()
-		send(t, c, post("/flags", "", ""))
+		writeToConn(t, c, rawPostRequest("/flags", "", ""))
 		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -300,8 +300,8 @@ func TestShutdown_ClosesActiveConnectionsAtDeadline(t *testing.T) {
 
 func TestResponse_PreventsHeaderAndBodyInjection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		_, stop := serve(t, p, func(w http.ResponseWriter, r *http.Request) {
+		p := newPipeListener()
+		_, stop := startServer(t, p, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("X-A", "a\r\nX-B: b")
 			w.WriteHeader(http.StatusNotModified)
 			w.WriteHeader(http.StatusOK)
@@ -312,8 +312,8 @@ func TestResponse_PreventsHeaderAndBodyInjection(t *testing.T) {
 		defer c.Close()
 		in := bufio.NewReader(c)
 		for range 2 {
-			go send(t, c, post("/flags", "", ""))
-			r, body := receive(t, in)
+			go writeToConn(t, c, rawPostRequest("/flags", "", ""))
+			r, body := readResponse(t, in)
 			require.Equal(t, http.StatusNotModified, r.StatusCode)
 			require.Equal(t, "a  X-B: b", r.Header.Get("X-A"))
 			require.Empty(t, r.Header.Get("X-B"))
@@ -324,8 +324,8 @@ func TestResponse_PreventsHeaderAndBodyInjection(t *testing.T) {
 
 func TestListener_PanicClosesOnlyItsConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPipes()
-		_, stop := serve(t, p, func(w http.ResponseWriter, r *http.Request) {
+		p := newPipeListener()
+		_, stop := startServer(t, p, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/flags/bad" {
 				panic("bad")
 			}
@@ -333,11 +333,11 @@ func TestListener_PanicClosesOnlyItsConnection(t *testing.T) {
 		defer stop()
 		bad, good := p.dial(), p.dial()
 		defer good.Close()
-		send(t, bad, post("/flags/bad", "", ""))
+		writeToConn(t, bad, rawPostRequest("/flags/bad", "", ""))
 		_, err := bad.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
-		go send(t, good, post("/flags", "", ""))
-		r, _ := receive(t, bufio.NewReader(good))
+		go writeToConn(t, good, rawPostRequest("/flags", "", ""))
+		r, _ := readResponse(t, bufio.NewReader(good))
 		require.Equal(t, http.StatusOK, r.StatusCode)
 	})
 }
@@ -346,7 +346,7 @@ func TestListener_ServesNetHTTPClientsOverTCP(t *testing.T) {
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	long := strings.Repeat("long ", 10_000)
-	_, stop := serve(t, inner, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, long) }) // the client compares
+	_, stop := startServer(t, inner, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, long) }) // the client compares
 	defer stop()
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
@@ -374,14 +374,14 @@ func TestListener_HandsOverMalformedHeadsImmediately(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newPipes()
-				_, stop := serve(t, p, echo)
+				p := newPipeListener()
+				_, stop := startServer(t, p, echoHandler)
 				defer stop()
 				conn := p.dial()
 				defer conn.Close()
 				began := time.Now()
-				go send(t, conn, c.sent)
-				r, _ := receive(t, bufio.NewReader(conn))
+				go writeToConn(t, conn, c.sent)
+				r, _ := readResponse(t, bufio.NewReader(conn))
 				require.Equal(t, c.want, r.StatusCode)
 				require.Zero(t, time.Since(began))
 			})

@@ -12,55 +12,55 @@ import (
 	"github.com/hoistflags/hoist/fsm/model"
 )
 
-// skipEvent applies a command whose audit event never reaches the archive.
-func (f *fixture) skipEvent(c fsm.Command) {
-	require.NoError(f.t, f.apply(c).Err)
+// applyAndSkipAuditEvent applies a command whose audit event never reaches the archive.
+func (f *fixture) applyAndSkipAuditEvent(c fsm.Command) {
+	require.NoError(f.t, f.applyWithoutArchiving(c).Err)
 	require.NoError(f.t, f.archive.Skip(f.store.State().AuditHead()))
 }
 
 func TestLoad_RejectsPointsOutsideHistory(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	first := f.do(f.flag("f", "a", ""))
+	first := f.mustApply(f.putFlagCommand("f", "a", ""))
 	early := Point{Time: time.UnixMilli(f.now - 1)}
-	_, err := f.past(early)
+	_, err := f.loadPast(early)
 	require.ErrorContains(t, err, "the retained history begins at "+formatTime(f.now))
-	_, err = f.past(Point{Revision: f.revision() + 1})
+	_, err = f.loadPast(Point{Revision: f.revision() + 1})
 	require.ErrorContains(t, err, "does not exist yet")
 
-	p, err := LoadSince(t.Context(), f.store.State(), f.env(), f.archive, early)
+	p, err := LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, early)
 	require.NoError(t, err, "nothing has expired, so the list of changes is complete")
 	require.Contains(t, p.Notes[0], "the retained history begins at")
 
-	f.skipEvent(kill("f"))
-	afterGap := f.do(unkill("f"))
-	f.do(kill("f"))
-	_, err = f.past(first)
+	f.applyAndSkipAuditEvent(killCommand("f"))
+	afterGap := f.mustApply(unkillCommand("f"))
+	f.mustApply(killCommand("f"))
+	_, err = f.loadPast(first)
 	require.ErrorContains(t, err, fmt.Sprintf("audit events 2 to 2 are missing on this server; the history resumes at %s (revision %d)", formatTime(f.now-1000), afterGap.Revision))
-	f.mustLoad(afterGap)
+	f.mustLoadPast(afterGap)
 
-	recreated := f.do(fsm.DeleteEnvironment(dev), fsm.CreateEnvironment{Tenant: dev.Tenant, Environment: dev.Environment})
-	_, err = f.past(afterGap)
+	recreated := f.mustApply(fsm.DeleteEnvironment(devScope), fsm.CreateEnvironment{Tenant: devScope.Tenant, Environment: devScope.Environment})
+	_, err = f.loadPast(afterGap)
 	require.ErrorContains(t, err, fmt.Sprintf("environment dev was created at %s (revision %d)", formatTime(f.now), recreated.Revision))
 }
 
 func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	expired := f.do(f.flag("busy", "a", ""), f.flag("quiet", "a", ""), f.flag("dependent", "a", needs("busy")))
+	expired := f.mustApply(f.putFlagCommand("busy", "a", ""), f.putFlagCommand("quiet", "a", ""), f.putFlagCommand("dependent", "a", prerequisiteOn("busy")))
 	var err error
 	f.archive, err = archive.Open(t.TempDir())
 	require.NoError(t, err)
 	defer f.archive.Close()
 	require.NoError(t, f.archive.Skip(f.store.State().AuditHead()))
-	f.load(f.store.State()) // a restart drops the definitions that the state keeps with its events
-	retained := f.do(f.flag("quiet", "b", ""))
+	f.restoreSnapshot(f.store.State()) // a restart drops the definitions that the state keeps with its events
+	retained := f.mustApply(f.putFlagCommand("quiet", "b", ""))
 	for i := range 21 {
-		f.do(f.flag("busy", []string{"b", "a"}[i%2], `,"description":"edited"`))
+		f.mustApply(f.putFlagCommand("busy", []string{"b", "a"}[i%2], `,"description":"edited"`))
 	}
-	_, err = LoadSince(t.Context(), f.store.State(), f.env(), f.archive, expired)
+	_, err = LoadSince(t.Context(), f.store.State(), f.devEnvironment(), f.archive, expired)
 	require.ErrorContains(t, err, "the retained history begins at")
 
-	p := f.mustLoad(retained)
-	changed, unknown, err := p.Changes(t.Context(), user(t, "u"), "", 5)
+	p := f.mustLoadPast(retained)
+	changed, unknown, err := p.Changes(t.Context(), userContext(t, "u"), "", 5)
 	require.NoError(t, err)
 	reason := fmt.Sprintf(`the definition of flag "busy" at revision %d is no longer retained`, retained.Revision)
 	require.Equal(t, []Unknown{{"busy", reason}, {"dependent", reason}}, unknown)
@@ -74,40 +74,40 @@ func TestLoad_ReportsExpiredDefinitions(t *testing.T) {
 
 func TestLoad_RejectsPeriodDiscardedByRestore(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	kept := f.do(f.flag("f", "a", ""))
+	kept := f.mustApply(f.putFlagCommand("f", "a", ""))
 	backup := f.store.State()
-	f.do(kill("f"))
+	f.mustApply(killCommand("f"))
 	discarded := Point{Time: time.UnixMilli(f.now)}
-	f.load(backup.WithNewEpoch("restored", "cluster"))
-	f.apply(f.flag("f", "b", ""))
+	f.restoreSnapshot(backup.WithNewEpoch("restored", "cluster"))
+	f.applyWithoutArchiving(f.putFlagCommand("f", "b", ""))
 	restored := Point{Time: time.UnixMilli(f.now)}
 
 	// The archive still holds the kill, under the sequence number of the new write.
-	_, err := f.past(discarded)
+	_, err := f.loadPast(discarded)
 	require.ErrorContains(t, err, "the cluster was restored")
-	require.Empty(t, f.mustLoad(restored).Notes)
-	p := f.mustLoad(kept)
+	require.Empty(t, f.mustLoadPast(restored).Notes)
+	p := f.mustLoadPast(kept)
 	require.Contains(t, p.Notes[0], "the cluster was restored")
-	changed, _, err := p.Changes(t.Context(), user(t, "u"), "f", 10)
+	changed, _, err := p.Changes(t.Context(), userContext(t, "u"), "f", 10)
 	require.NoError(t, err)
 	require.Equal(t, "flag.put", changed[0].Changes[0].Causes[0].Verb)
 }
 
 func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	start := f.do(salesMetric, segment("beta", "other"), f.flag("base", "a", servesBTo("beta")), f.flag("top", "a", needs("base")), f.flag("unrelated", "a", ""))
-	f.do(fsm.Batch{Scope: dev, Commands: []fsm.Command{segment("beta", "u"), f.flag("unrelated", "b", ""), f.flag("top", "a", needs("base")+`,"description":"new"`)}})
-	f.do(segment("beta", "other"), segment("beta", "other", "another"))
-	id := model.RolloutID("p", f.do(startRollout("base", 99_999)).Revision)
-	f.do(fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
-	f.do(putExperiment("x", "base", 99_999), fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart}, fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentKeep})
-	f.do(fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: "base", Action: model.ActionDisable, Start: model.Instant(f.now + 1500), End: model.Instant(f.now + 2500)}})
+	start := f.mustApply(putSalesMetricCommand, putSegmentCommand("beta", "other"), f.putFlagCommand("base", "a", ruleServingBToSegment("beta")), f.putFlagCommand("top", "a", prerequisiteOn("base")), f.putFlagCommand("unrelated", "a", ""))
+	f.mustApply(fsm.Batch{Scope: devScope, Commands: []fsm.Command{putSegmentCommand("beta", "u"), f.putFlagCommand("unrelated", "b", ""), f.putFlagCommand("top", "a", prerequisiteOn("base")+`,"description":"new"`)}})
+	f.mustApply(putSegmentCommand("beta", "other"), putSegmentCommand("beta", "other", "another"))
+	id := model.RolloutID("p", f.mustApply(startRolloutCommand("base", 99_999)).Revision)
+	f.mustApply(fsm.TransitionRollout{Scope: devScope, ID: id, Move: model.RolloutActionAbort, Reason: "test"})
+	f.mustApply(putExperimentCommand("x", "base", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart}, fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentKeep})
+	f.mustApply(fsm.PutSchedule{Scope: devScope, Schedule: &model.Schedule{Flag: "base", Action: model.ActionDisable, Start: model.Instant(f.now + 1500), End: model.Instant(f.now + 2500)}})
 	for range 2 {
-		due, _ := f.env().NextSchedule()
-		f.do(due.Command(dev))
+		due, _ := f.devEnvironment().NextSchedule()
+		f.mustApply(due.Command(devScope))
 	}
 
-	changed, unknown, err := f.mustLoad(start).Changes(t.Context(), user(t, "u"), "top", 100)
+	changed, unknown, err := f.mustLoadPast(start).Changes(t.Context(), userContext(t, "u"), "top", 100)
 	require.NoError(t, err)
 	require.Empty(t, unknown)
 	require.Len(t, changed, 1)
@@ -120,7 +120,7 @@ func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 	require.Equal(t, []string{"off segment.put segment/beta", "a segment.put segment/beta", "off rollout.start rollout/" + id, "a rollout.abort rollout/" + id,
 		"off experiment.start experiment/x", "a experiment.keep experiment/x", "off schedule.move flag/base", "a schedule.move flag/base"}, got)
 
-	_, _, err = f.mustLoad(start).Changes(t.Context(), user(t, "u"), "typo", 100)
+	_, _, err = f.mustLoadPast(start).Changes(t.Context(), userContext(t, "u"), "typo", 100)
 	require.ErrorContains(t, err, `flag "typo" has not existed`)
 }
 
@@ -129,28 +129,28 @@ func TestChanges_NamesCauseThroughDependencies(t *testing.T) {
 func BenchmarkChanges_10000Writes(b *testing.B) {
 	f := newFixture(b, fsm.StateVersion)
 	putSegment := func(i, round int) fsm.Command {
-		s := segment(fmt.Sprint("s", i%20))
+		s := putSegmentCommand(fmt.Sprint("s", i%20))
 		for k := range 200 {
 			s.Segment.Include = append(s.Segment.Include, fmt.Sprint("user-", k+round%2))
 		}
 		return s
 	}
 	putFlag := func(i, round int) fsm.Command {
-		return f.flag(fmt.Sprint("f", i%1000), []string{"a", "b"}[round%2], servesBTo(fmt.Sprint("s", i%20)))
+		return f.putFlagCommand(fmt.Sprint("f", i%1000), []string{"a", "b"}[round%2], ruleServingBToSegment(fmt.Sprint("s", i%20)))
 	}
 	for i := range 1000 {
-		f.do(putSegment(i, 0), putFlag(i, 0))
+		f.mustApply(putSegment(i, 0), putFlag(i, 0))
 	}
 	since := Point{Time: time.UnixMilli(f.now)}
 	for i := range 1000 {
-		f.do(putSegment(i, 1+i/20), kill(fmt.Sprint("f", i)), unkill(fmt.Sprint("f", i)))
+		f.mustApply(putSegment(i, 1+i/20), killCommand(fmt.Sprint("f", i)), unkillCommand(fmt.Sprint("f", i)))
 		for k := 7 * i; k < 7*i+7; k++ {
-			f.do(putFlag(k, 1+k/1000))
+			f.mustApply(putFlag(k, 1+k/1000))
 		}
 	}
-	subject := user(b, "user-0")
+	subject := userContext(b, "user-0")
 	for b.Loop() {
-		changed, unknown, err := f.mustLoad(since).Changes(b.Context(), subject, "", 100)
+		changed, unknown, err := f.mustLoadPast(since).Changes(b.Context(), subject, "", 100)
 		require.NoError(b, err)
 		require.Len(b, changed, 1000)
 		require.Empty(b, unknown)

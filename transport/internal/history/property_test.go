@@ -15,71 +15,71 @@ import (
 	"github.com/hoistflags/hoist/internal/proptest"
 )
 
-var randomFlags = []string{"f0", "f1", "f2", "f3"}
+var randomFlagKeys = []string{"f0", "f1", "f2", "f3"}
 
-// generator draws commands over a few keys, so that they interact and the state's histories overflow. Many are rejected.
-type generator struct {
+// commandGenerator draws commands over a few keys, so that they interact and the state's histories overflow. Many are rejected.
+type commandGenerator struct {
 	*fixture
 	*rand.Rand
 }
 
-func pick[T any](g generator, list ...T) T { return list[g.IntN(len(list))] }
+func pickRandom[T any](g commandGenerator, list ...T) T { return list[g.IntN(len(list))] }
 
-func (g generator) member() string { return fmt.Sprint("user-", g.IntN(3)) }
+func (g commandGenerator) randomMember() string { return fmt.Sprint("user-", g.IntN(3)) }
 
-func (g generator) command() fsm.Command {
-	key := pick(g, randomFlags...)
+func (g commandGenerator) randomCommand() fsm.Command {
+	key := pickRandom(g, randomFlagKeys...)
 	switch g.IntN(16) {
 	case 0:
-		return fsm.Batch{Scope: dev, Commands: []fsm.Command{g.edit(key), g.edit(key), g.edit(pick(g, randomFlags...))}}
+		return fsm.Batch{Scope: devScope, Commands: []fsm.Command{g.randomEdit(key), g.randomEdit(key), g.randomEdit(pickRandom(g, randomFlagKeys...))}}
 	case 1:
-		return startRollout(key, 30_000, 70_000)
+		return startRolloutCommand(key, 30_000, 70_000)
 	case 2, 3, 4:
-		if all := g.env().Rollouts(); len(all) > 0 {
+		if all := g.devEnvironment().Rollouts(); len(all) > 0 {
 			newest := slices.MaxFunc(all, func(a, b *model.Rollout) int { return int(a.Revision) - int(b.Revision) })
-			return fsm.TransitionRollout{Scope: dev, ID: newest.ID, Reason: "test", Move: pick(g, model.RolloutActionPromote, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)}
+			return fsm.TransitionRollout{Scope: devScope, ID: newest.ID, Reason: "test", Move: pickRandom(g, model.RolloutActionPromote, model.RolloutActionPromote, model.RolloutActionPromoteFull, model.RolloutActionAbort, model.RolloutActionRetry)}
 		}
 	case 5:
-		return putExperiment(fmt.Sprint("x", g.now/60_000), key, 50_000)
+		return putExperimentCommand(fmt.Sprint("x", g.now/60_000), key, 50_000)
 	case 6, 7:
-		if all := g.env().Experiments(); len(all) > 0 {
-			c := fsm.TransitionExperiment{Scope: dev, Key: pick(g, all...).Key, Move: pick(g, model.ExperimentStart, model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip)}
+		if all := g.devEnvironment().Experiments(); len(all) > 0 {
+			c := fsm.TransitionExperiment{Scope: devScope, Key: pickRandom(g, all...).Key, Move: pickRandom(g, model.ExperimentStart, model.ExperimentStart, model.ExperimentPause, model.ExperimentResume, model.ExperimentShip)}
 			if c.Move == model.ExperimentShip {
 				c.Variant = "b"
 			}
 			return c
 		}
 	case 8:
-		if due, ok := g.env().NextSchedule(); ok {
-			return due.Command(dev)
+		if due, ok := g.devEnvironment().NextSchedule(); ok {
+			return due.Command(devScope)
 		}
-		return pick[fsm.Command](g, fsm.KillRollouts{Scope: dev}, fsm.DropSchedule{Scope: dev, Flag: key})
+		return pickRandom[fsm.Command](g, fsm.KillRollouts{Scope: devScope}, fsm.DropSchedule{Scope: devScope, Flag: key})
 	case 9:
 		soon, later := model.Instant(g.now+3000), model.Instant(g.now+20_000)
-		return fsm.PutSchedule{Scope: dev, Schedule: pick(g,
+		return fsm.PutSchedule{Scope: devScope, Schedule: pickRandom(g,
 			&model.Schedule{Flag: key, Action: model.ActionValue, Variant: "b", Start: soon, End: later},
 			&model.Schedule{Flag: key, Action: model.ActionDisable, Start: soon, Land: true},
 			&model.Schedule{Flag: key, Variant: "b", Base: "a", Levels: []model.Level{{At: soon, Weight: 50_000}, {At: later, Weight: 100_000}}})}
 	}
-	return g.edit(key)
+	return g.randomEdit(key)
 }
 
-func (g generator) edit(key string) fsm.Command {
+func (g commandGenerator) randomEdit(key string) fsm.Command {
 	switch g.IntN(16) {
 	case 0:
-		return pick[fsm.Command](g, fsm.DeleteFlag{Scope: dev, Key: key}, fsm.DeleteSegment{Scope: dev, Key: "small"}, fsm.SetArchived{Scope: dev, Key: key, Archived: true})
+		return pickRandom[fsm.Command](g, fsm.DeleteFlag{Scope: devScope, Key: key}, fsm.DeleteSegment{Scope: devScope, Key: "small"}, fsm.SetArchived{Scope: devScope, Key: key, Archived: true})
 	case 1:
-		return fsm.SetEnabled{Scope: dev, Key: key, Enabled: g.IntN(2) == 0}
+		return fsm.SetEnabled{Scope: devScope, Key: key, Enabled: g.IntN(2) == 0}
 	case 2, 3:
-		return kill(key)
+		return killCommand(key)
 	case 4, 5, 6, 7:
-		return unkill(key)
+		return unkillCommand(key)
 	case 8:
-		return segment("small", g.member())
+		return putSegmentCommand("small", g.randomMember())
 	case 9, 10:
-		return pick(g, fsm.EditMembers{Scope: dev, Key: "long", Add: []string{g.member()}}, fsm.EditMembers{Scope: dev, Key: "long", Remove: []string{g.member()}})
+		return pickRandom(g, fsm.EditMembers{Scope: devScope, Key: "long", Add: []string{g.randomMember()}}, fsm.EditMembers{Scope: devScope, Key: "long", Remove: []string{g.randomMember()}})
 	}
-	return g.flag(key, pick(g, "a", "a", "a", "b"), pick(g, "", servesBTo("small"), servesBTo("long"))+pick(g, "", "", needs(pick(g, randomFlags...))))
+	return g.putFlagCommand(key, pickRandom(g, "a", "a", "a", "b"), pickRandom(g, "", ruleServingBToSegment("small"), ruleServingBToSegment("long"))+pickRandom(g, "", "", prerequisiteOn(pickRandom(g, randomFlagKeys...))))
 }
 
 // servedState is an environment as it really was after an entry.
@@ -89,30 +89,30 @@ type servedState struct {
 	env      *fsm.Environment
 }
 
-// randomHistory applies random commands and returns the environment after each. Halfway, the cluster moves to the newest state version, and
+// applyRandomHistory applies random commands and returns the environment after each. Halfway, the cluster moves to the newest state version, and
 // the server restarts from a snapshot.
-func randomHistory(t *testing.T, seed uint64, version int) (*fixture, []servedState) {
+func applyRandomHistory(t *testing.T, seed uint64, version int) (*fixture, []servedState) {
 	f := newFixture(t, version)
-	g := generator{f, rand.New(rand.NewPCG(seed, 0))}
-	long := segment("long")
+	g := commandGenerator{f, rand.New(rand.NewPCG(seed, 0))}
+	long := putSegmentCommand("long")
 	for i := range 1100 { // long enough to be stored as edits
 		long.Segment.Include = append(long.Segment.Include, fmt.Sprint("other-", i))
 	}
-	f.do(salesMetric, long)
+	f.mustApply(putSalesMetricCommand, long)
 	const length = 900
 	var served []servedState
 	for i := range length {
 		if i == length/2 {
-			f.do(fsm.RaiseVersion{Version: fsm.StateVersion})
-			f.load(f.store.State())
+			f.mustApply(fsm.RaiseVersion{Version: fsm.StateVersion})
+			f.restoreSnapshot(f.store.State())
 		}
 		if g.IntN(20) == 0 { // the same key in another environment
-			elsewhere := f.flag("f0", pick(g, "a", "b"), "")
+			elsewhere := f.putFlagCommand("f0", pickRandom(g, "a", "b"), "")
 			elsewhere.Environment = "staging"
-			f.do(elsewhere)
+			f.mustApply(elsewhere)
 		}
-		if f.try(g.command()) == nil {
-			served = append(served, servedState{f.revision(), f.now, f.env()})
+		if f.tryApply(g.randomCommand()) == nil {
+			served = append(served, servedState{f.revision(), f.now, f.devEnvironment()})
 		}
 	}
 	return f, served
@@ -122,7 +122,7 @@ func randomHistory(t *testing.T, seed uint64, version int) (*fixture, []servedSt
 func requireSameView(t *testing.T, want servedState, p *Past) (unknown int) {
 	view, err := p.View()
 	require.NoError(t, err)
-	for _, key := range randomFlags {
+	for _, key := range randomFlagKeys {
 		got, reason := view.Served(key)
 		real, _, ok := want.env.Snapshot().Flag(key)
 		switch {
@@ -134,15 +134,15 @@ func requireSameView(t *testing.T, want servedState, p *Past) (unknown int) {
 			require.NotNil(t, got, "%s at revision %d", key, want.revision)
 			require.Equal(t, string(real.Record()), string(got.Record()), "revision %d", want.revision)
 			for i := range 3 {
-				subject := user(t, fmt.Sprint("user-", i))
-				require.Equal(t, describe(want.env.Snapshot(), key, subject), describe(view.Snapshot, key, subject), "%s at revision %d", key, want.revision)
+				subject := userContext(t, fmt.Sprint("user-", i))
+				require.Equal(t, describeEvaluation(want.env.Snapshot(), key, subject), describeEvaluation(view.Snapshot, key, subject), "%s at revision %d", key, want.revision)
 			}
 		}
 	}
 	return unknown
 }
 
-func describe(s *evaluator.Snapshot, key string, subject *evaluator.Context) string {
+func describeEvaluation(s *evaluator.Snapshot, key string, subject *evaluator.Context) string {
 	r := s.Evaluate(key, subject)
 	return r.Variant + string(r.ErrorCode)
 }
@@ -159,10 +159,10 @@ func describeResult(r Result) string {
 func requireSameChanges(t *testing.T, served []servedState, p *Past, subject *evaluator.Context, causes map[string]int) (unknown int) {
 	changed, lost, err := p.Changes(t.Context(), subject, "", len(served))
 	require.NoError(t, err)
-	for _, key := range randomFlags {
+	for _, key := range randomFlagKeys {
 		var want, got []string
 		for i, s := range served[1:] {
-			if before, after := describe(served[i].env.Snapshot(), key, subject), describe(s.env.Snapshot(), key, subject); before != after {
+			if before, after := describeEvaluation(served[i].env.Snapshot(), key, subject), describeEvaluation(s.env.Snapshot(), key, subject); before != after {
 				want = append(want, fmt.Sprint(s.revision, " ", before, " ", after))
 			}
 		}
@@ -180,7 +180,7 @@ func requireSameChanges(t *testing.T, served []servedState, p *Past, subject *ev
 				}
 			}
 			if f.Key == key && !incomplete {
-				require.Equal(t, describe(served[0].env.Snapshot(), key, subject) == describe(served[len(served)-1].env.Snapshot(), key, subject), f.ChangedBack)
+				require.Equal(t, describeEvaluation(served[0].env.Snapshot(), key, subject) == describeEvaluation(served[len(served)-1].env.Snapshot(), key, subject), f.ChangedBack)
 			}
 		}
 		if incomplete {
@@ -205,7 +205,7 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			unknown, causes := 0, map[string]int{}
 			for _, seed := range proptest.Seeds(t, 3) {
-				f, served := randomHistory(t, seed, c.version)
+				f, served := applyRandomHistory(t, seed, c.version)
 				var stored Archive = f.archive
 				if c.noArchive {
 					stored = nil
@@ -215,11 +215,11 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 					if i%32 < 16 {
 						at = Point{Time: time.UnixMilli(served[i].at + 999)}
 					}
-					p, err := Load(t.Context(), f.store.State(), f.env(), stored, at)
+					p, err := Load(t.Context(), f.store.State(), f.devEnvironment(), stored, at)
 					require.NoError(t, err, "seed %d", seed)
 					unknown += requireSameView(t, served[i], p)
 					if i%160 < 16 {
-						unknown += requireSameChanges(t, served[i:], p, user(t, fmt.Sprint("user-", seed%3)), causes)
+						unknown += requireSameChanges(t, served[i:], p, userContext(t, fmt.Sprint("user-", seed%3)), causes)
 					}
 				}
 			}
@@ -239,14 +239,14 @@ func TestLoad_MatchesServedSnapshots(t *testing.T) {
 func TestRevert_RestoresRandomHistories(t *testing.T) {
 	complete := 0
 	for _, seed := range proptest.Seeds(t, 3) {
-		f, served := randomHistory(t, seed, fsm.StateVersion)
-		g := generator{f, rand.New(rand.NewPCG(seed, 1))}
+		f, served := applyRandomHistory(t, seed, fsm.StateVersion)
+		g := commandGenerator{f, rand.New(rand.NewPCG(seed, 1))}
 		for range 15 {
 			for range 10 {
-				f.try(g.command())
+				f.tryApply(g.randomCommand())
 			}
-			before := servedState{revision: f.revision(), env: f.env()}
-			for _, target := range []servedState{pick(g, served...), before} {
+			before := servedState{revision: f.revision(), env: f.devEnvironment()}
+			for _, target := range []servedState{pickRandom(g, served...), before} {
 				if requireReverted(t, f, target) {
 					complete++
 				}
@@ -260,32 +260,32 @@ func TestRevert_RestoresRandomHistories(t *testing.T) {
 
 // requireReverted reverts to target, and reports whether nothing was skipped.
 func requireReverted(t *testing.T, f *fixture, target servedState) bool {
-	before := f.env()
-	plan, err := f.mustLoad(Point{Revision: target.revision}).Revert(t.Context(), model.Actor{})
+	before := f.devEnvironment()
+	plan, err := f.mustLoadPast(Point{Revision: target.revision}).Revert(t.Context(), model.Actor{})
 	require.NoError(t, err)
-	f.do(plan.Batch)
+	f.mustApply(plan.Batch)
 	skipped := func(key string) bool {
 		return slices.ContainsFunc(plan.Notes, func(n Note) bool { return n.Kind == NoteSkipped && n.Key == key })
 	}
 	schedules := func(env *fsm.Environment, key string) []*model.Schedule {
 		return slices.DeleteFunc(env.Schedules(), func(s *model.Schedule) bool { return s.Flag != key })
 	}
-	for _, key := range randomFlags {
+	for _, key := range randomFlagKeys {
 		want := target.env
 		if skipped(key) {
 			want = before
 		}
-		require.Equal(t, string((&Past{env: want}).currentRecord(flagNode(key))), string((&Past{env: f.env()}).currentRecord(flagNode(key))))
-		require.ElementsMatch(t, schedules(want, key), schedules(f.env(), key))
+		require.Equal(t, string((&Past{env: want}).currentRecord(flagNode(key))), string((&Past{env: f.devEnvironment()}).currentRecord(flagNode(key))))
+		require.ElementsMatch(t, schedules(want, key), schedules(f.devEnvironment(), key))
 		for _, x := range before.Overrides(key) {
 			if x.Schedule == nil {
-				require.Contains(t, f.env().Overrides(key), x)
+				require.Contains(t, f.devEnvironment().Overrides(key), x)
 			}
 		}
 	}
 	if slices.ContainsFunc(plan.Notes, func(n Note) bool { return n.Kind == NoteSkipped }) {
 		return false
 	}
-	require.Equal(t, target.env.DeclaredHash(), f.env().DeclaredHash())
+	require.Equal(t, target.env.DeclaredHash(), f.devEnvironment().DeclaredHash())
 	return true
 }

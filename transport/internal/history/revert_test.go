@@ -14,60 +14,64 @@ import (
 
 func TestRevert_KeepsOverrides(t *testing.T) {
 	var f *fixture
-	remove := fsm.DeleteFlag{Scope: dev, Key: "f"}
-	config := fsm.PutFlag{Scope: dev, Flag: &evaluator.Flag{Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeString, Value: new(evaluator.String("v"))}}
+	remove := fsm.DeleteFlag{Scope: devScope, Key: "f"}
+	config := fsm.PutFlag{Scope: devScope, Flag: &evaluator.Flag{Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeString, Value: new(evaluator.String("v"))}}
 	for name, c := range map[string]struct {
 		version int
 		later   func() []fsm.Command // after the flag f was created serving a
 		serves  map[string]string    // variants after the revert
 		notes   []string
 	}{
-		"killed and edited": {later: func() []fsm.Command { return []fsm.Command{f.flag("f", "b", ""), kill("f")} },
+		"killed and edited": {later: func() []fsm.Command { return []fsm.Command{f.putFlagCommand("f", "b", ""), killCommand("f")} },
 			serves: map[string]string{"f": "off"}, notes: []string{"flag f: it stays killed"}},
 		"killed with another off variant": {later: func() []fsm.Command {
-			edit := f.flag("f", "a", "")
+			edit := f.putFlagCommand("f", "a", "")
 			edit.Flag.Off = "b"
-			return []fsm.Command{edit, kill("f")}
+			return []fsm.Command{edit, killCommand("f")}
 		}, serves: map[string]string{"f": "b"}, notes: []string{"flag f is not reverted: it is killed, and its earlier definition would change what the kill serves", "stays killed"}},
 		"created and killed, with dependencies": {later: func() []fsm.Command {
-			return []fsm.Command{segment("s", "u"), f.flag("base", "a", servesBTo("s")), f.flag("new", "a", needs("base")), f.flag("other", "a", ""), kill("new")}
+			return []fsm.Command{putSegmentCommand("s", "u"), f.putFlagCommand("base", "a", ruleServingBToSegment("s")), f.putFlagCommand("new", "a", prerequisiteOn("base")), f.putFlagCommand("other", "a", ""), killCommand("new")}
 		}, serves: map[string]string{"new": "off", "base": "b", "other": ""},
 			notes: []string{"flag base is not reverted", "flag new is not reverted: it did not exist then", "segment s is not reverted", "stays killed"}},
-		"killed and deleted": {later: func() []fsm.Command { return []fsm.Command{kill("f"), remove} },
+		"killed and deleted": {later: func() []fsm.Command { return []fsm.Command{killCommand("f"), remove} },
 			serves: map[string]string{"f": "off"}, notes: []string{"it was killed when it was deleted, so it is re-created killed"}},
-		"unkilled and deleted": {later: func() []fsm.Command { return []fsm.Command{kill("f"), unkill("f"), remove} }, serves: map[string]string{"f": "a"}},
+		"unkilled and deleted": {later: func() []fsm.Command { return []fsm.Command{killCommand("f"), unkillCommand("f"), remove} }, serves: map[string]string{"f": "a"}},
 		"deleted by an earlier release": {version: 3, later: func() []fsm.Command { return []fsm.Command{remove, fsm.RaiseVersion{Version: fsm.StateVersion}} },
 			serves: map[string]string{"f": "off"}, notes: []string{"does not show whether it was killed", "file-defined schedules are not reverted"}},
 		"replaced by a config": {later: func() []fsm.Command { return []fsm.Command{remove, config} }, serves: map[string]string{"f": "a"}},
-		"replaced by a killed flag in upper case": {later: func() []fsm.Command { return []fsm.Command{remove, f.flag("F", "a", ""), kill("F")} },
+		"replaced by a killed flag in upper case": {later: func() []fsm.Command { return []fsm.Command{remove, f.putFlagCommand("F", "a", ""), killCommand("F")} },
 			serves: map[string]string{"f": "", "F": "off"}, notes: []string{"flag F is not reverted", "flag f is not reverted: \"f\" differs only in case", "stays killed"}},
 		"rollout beside an edit": {later: func() []fsm.Command {
-			return []fsm.Command{f.flag("f", "a", `,"description":"new"`), startRollout("f", 99_999)}
+			return []fsm.Command{f.putFlagCommand("f", "a", `,"description":"new"`), startRolloutCommand("f", 99_999)}
 		},
 			serves: map[string]string{"f": "b"}, notes: []string{"is not stopped and still controls its default"}},
-		"rollout of an edited default": {later: func() []fsm.Command { return []fsm.Command{f.flag("f", "off", ""), startRollout("f", 1)} },
+		"rollout of an edited default": {later: func() []fsm.Command {
+			return []fsm.Command{f.putFlagCommand("f", "off", ""), startRolloutCommand("f", 1)}
+		},
 			serves: map[string]string{"f": "off"}, notes: []string{"flag f is not reverted: rollout p-", "is not stopped"}},
-		"rollout of a new flag": {later: func() []fsm.Command { return []fsm.Command{f.flag("new", "a", ""), startRollout("new", 99_999)} },
+		"rollout of a new flag": {later: func() []fsm.Command {
+			return []fsm.Command{f.putFlagCommand("new", "a", ""), startRolloutCommand("new", 99_999)}
+		},
 			serves: map[string]string{"new": "b"}, notes: []string{"needs it; abort the rollout first", "is not stopped"}},
 		"experiment on a new flag": {later: func() []fsm.Command {
-			return []fsm.Command{salesMetric, f.flag("new", "a", ""), putExperiment("x", "new", 99_999), fsm.TransitionExperiment{Scope: dev, Key: "x", Move: model.ExperimentStart}}
+			return []fsm.Command{putSalesMetricCommand, f.putFlagCommand("new", "a", ""), putExperimentCommand("x", "new", 99_999), fsm.TransitionExperiment{Scope: devScope, Key: "x", Move: model.ExperimentStart}}
 		}, serves: map[string]string{"new": "b"}, notes: []string{`flag new is not reverted: experiment "x" controls`, "experiment x is not stopped"}},
 		"schedules": {later: func() []fsm.Command {
 			disable := func(flag string) fsm.Command {
-				return fsm.PutSchedule{Scope: dev, Schedule: &model.Schedule{Flag: flag, Action: model.ActionDisable, Start: model.Instant(f.now + 60_000)}}
+				return fsm.PutSchedule{Scope: devScope, Schedule: &model.Schedule{Flag: flag, Action: model.ActionDisable, Start: model.Instant(f.now + 60_000)}}
 			}
-			return []fsm.Command{f.flag("new", "a", ""), disable("f"), disable("new")}
+			return []fsm.Command{f.putFlagCommand("new", "a", ""), disable("f"), disable("new")}
 		}, serves: map[string]string{"new": ""}, notes: []string{"is kept and can override", "is deleted with the flag"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f = newFixture(t, cmp.Or(c.version, fsm.StateVersion))
-			at := f.do(f.flag("f", "a", ""))
-			f.do(c.later()...)
-			plan, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
+			at := f.mustApply(f.putFlagCommand("f", "a", ""))
+			f.mustApply(c.later()...)
+			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 			require.NoError(t, err)
-			f.do(plan.Batch)
+			f.mustApply(plan.Batch)
 			for key, want := range c.serves {
-				require.Equal(t, want, f.env().Snapshot().Evaluate(key, user(t, "u")).Variant, key)
+				require.Equal(t, want, f.devEnvironment().Snapshot().Evaluate(key, userContext(t, "u")).Variant, key)
 			}
 			require.Len(t, plan.Notes, len(c.notes), "%v", plan.Notes)
 			for i, want := range c.notes {
@@ -79,13 +83,13 @@ func TestRevert_KeepsOverrides(t *testing.T) {
 
 func TestRevert_ReportsEndedOverrides(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	at := f.do(f.flag("killed", "a", ""), kill("killed"), f.flag("released", "a", ""), startRollout("released", 10_000))
+	at := f.mustApply(f.putFlagCommand("killed", "a", ""), killCommand("killed"), f.putFlagCommand("released", "a", ""), startRolloutCommand("released", 10_000))
 	id := model.RolloutID("p", at.Revision)
-	f.do(unkill("killed"), fsm.TransitionRollout{Scope: dev, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test"})
-	plan, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
+	f.mustApply(unkillCommand("killed"), fsm.TransitionRollout{Scope: devScope, ID: id, Move: model.RolloutActionPromoteFull, Reason: "test"})
+	plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 	require.NoError(t, err)
-	f.do(plan.Batch)
-	require.Equal(t, "a", f.env().Snapshot().Evaluate("released", user(t, "u")).Variant)
+	f.mustApply(plan.Batch)
+	require.Equal(t, "a", f.devEnvironment().Snapshot().Evaluate("released", userContext(t, "u")).Variant)
 	var notes []string
 	for _, n := range plan.Notes {
 		notes = append(notes, n.Message)
@@ -95,9 +99,9 @@ func TestRevert_ReportsEndedOverrides(t *testing.T) {
 
 func TestRevert_FailsOnPolicyViolation(t *testing.T) {
 	f := newFixture(t, fsm.StateVersion)
-	at := f.do(f.flag("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
-	f.do(f.flag("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`), fsm.SetPolicy{Scope: dev, Policy: model.Policy{TemporaryOwner: new(true)}})
-	_, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
+	at := f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01"`))
+	f.mustApply(f.putFlagCommand("f", "a", `,"temporary":true,"expires":"2040-01-01","owner":"shop"`), fsm.SetPolicy{Scope: devScope, Policy: model.Policy{TemporaryOwner: new(true)}})
+	_, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 	require.ErrorContains(t, err, "owner")
 }
 
@@ -112,25 +116,25 @@ func TestRevert_WarnsAboutLostDependencyOnKilledFlag(t *testing.T) {
 		segmentChanges bool
 		want           string
 	}{
-		"prerequisite":      {now: needs("base"), want: removed + ", so"},
+		"prerequisite":      {now: prerequisiteOn("base"), want: removed + ", so"},
 		"clause":            {now: rule, want: removed + ", so"},
-		"through a flag":    {now: needs("middle"), want: removed + " through flag middle"},
-		"through a segment": {now: servesBTo("s"), want: removed + " through segment s"},
-		"in a segment":      {then: servesBTo("s"), now: servesBTo("s"), segmentChanges: true, want: "segment s: the revert removes its dependency on killed flag base"},
-		"clause remains":    {then: rule, now: needs("base") + rule, want: "flag f: the revert changes its dependency"},
-		"kept":              {then: needs("base"), now: needs("base") + `,"description":"new"`},
-		"restored":          {then: needs("base")},
-		"not killed":        {now: needs("alive")},
+		"through a flag":    {now: prerequisiteOn("middle"), want: removed + " through flag middle"},
+		"through a segment": {now: ruleServingBToSegment("s"), want: removed + " through segment s"},
+		"in a segment":      {then: ruleServingBToSegment("s"), now: ruleServingBToSegment("s"), segmentChanges: true, want: "segment s: the revert removes its dependency on killed flag base"},
+		"clause remains":    {then: rule, now: prerequisiteOn("base") + rule, want: "flag f: the revert changes its dependency"},
+		"kept":              {then: prerequisiteOn("base"), now: prerequisiteOn("base") + `,"description":"new"`},
+		"restored":          {then: prerequisiteOn("base")},
+		"not killed":        {now: prerequisiteOn("alive")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, put := newFixture(t, fsm.StateVersion), fsm.PutSegment{Scope: dev, Segment: dependent}
-			f.do(f.flag("base", "a", ""), f.flag("alive", "a", ""), f.flag("middle", "a", needs("base")), put)
+			f, put := newFixture(t, fsm.StateVersion), fsm.PutSegment{Scope: devScope, Segment: dependent}
+			f.mustApply(f.putFlagCommand("base", "a", ""), f.putFlagCommand("alive", "a", ""), f.putFlagCommand("middle", "a", prerequisiteOn("base")), put)
 			if c.segmentChanges {
-				f.do(segment("s", "u"))
+				f.mustApply(putSegmentCommand("s", "u"))
 			}
-			at := f.do(f.flag("f", "a", c.then))
-			f.do(put, f.flag("f", "a", c.now), kill("base"))
-			plan, err := f.mustLoad(at).Revert(t.Context(), model.Actor{})
+			at := f.mustApply(f.putFlagCommand("f", "a", c.then))
+			f.mustApply(put, f.putFlagCommand("f", "a", c.now), killCommand("base"))
+			plan, err := f.mustLoadPast(at).Revert(t.Context(), model.Actor{})
 			require.NoError(t, err)
 			if c.want == "" {
 				require.Len(t, plan.Notes, 1, "only that base stays killed")
@@ -150,5 +154,5 @@ func TestPlan_ReviewNotesFitInChangeRequest(t *testing.T) {
 	}
 	notes := plan.ReviewNotes(strings.Repeat("c", 512))
 	require.Contains(t, notes, "more are not shown")
-	require.NoError(t, fsm.Check(fsm.OpenChange{Scope: dev, Title: "revert", Notes: notes, Commands: []fsm.Command{segment("s")}}))
+	require.NoError(t, fsm.Check(fsm.OpenChange{Scope: devScope, Title: "revert", Notes: notes, Commands: []fsm.Command{putSegmentCommand("s")}}))
 }

@@ -22,17 +22,17 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-type request = hoistv1.ReportUseRequest
+type reportRequest = hoistv1.ReportUseRequest
 
-// upstream records every request, and responds with respond if that is set.
-type upstream struct {
+// fakeUpstream records every request, and responds with respond if that is set.
+type fakeUpstream struct {
 	hoistv1connect.SyncServiceClient
 	mu       sync.Mutex
-	requests []*request
-	respond  func(context.Context, *request) (accepted bool, err error)
+	requests []*reportRequest
+	respond  func(context.Context, *reportRequest) (accepted bool, err error)
 }
 
-func (u *upstream) ReportUse(ctx context.Context, m *request) (*hoistv1.ReportUseResponse, error) {
+func (u *fakeUpstream) ReportUse(ctx context.Context, m *reportRequest) (*hoistv1.ReportUseResponse, error) {
 	u.mu.Lock()
 	u.requests = append(u.requests, proto.CloneOf(m))
 	respond := u.respond
@@ -44,18 +44,18 @@ func (u *upstream) ReportUse(ctx context.Context, m *request) (*hoistv1.ReportUs
 	return &hoistv1.ReportUseResponse{Accepted: accepted}, err
 }
 
-func (u *upstream) set(respond func(context.Context, *request) (bool, error)) {
+func (u *fakeUpstream) respondWith(respond func(context.Context, *reportRequest) (bool, error)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.respond = respond
 }
 
-func (u *upstream) fail(err error) {
-	u.set(func(context.Context, *request) (bool, error) { return false, err })
+func (u *fakeUpstream) failWith(err error) {
+	u.respondWith(func(context.Context, *reportRequest) (bool, error) { return false, err })
 }
 
-// take returns the requests since its last call, once the reporter is idle.
-func (u *upstream) take() []*request {
+// takeRequests returns the requests since its last call, once the reporter is idle.
+func (u *fakeUpstream) takeRequests() []*reportRequest {
 	synctest.Wait()
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -64,22 +64,22 @@ func (u *upstream) take() []*request {
 	return requests
 }
 
-// subscriber runs a Reporter with two upstreams, of which it follows the first.
-type subscriber struct {
+// reporterFixture runs a Reporter with two upstreams, of which it follows the first.
+type reporterFixture struct {
 	*Reporter
-	first, second upstream
-	stream        *Stream
-	close         func()
+	firstUpstream, secondUpstream fakeUpstream
+	stream                        *Stream
+	close                         func()
 
 	servedMu sync.Mutex
 	served   uint64
 }
 
-func subscribe(t *testing.T, cfg Config, mark *hoistv1.Progress) *subscriber {
-	s := &subscriber{}
+func startReporter(t *testing.T, cfg Config, mark *hoistv1.Progress) *reporterFixture {
+	s := &reporterFixture{}
 	cfg.Logger, cfg.TakeFlags = slog.New(slog.DiscardHandler), func() ([]string, bool) { return nil, false }
 	cfg.Upstreams = func() []hoistv1connect.SyncServiceClient {
-		return []hoistv1connect.SyncServiceClient{&s.first, &s.second}
+		return []hoistv1connect.SyncServiceClient{&s.firstUpstream, &s.secondUpstream}
 	}
 	cfg.Position = func() Position {
 		s.servedMu.Lock()
@@ -93,11 +93,11 @@ func subscribe(t *testing.T, cfg Config, mark *hoistv1.Progress) *subscriber {
 	s.close = func() { cancel(); wg.Wait() }
 	t.Cleanup(s.close)
 	s.stream = s.NewStream()
-	s.serve(1, &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}})
+	s.receiveFrame(1, &hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Progress{Progress: mark}})
 	return s
 }
 
-func (s *subscriber) serve(revision uint64, m *hoistv1.FollowResponse) {
+func (s *reporterFixture) receiveFrame(revision uint64, m *hoistv1.FollowResponse) {
 	s.Negotiate(m)
 	s.servedMu.Lock()
 	s.served = revision
@@ -105,21 +105,21 @@ func (s *subscriber) serve(revision uint64, m *hoistv1.FollowResponse) {
 	s.stream.Observe(m, true)
 }
 
-func (s *subscriber) confirm(revision uint64) {
+func (s *reporterFixture) requestConfirmation(revision uint64) {
 	s.stream.Observe(&hoistv1.FollowResponse{Frame: &hoistv1.FollowResponse_Confirm{Confirm: &hoistv1.ConfirmRequest{Revision: revision}}}, false)
 }
 
-func accepting() *hoistv1.Progress { return &hoistv1.Progress{AcceptsReports: true} }
+func progressAcceptingReports() *hoistv1.Progress { return &hoistv1.Progress{AcceptsReports: true} }
 
-func revisions(requests []*request) (list []uint64) {
+func reportedRevisions(requests []*reportRequest) (list []uint64) {
 	for _, m := range requests {
 		list = append(list, m.GetStatus().GetRevision())
 	}
 	return list
 }
 
-// batches describes each batch as "sequence retry counts".
-func batches(requests []*request) (list []string) {
+// describeBatches describes each batch as "sequence retry counts".
+func describeBatches(requests []*reportRequest) (list []string) {
 	for _, m := range requests {
 		for _, a := range m.GetUsage().GetApplications() {
 			list = append(list, fmt.Sprint(m.GetUsage().GetId().GetSequence(), m.GetUsage().GetRetry(), a.GetCounts()[0].GetCount()))
@@ -130,25 +130,25 @@ func batches(requests []*request) (list []string) {
 
 func TestReporter_ConfirmsOnlyOnRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := subscribe(t, Config{}, accepting())
-		require.Equal(t, []uint64{1}, revisions(s.first.take()), "at the start")
-		s.serve(2, &hoistv1.FollowResponse{})
-		require.Empty(t, s.first.take())
-		s.confirm(4)
-		require.Equal(t, []uint64{2}, revisions(s.first.take()), "never a revision that is not served")
-		s.serve(4, &hoistv1.FollowResponse{})
-		require.Equal(t, []uint64{4}, revisions(s.first.take()))
-		s.serve(5, &hoistv1.FollowResponse{})
-		require.Empty(t, s.first.take())
+		s := startReporter(t, Config{}, progressAcceptingReports())
+		require.Equal(t, []uint64{1}, reportedRevisions(s.firstUpstream.takeRequests()), "at the start")
+		s.receiveFrame(2, &hoistv1.FollowResponse{})
+		require.Empty(t, s.firstUpstream.takeRequests())
+		s.requestConfirmation(4)
+		require.Equal(t, []uint64{2}, reportedRevisions(s.firstUpstream.takeRequests()), "never a revision that is not served")
+		s.receiveFrame(4, &hoistv1.FollowResponse{})
+		require.Equal(t, []uint64{4}, reportedRevisions(s.firstUpstream.takeRequests()))
+		s.receiveFrame(5, &hoistv1.FollowResponse{})
+		require.Empty(t, s.firstUpstream.takeRequests())
 		time.Sleep(sdkInterval)
-		require.Equal(t, []uint64{5}, revisions(s.first.take()), "an idle client is heard from too")
+		require.Equal(t, []uint64{5}, reportedRevisions(s.firstUpstream.takeRequests()), "an idle client is heard from too")
 	})
 }
 
 func TestReporter_ConfirmsDespiteFailures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := subscribe(t, Config{}, accepting())
-		s.first.set(func(ctx context.Context, m *request) (bool, error) {
+		s := startReporter(t, Config{}, progressAcceptingReports())
+		s.firstUpstream.respondWith(func(ctx context.Context, m *reportRequest) (bool, error) {
 			if m.GetUsage() != nil {
 				<-ctx.Done()
 			}
@@ -156,16 +156,16 @@ func TestReporter_ConfirmsDespiteFailures(t *testing.T) {
 		})
 		s.Counter().Add("f", "on", 1)
 		time.Sleep(sdkInterval)
-		require.Len(t, batches(s.first.take()), 1)
-		s.confirm(0)
-		require.Len(t, s.first.take(), 1, "while a usage report hangs")
+		require.Len(t, describeBatches(s.firstUpstream.takeRequests()), 1)
+		s.requestConfirmation(0)
+		require.Len(t, s.firstUpstream.takeRequests(), 1, "while a usage report hangs")
 
-		s.first.fail(connect.NewError(connect.CodeUnimplemented, errors.New("404 from a proxy")))
-		s.confirm(0)
-		require.NotEmpty(t, s.first.take())
-		s.first.set(nil)
+		s.firstUpstream.failWith(connect.NewError(connect.CodeUnimplemented, errors.New("404 from a proxy")))
+		s.requestConfirmation(0)
+		require.NotEmpty(t, s.firstUpstream.takeRequests())
+		s.firstUpstream.respondWith(nil)
 		time.Sleep(time.Second)
-		require.Len(t, s.first.take(), 1, "retried")
+		require.Len(t, s.firstUpstream.takeRequests(), 1, "retried")
 	})
 }
 
@@ -181,15 +181,15 @@ func TestReporter_ResendsTheSameBatch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := subscribe(t, Config{}, accepting())
-				s.first.fail(c.err)
+				s := startReporter(t, Config{}, progressAcceptingReports())
+				s.firstUpstream.failWith(c.err)
 				s.Counter().Add("f", "on", 3)
 				time.Sleep(sdkInterval)
-				require.Equal(t, []string{"1 false 3"}, batches(s.first.take()))
+				require.Equal(t, []string{"1 false 3"}, describeBatches(s.firstUpstream.takeRequests()))
 				s.Counter().Add("f", "on", 4)
-				s.first.set(nil)
+				s.firstUpstream.respondWith(nil)
 				time.Sleep(sdkInterval)
-				require.Equal(t, c.want, batches(s.first.take()))
+				require.Equal(t, c.want, describeBatches(s.firstUpstream.takeRequests()))
 			})
 		})
 	}
@@ -197,50 +197,50 @@ func TestReporter_ResendsTheSameBatch(t *testing.T) {
 
 func TestReporter_FinalReportFailsOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := subscribe(t, Config{}, accepting())
-		s.first.take()
-		s.first.fail(errors.New("reset"))
+		s := startReporter(t, Config{}, progressAcceptingReports())
+		s.firstUpstream.takeRequests()
+		s.firstUpstream.failWith(errors.New("reset"))
 		s.Counter().Add("f", "on", 3)
 		s.close()
-		got := s.second.take()
-		require.Equal(t, []string{"1 true 3"}, batches(got))
+		got := s.secondUpstream.takeRequests()
+		require.Equal(t, []string{"1 true 3"}, describeBatches(got))
 		require.True(t, got[0].GetStatus().GetClosing())
 	})
 }
 
 func TestReporter_SendsOnlyKeysToEarlierReleases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := subscribe(t, Config{}, &hoistv1.Progress{})
-		s.confirm(1)
+		s := startReporter(t, Config{}, &hoistv1.Progress{})
+		s.requestConfirmation(1)
 		for range 30 {
 			s.Counter().Add("f", "on", 1)
 			s.Counter().Unknown("typo", evaluator.NewContext("u"))
 			time.Sleep(time.Minute)
 		}
 		s.close()
-		got := s.first.take()
+		got := s.firstUpstream.takeRequests()
 		require.Len(t, got, 1)
-		require.True(t, proto.Equal(&request{Flags: []string{"f"}}, got[0]), got[0])
+		require.True(t, proto.Equal(&reportRequest{Flags: []string{"f"}}, got[0]), got[0])
 	})
 }
 
-func TestReporter_ContextsNeedBothSides(t *testing.T) {
+func TestReporter_SendsContextsOnlyIfClientAndServerOptIn(t *testing.T) {
 	for _, c := range []struct{ optedIn, accepted bool }{{true, true}, {true, false}, {false, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := subscribe(t, Config{SampleContexts: c.optedIn}, &hoistv1.Progress{AcceptsReports: true, AcceptsContexts: c.accepted})
+			s := startReporter(t, Config{SampleContexts: c.optedIn}, &hoistv1.Progress{AcceptsReports: true, AcceptsContexts: c.accepted})
 			flag, err := evaluator.Compile(&evaluator.Flag{Key: "f", Kind: evaluator.KindConfig, Type: evaluator.TypeBoolean, Value: new(evaluator.Bool(true))})
 			require.NoError(t, err)
 			s.Counter().Evaluated(flag, "", evaluator.NewContext("secret"))
 			s.close()
-			require.Equal(t, c.optedIn && c.accepted, strings.Contains(fmt.Sprint(s.first.take()), "secret"), c)
+			require.Equal(t, c.optedIn && c.accepted, strings.Contains(fmt.Sprint(s.firstUpstream.takeRequests()), "secret"), c)
 		})
 	}
 }
 
 func TestReporter_EdgeConfirmsAfterItsClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := subscribe(t, Config{Identity: Identity{Edge: true}}, accepting())
-		s.first.take()
+		s := startReporter(t, Config{Identity: Identity{Edge: true}}, progressAcceptingReports())
+		s.firstUpstream.takeRequests()
 		clients := make([]*hoistv1.ClientStatus, 3000)
 		for i := range clients {
 			clients[i] = &hoistv1.ClientStatus{Via: strings.Repeat("x", 200)}
@@ -249,20 +249,20 @@ func TestReporter_EdgeConfirmsAfterItsClients(t *testing.T) {
 		s.SetDownstreamSource(func() ([]*hoistv1.ClientStatus, bool, func()) {
 			return clients, false, func() { accepted <- struct{}{} }
 		})
-		s.confirm(1)
-		got := s.first.take()
-		require.Equal(t, []uint64{0, 0, 1}, revisions(got))
+		s.requestConfirmation(1)
+		got := s.firstUpstream.takeRequests()
+		require.Equal(t, []uint64{0, 0, 1}, reportedRevisions(got))
 		require.Equal(t, len(clients), len(got[0].GetDownstream())+len(got[1].GetDownstream())+len(got[2].GetDownstream()))
 		require.Len(t, accepted, 1)
 
-		s.first.fail(errors.New("reset"))
+		s.firstUpstream.failWith(errors.New("reset"))
 		s.SetUsageSource(func() (*hoistv1.UsageBatch, bool) {
 			return &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{{Counts: []*hoistv1.VariantCount{{Flag: "f", Count: 7}}}}}, false
 		})
 		time.Sleep(edgeInterval)
-		got = s.first.take()
-		require.Equal(t, []string{"1 false 7"}, batches(got))
-		require.NotContains(t, revisions(got), uint64(1))
+		got = s.firstUpstream.takeRequests()
+		require.Equal(t, []string{"1 false 7"}, describeBatches(got))
+		require.NotContains(t, reportedRevisions(got), uint64(1))
 		require.Len(t, accepted, 1)
 	})
 }
@@ -286,7 +286,7 @@ func TestIdentity_Defaults(t *testing.T) {
 
 func TestReporter_KeysNameTheirSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := subscribe(t, Config{Identity: Identity{Application: "shop"}}, accepting())
+		s := startReporter(t, Config{Identity: Identity{Application: "shop"}}, progressAcceptingReports())
 		const keys = maxKeysWithBatch + 1 // the last key needs a request of its own
 		for i := range keys {
 			s.Counter().Add(fmt.Sprint("f", i), "on", 1)
@@ -294,7 +294,7 @@ func TestReporter_KeysNameTheirSender(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		s.close()
 		sent := map[string]int{}
-		for _, m := range s.first.take() {
+		for _, m := range s.firstUpstream.takeRequests() {
 			sent[m.GetStatus().GetClient().GetApplication()] += len(m.GetFlags())
 		}
 		require.Equal(t, map[string]int{"shop": keys}, sent)

@@ -25,56 +25,56 @@ func retryOf(batch *hoistv1.UsageBatch, age time.Duration) *hoistv1.UsageBatch {
 }
 
 func TestAccept_CountsRetryOnce(t *testing.T) {
-	batch := batchOf("session", 1, counted("shop", "checkout", "on", 7))
-	for name, deliver := range map[string]func(t *testing.T, a, b *server){
-		"at the same server": func(t *testing.T, a, _ *server) {
-			require.NoError(t, errors.Join(a.accept(batch), a.accept(batch), a.accept(retryOf(batch, time.Second))))
+	batch := usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 7))
+	for name, deliver := range map[string]func(t *testing.T, a, b *usageServer){
+		"at the same server": func(t *testing.T, a, _ *usageServer) {
+			require.NoError(t, errors.Join(a.acceptBatch(batch), a.acceptBatch(batch), a.acceptBatch(retryOf(batch, time.Second))))
 		},
-		"at another server": func(t *testing.T, a, b *server) {
-			require.NoError(t, errors.Join(a.accept(batch), b.accept(retryOf(batch, time.Second))))
+		"at another server": func(t *testing.T, a, b *usageServer) {
+			require.NoError(t, errors.Join(a.acceptBatch(batch), b.acceptBatch(retryOf(batch, time.Second))))
 		},
-		"after a restart": func(t *testing.T, a, b *server) {
-			require.NoError(t, a.accept(batch))
+		"after a restart": func(t *testing.T, a, b *usageServer) {
+			require.NoError(t, a.acceptBatch(batch))
 			a.Close()
-			a.isolate(true)
-			require.ErrorContains(t, b.accept(retryOf(batch, time.Second)), "send the batch again")
-			a.open()
-			a.isolate(false)
-			require.NoError(t, b.accept(retryOf(batch, time.Minute)))
+			a.setPartitioned(true)
+			require.ErrorContains(t, b.acceptBatch(retryOf(batch, time.Second)), "send the batch again")
+			a.openStore()
+			a.setPartitioned(false)
+			require.NoError(t, b.acceptBatch(retryOf(batch, time.Minute)))
 		},
-		"before the delayed attempts": func(t *testing.T, a, b *server) {
-			require.NoError(t, b.accept(retryOf(batch, 2*time.Second)))
-			require.Error(t, a.accept(batch))
-			require.NoError(t, a.accept(retryOf(batch, time.Second)))
+		"before the delayed attempts": func(t *testing.T, a, b *usageServer) {
+			require.NoError(t, b.acceptBatch(retryOf(batch, 2*time.Second)))
+			require.Error(t, a.acceptBatch(batch))
+			require.NoError(t, a.acceptBatch(retryOf(batch, time.Second)))
 		},
-		"back at a server that was only queried": func(t *testing.T, a, b *server) {
+		"back at a server that was only queried": func(t *testing.T, a, b *usageServer) {
 			missing := a.cluster.servers[2]
-			missing.isolate(true)
-			require.Error(t, b.accept(retryOf(batch, time.Second)))
-			missing.isolate(false)
-			require.NoError(t, a.accept(retryOf(batch, 2*time.Second)))
+			missing.setPartitioned(true)
+			require.Error(t, b.acceptBatch(retryOf(batch, time.Second)))
+			missing.setPartitioned(false)
+			require.NoError(t, a.acceptBatch(retryOf(batch, 2*time.Second)))
 		},
-		"when a server stays away": func(t *testing.T, a, b *server) {
-			b.isolate(true)
-			require.Error(t, a.accept(retryOf(batch, 4*time.Minute)))
-			require.NoError(t, a.accept(retryOf(batch, 5*time.Minute)))
+		"when a server stays away": func(t *testing.T, a, b *usageServer) {
+			b.setPartitioned(true)
+			require.Error(t, a.acceptBatch(retryOf(batch, 4*time.Minute)))
+			require.NoError(t, a.acceptBatch(retryOf(batch, 5*time.Minute)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, "a", "b", "c")
 			deliver(t, c.servers[0], c.servers[1])
-			require.EqualValues(t, 7, c.servers[0].evaluations("checkout"))
-			require.NoError(t, c.servers[0].accept(batchOf("session", 2, counted("shop", "checkout", "on", 100))))
-			require.EqualValues(t, 107, c.servers[0].evaluations("checkout"))
+			require.EqualValues(t, 7, c.servers[0].evaluationsInLastDay("checkout"))
+			require.NoError(t, c.servers[0].acceptBatch(usageBatch("session", 2, applicationUsage("shop", "checkout", "on", 100))))
+			require.EqualValues(t, 107, c.servers[0].evaluationsInLastDay("checkout"))
 		})
 	}
 }
 
 func TestAccept_SessionsBelongToOneEnvironment(t *testing.T) {
 	s := newCluster(t, "a").servers[0]
-	require.NoError(t, s.Accept(t.Context(), model.Scope{Tenant: "other", Environment: "dev"}, batchOf("session", 99)))
-	require.NoError(t, s.accept(batchOf("session", 1, counted("shop", "checkout", "on", 7))))
-	require.EqualValues(t, 7, s.evaluations("checkout"))
+	require.NoError(t, s.Accept(t.Context(), model.Scope{Tenant: "other", Environment: "dev"}, usageBatch("session", 99)))
+	require.NoError(t, s.acceptBatch(usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 7))))
+	require.EqualValues(t, 7, s.evaluationsInLastDay("checkout"))
 }
 
 func TestAccept_CountsAtTheTimeOfTheBatch(t *testing.T) {
@@ -82,29 +82,29 @@ func TestAccept_CountsAtTheTimeOfTheBatch(t *testing.T) {
 		s := newCluster(t, "a").servers[0]
 		time.Sleep(70 * time.Minute)
 		for i, age := range []time.Duration{-time.Hour, 3 * time.Minute, 30 * time.Minute} {
-			require.NoError(t, s.accept(retryOf(batchOf("session", uint64(i+1), counted("shop", "checkout", "on", 1)), age)))
+			require.NoError(t, s.acceptBatch(retryOf(usageBatch("session", uint64(i+1), applicationUsage("shop", "checkout", "on", 1)), age)))
 		}
 		var minutes []string
-		for _, interval := range s.get("checkout", time.Hour, time.Minute).GetIntervals() {
+		for _, interval := range s.getUsage("checkout", time.Hour, time.Minute).GetIntervals() {
 			minutes = append(minutes, interval.GetStart().AsTime().Format("15:04"))
 		}
 		require.Equal(t, []string{"01:00", "01:07", "01:10"}, minutes)
 	})
 }
 
-// newEdge returns the sink of an edge, and a function that sends its pending usage to upstream and returns the number of batches.
-func newEdge(t *testing.T, upstream *server) (edge usage.Relays, flush func() int) {
-	live, _ := upstream.cluster.Store.Live(apitest.Dev.Tenant, apitest.Dev.Environment)
-	relay := usage.NewRelay(live, func(_ context.Context, batch *hoistv1.UsageBatch) error { return upstream.accept(batch) })
+// newEdgeRelay returns the sink of an edge, and a function that sends its pending usage to upstream and returns the number of batches.
+func newEdgeRelay(t *testing.T, upstream *usageServer) (edge usage.Relays, flush func() int) {
+	live, _ := upstream.cluster.Store.Live(apitest.DevScope.Tenant, apitest.DevScope.Environment)
+	relay := usage.NewRelay(live, func(_ context.Context, batch *hoistv1.UsageBatch) error { return upstream.acceptBatch(batch) })
 	var sequence uint64
-	return usage.Relays{apitest.Dev: relay}, func() (batches int) {
+	return usage.Relays{apitest.DevScope: relay}, func() (batches int) {
 		for more := true; more; {
 			var batch *hoistv1.UsageBatch
 			if batch, more = relay.Take(); batch != nil {
 				sequence, batches = sequence+1, batches+1
 				batch.Id = &hoistv1.UsageBatchId{Session: "edge", Sequence: sequence}
 				require.LessOrEqual(t, proto.Size(batch), 512<<10)
-				require.NoError(t, upstream.accept(batch))
+				require.NoError(t, upstream.acceptBatch(batch))
 			}
 		}
 		return batches
@@ -113,42 +113,42 @@ func newEdge(t *testing.T, upstream *server) (edge usage.Relays, flush func() in
 
 func TestRelay_AggregatesByApplicationAndCountsRetriesOnce(t *testing.T) {
 	c := newCluster(t, "a", "b")
-	edge, flush := newEdge(t, c.servers[0])
-	viaEdge, viaServer := batchOf("one", 1, counted("shop", "checkout", "on", 1)), batchOf("two", 1, counted("shop", "checkout", "on", 20))
-	require.NoError(t, c.servers[1].accept(viaServer))
+	edge, flush := newEdgeRelay(t, c.servers[0])
+	viaEdge, viaServer := usageBatch("one", 1, applicationUsage("shop", "checkout", "on", 1)), usageBatch("two", 1, applicationUsage("shop", "checkout", "on", 20))
+	require.NoError(t, c.servers[1].acceptBatch(viaServer))
 	for _, batch := range []*hoistv1.UsageBatch{viaEdge, retryOf(viaEdge, time.Second), retryOf(viaServer, time.Second),
-		retryOf(batchOf("three", 1, counted("billing", "checkout", "off", 300)), time.Second), batchOf("four", 1, counted("shop", "checkout", "on", 4000)),
+		retryOf(usageBatch("three", 1, applicationUsage("billing", "checkout", "off", 300)), time.Second), usageBatch("four", 1, applicationUsage("shop", "checkout", "on", 4000)),
 		{Applications: []*hoistv1.ApplicationUsage{usage.Uncounted("shop", []string{"checkout"}, false)}}} {
-		require.NoError(t, edge.Accept(t.Context(), apitest.Dev, batch))
+		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
 	}
 	require.Equal(t, 1, flush())
 	require.Zero(t, flush())
-	require.NoError(t, c.servers[1].accept(retryOf(viaEdge, time.Minute)))
-	users := c.servers[1].get("checkout", day, time.Hour).GetFlag().GetApplications()
+	require.NoError(t, c.servers[1].acceptBatch(retryOf(viaEdge, time.Minute)))
+	users := c.servers[1].getUsage("checkout", day, time.Hour).GetFlag().GetApplications()
 	require.Equal(t, map[string]uint64{"shop": 4021, "billing": 300}, evaluationsByApplication(users))
 	require.Equal(t, []bool{false, true}, []bool{users[0].GetUncounted(), users[1].GetUncounted()})
 
-	c.servers[1].isolate(true)
-	require.Error(t, edge.Accept(t.Context(), apitest.Dev, retryOf(batchOf("five", 1), time.Second)), "the client must keep an undecided batch")
+	c.servers[1].setPartitioned(true)
+	require.Error(t, edge.Accept(t.Context(), apitest.DevScope, retryOf(usageBatch("five", 1), time.Second)), "the client must keep an undecided batch")
 }
 
 func TestRelay_SplitsLargeUsage(t *testing.T) {
 	c := newCluster(t, "a")
-	edge, flush := newEdge(t, c.servers[0])
+	edge, flush := newEdgeRelay(t, c.servers[0])
 	var keys []string
 	for i := range 30 {
 		keys = append(keys, fmt.Sprint(strings.Repeat("long", 30), i))
-		c.Put(t, apitest.SimpleFlag(keys[i], "on"))
+		c.PutFlagJSON(t, apitest.BoolFlagServing(keys[i], "on"))
 	}
 	for session := range 2500 {
-		batch := batchOf(fmt.Sprint(session), 1)
+		batch := usageBatch(fmt.Sprint(session), 1)
 		for _, key := range keys[session%10*3:][:3] {
-			batch.Applications = append(batch.Applications, counted(fmt.Sprint("app-", session/10%199), key, "on", 1))
+			batch.Applications = append(batch.Applications, applicationUsage(fmt.Sprint("app-", session/10%199), key, "on", 1))
 		}
-		require.NoError(t, edge.Accept(t.Context(), apitest.Dev, batch))
+		require.NoError(t, edge.Accept(t.Context(), apitest.DevScope, batch))
 	}
 	require.Greater(t, flush(), 1)
-	for _, flag := range c.servers[0].list(usage.Query{Window: day, Flags: true, Keys: keys}).GetFlags() {
+	for _, flag := range c.servers[0].listUsage(usage.Query{Window: day, Flags: true, Keys: keys}).GetFlags() {
 		require.EqualValues(t, 250, flag.GetEvaluations())
 		require.Len(t, flag.GetApplications(), 199)
 	}

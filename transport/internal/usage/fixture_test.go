@@ -24,59 +24,59 @@ const day = 24 * time.Hour
 type cluster struct {
 	*apitest.Node
 	t       *testing.T
-	servers []*server
+	servers []*usageServer
 
 	mu sync.Mutex // guards the handlers and the isolation of the servers
 }
 
-type server struct {
+type usageServer struct {
 	*usage.Store
-	cluster   *cluster
-	name, dir string
-	handlers  map[string]func(context.Context, []byte) ([]byte, error)
-	isolated  bool
+	cluster     *cluster
+	name, dir   string
+	handlers    map[string]func(context.Context, []byte) ([]byte, error)
+	partitioned bool
 }
 
 // newCluster starts servers with data directories, and then creates the flags checkout and search.
 func newCluster(t *testing.T, names ...string) *cluster {
 	c := &cluster{Node: apitest.NewNode(t), t: t}
 	for _, name := range names {
-		c.add(name, t.TempDir())
+		c.addServer(name, t.TempDir())
 	}
-	c.Put(t, apitest.SimpleFlag("checkout", "on"))
-	c.Put(t, apitest.SimpleFlag("search", "on"))
+	c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+	c.PutFlagJSON(t, apitest.BoolFlagServing("search", "on"))
 	return c
 }
 
-func (c *cluster) add(name, dir string) *server {
-	s := &server{cluster: c, name: name, dir: dir, handlers: map[string]func(context.Context, []byte) ([]byte, error){}}
+func (c *cluster) addServer(name, dir string) *usageServer {
+	s := &usageServer{cluster: c, name: name, dir: dir, handlers: map[string]func(context.Context, []byte) ([]byte, error){}}
 	c.servers = append(c.servers, s)
-	s.open()
+	s.openStore()
 	return s
 }
 
-// open starts the server from its directory. Without a preceding Close, that is a restart after a crash.
-func (s *server) open() {
+// openStore starts the server from its directory. Without a preceding Close, that is a restart after a crash.
+func (s *usageServer) openStore() {
 	s.Store = usage.Open(usage.Config{Dir: s.dir, State: s.cluster.Store.State, Peers: s, Logger: slog.New(slog.DiscardHandler)})
 }
 
-func (s *server) isolate(isolated bool) {
+func (s *usageServer) setPartitioned(isolated bool) {
 	s.cluster.mu.Lock()
 	defer s.cluster.mu.Unlock()
-	s.isolated = isolated
+	s.partitioned = isolated
 }
 
-func (s *server) HandleQuery(topic string, h func(context.Context, []byte) ([]byte, error)) {
+func (s *usageServer) HandleQuery(topic string, h func(context.Context, []byte) ([]byte, error)) {
 	s.cluster.mu.Lock()
 	defer s.cluster.mu.Unlock()
 	s.handlers[topic] = h
 }
 
-func (s *server) QueryServers(ctx context.Context, topic string, request []byte) (responses map[string][]byte, missing map[string]string) {
+func (s *usageServer) QueryServers(ctx context.Context, topic string, request []byte) (responses map[string][]byte, missing map[string]string) {
 	responses, missing = map[string][]byte{}, map[string]string{}
 	for _, peer := range s.cluster.servers {
 		s.cluster.mu.Lock()
-		serve, unreachable := peer.handlers[topic], peer != s && (peer.isolated || s.isolated)
+		serve, unreachable := peer.handlers[topic], peer != s && (peer.partitioned || s.partitioned)
 		s.cluster.mu.Unlock()
 		if unreachable {
 			missing[peer.name] = "does not respond"
@@ -89,46 +89,48 @@ func (s *server) QueryServers(ctx context.Context, topic string, request []byte)
 	return responses, missing
 }
 
-func (c *cluster) env() *fsm.Environment {
-	env, _ := c.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+func (c *cluster) devEnvironment() *fsm.Environment {
+	env, _ := c.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 	return env
 }
 
-func counted(application, flag, variant string, n uint64) *hoistv1.ApplicationUsage {
+func applicationUsage(application, flag, variant string, n uint64) *hoistv1.ApplicationUsage {
 	return &hoistv1.ApplicationUsage{Application: application, Counts: []*hoistv1.VariantCount{{Flag: flag, Variant: variant, Count: n}}}
 }
 
-func batchOf(session string, sequence uint64, applications ...*hoistv1.ApplicationUsage) *hoistv1.UsageBatch {
+func usageBatch(session string, sequence uint64, applications ...*hoistv1.ApplicationUsage) *hoistv1.UsageBatch {
 	return &hoistv1.UsageBatch{Id: &hoistv1.UsageBatchId{Session: session, Sequence: sequence}, Applications: applications}
 }
 
-func (s *server) report(applications ...*hoistv1.ApplicationUsage) {
-	require.NoError(s.cluster.t, s.accept(&hoistv1.UsageBatch{Applications: applications}))
+func (s *usageServer) reportUsage(applications ...*hoistv1.ApplicationUsage) {
+	require.NoError(s.cluster.t, s.acceptBatch(&hoistv1.UsageBatch{Applications: applications}))
 }
 
-func (s *server) accept(batch *hoistv1.UsageBatch) error {
-	return s.Accept(s.cluster.t.Context(), apitest.Dev, batch)
+func (s *usageServer) acceptBatch(batch *hoistv1.UsageBatch) error {
+	return s.Accept(s.cluster.t.Context(), apitest.DevScope, batch)
 }
 
-func (s *server) maintain() { require.NoError(s.cluster.t, s.Maintain(s.cluster.t.Context())) }
+func (s *usageServer) runMaintenance() {
+	require.NoError(s.cluster.t, s.Maintain(s.cluster.t.Context()))
+}
 
-func (s *server) get(key string, window, step time.Duration) *hoistv1.GetUsageResponse {
-	flag, ok := s.cluster.env().Flag(key)
+func (s *usageServer) getUsage(key string, window, step time.Duration) *hoistv1.GetUsageResponse {
+	flag, ok := s.cluster.devEnvironment().Flag(key)
 	require.True(s.cluster.t, ok, key)
-	return s.Get(s.cluster.t.Context(), s.cluster.env(), flag, window, step)
+	return s.Get(s.cluster.t.Context(), s.cluster.devEnvironment(), flag, window, step)
 }
 
-// evaluations returns the total of a flag over the last day.
-func (s *server) evaluations(key string) uint64 {
-	return s.get(key, day, time.Hour).GetFlag().GetEvaluations()
+// evaluationsInLastDay returns the total of a flag over the last day.
+func (s *usageServer) evaluationsInLastDay(key string) uint64 {
+	return s.getUsage(key, day, time.Hour).GetFlag().GetEvaluations()
 }
 
-func (s *server) list(q usage.Query) *hoistv1.ListUsageResponse {
-	return s.List(s.cluster.t.Context(), s.cluster.env(), q)
+func (s *usageServer) listUsage(q usage.Query) *hoistv1.ListUsageResponse {
+	return s.List(s.cluster.t.Context(), s.cluster.devEnvironment(), q)
 }
 
-// files returns the paths of the server's count files.
-func (s *server) files() (paths []string) {
+// countFilePaths returns the paths of the server's count files.
+func (s *usageServer) countFilePaths() (paths []string) {
 	require.NoError(s.cluster.t, filepath.WalkDir(s.dir, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && entry.Name() != "status" {
 			paths = append(paths, path)
@@ -138,8 +140,8 @@ func (s *server) files() (paths []string) {
 	return paths
 }
 
-// gapsOf returns each gap as "kind server".
-func gapsOf(t *testing.T, c *hoistv1.UsageCoverage) (gaps []string) {
+// coverageGaps returns each gap as "kind server".
+func coverageGaps(t *testing.T, c *hoistv1.UsageCoverage) (gaps []string) {
 	for _, gap := range c.GetGaps() {
 		gaps = append(gaps, strings.TrimSpace(gap.GetKind()+" "+gap.GetServer()))
 	}

@@ -31,17 +31,17 @@ type fuzzFixture struct {
 
 func newFuzzFixture(f *testing.F) fuzzFixture {
 	n := apitest.NewNode(f)
-	n.Put(f, apitest.SimpleFlag("checkout", "on"))
-	env, _ := n.Store.State().Environment(apitest.Dev.Tenant, apitest.Dev.Environment)
+	n.PutFlagJSON(f, apitest.BoolFlagServing("checkout", "on"))
+	env, _ := n.Store.State().Environment(apitest.DevScope.Tenant, apitest.DevScope.Environment)
 	return fuzzFixture{n, env}
 }
 
-func (x fuzzFixture) open(files map[string][]byte) *usage.Store {
+func (x fuzzFixture) openStore(files map[string][]byte) *usage.Store {
 	return usage.OpenWithFiles(usage.Config{State: x.node.Store.State, Peers: &peers.Local{}, Logger: slog.New(slog.DiscardHandler)}, files)
 }
 
-// list returns all usage, and requires that it can be sent to a client.
-func (x fuzzFixture) list(t *testing.T, s *usage.Store) *hoistv1.ListUsageResponse {
+// listUsage returns all usage, and requires that it can be sent to a client.
+func (x fuzzFixture) listUsage(t *testing.T, s *usage.Store) *hoistv1.ListUsageResponse {
 	t.Helper()
 	response := s.List(t.Context(), x.env, usage.Query{Window: 3 * day, Flags: true, Keys: []string{"checkout"}, UnknownKeys: true, Attributes: true})
 	_, err := protojson.Marshal(response)
@@ -49,7 +49,9 @@ func (x fuzzFixture) list(t *testing.T, s *usage.Store) *hoistv1.ListUsageRespon
 	return response
 }
 
-func evaluationsOf(r *hoistv1.ListUsageResponse) uint64 { return r.GetFlags()[0].GetEvaluations() }
+func firstFlagEvaluations(r *hoistv1.ListUsageResponse) uint64 {
+	return r.GetFlags()[0].GetEvaluations()
+}
 
 func saturatingSum(a, b uint64) uint64 { return a + min(b, math.MaxUint64-a) }
 
@@ -61,7 +63,7 @@ func requireSameUsage(t *testing.T, want, got *hoistv1.ListUsageResponse) {
 }
 
 func sampleBatch() *hoistv1.UsageBatch {
-	return batchOf("session", 1, counted("shop", "checkout", "on", 300), counted("", "*", "subscription", 0), &hoistv1.ApplicationUsage{
+	return usageBatch("session", 1, applicationUsage("shop", "checkout", "on", 300), applicationUsage("", "*", "subscription", 0), &hoistv1.ApplicationUsage{
 		Application: "web\u202e\n", ClientToken: true, DroppedEvaluations: 1,
 		Counts:      []*hoistv1.VariantCount{{Flag: "checkout", Variant: "not a key", Count: 1 << 63}, {Flag: "deleted", Count: 2}},
 		UnknownKeys: []*hoistv1.UnknownKeyCount{{Key: "chekout", Count: 3}},
@@ -73,7 +75,7 @@ func sampleBatch() *hoistv1.UsageBatch {
 // restart changes nothing.
 func FuzzReport(f *testing.F) {
 	x := newFuzzFixture(f)
-	retried := batchOf("edge", 7, counted("shop", "checkout", "on", math.MaxUint64), counted("shop", "checkout", "off", 1))
+	retried := usageBatch("edge", 7, applicationUsage("shop", "checkout", "on", math.MaxUint64), applicationUsage("shop", "checkout", "off", 1))
 	retried.Retry, retried.AgeMs, retried.Includes = true, 90_000, []*hoistv1.UsageBatchId{{Session: "sdk", Sequence: 2}}
 	for _, batch := range []*hoistv1.UsageBatch{sampleBatch(), retried} {
 		data, err := proto.Marshal(batch)
@@ -98,27 +100,27 @@ func FuzzReport(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(30 * time.Minute) // the age of a batch has no effect at the start of an hour
 			files := map[string][]byte{}
-			s := x.open(files)
-			require.NoError(t, s.Accept(t.Context(), apitest.Dev, batch))
-			first := x.list(t, s)
-			require.Equal(t, evaluations, evaluationsOf(first))
+			s := x.openStore(files)
+			require.NoError(t, s.Accept(t.Context(), apitest.DevScope, batch))
+			first := x.listUsage(t, s)
+			require.Equal(t, evaluations, firstFlagEvaluations(first))
 			requirePrintableNames(t, first)
 
 			s.Close()
-			s = x.open(files)
-			require.NoError(t, s.Accept(t.Context(), apitest.Dev, batch))
+			s = x.openStore(files)
+			require.NoError(t, s.Accept(t.Context(), apitest.DevScope, batch))
 			if len(data) < 400 { // too short for a limit, at which the order of a merge decides which names are kept
-				requireSameUsage(t, first, x.list(t, s))
+				requireSameUsage(t, first, x.listUsage(t, s))
 			}
-			require.Equal(t, evaluations, evaluationsOf(x.list(t, s)))
+			require.Equal(t, evaluations, firstFlagEvaluations(x.listUsage(t, s)))
 
-			batch.Retry, s = false, x.open(map[string][]byte{}) // an edge forwards a retry unchanged
+			batch.Retry, s = false, x.openStore(map[string][]byte{}) // an edge forwards a retry unchanged
 			relay := usage.NewRelay(evaluator.NewLive(x.env.Snapshot()), nil)
-			require.NoError(t, usage.Relays{apitest.Dev: relay}.Accept(t.Context(), apitest.Dev, batch))
+			require.NoError(t, usage.Relays{apitest.DevScope: relay}.Accept(t.Context(), apitest.DevScope, batch))
 			for aggregated, _ := relay.Take(); aggregated != nil; aggregated, _ = relay.Take() {
-				require.NoError(t, s.Accept(t.Context(), apitest.Dev, aggregated))
+				require.NoError(t, s.Accept(t.Context(), apitest.DevScope, aggregated))
 			}
-			require.Equal(t, evaluations, evaluationsOf(x.list(t, s)))
+			require.Equal(t, evaluations, firstFlagEvaluations(x.listUsage(t, s)))
 		})
 	})
 }
@@ -167,12 +169,12 @@ func FuzzFiles(f *testing.F) {
 		synctest.Test(t, func(t *testing.T) {
 			time.Sleep(2 * day)
 			reportsLoss := func(r *hoistv1.ListUsageResponse) bool {
-				return slices.Contains(gapsOf(t, r.GetCoverage()), "lost local")
+				return slices.Contains(coverageGaps(t, r.GetCoverage()), "lost local")
 			}
 			name := []string{hourFile, dayFile, "status"}[choice%3]
 			files := map[string][]byte{name: data}
-			s := x.open(files)
-			before := x.list(t, s)
+			s := x.openStore(files)
+			before := x.listUsage(t, s)
 			for _, response := range []proto.Message{
 				s.Get(t.Context(), x.env, flag, time.Hour, time.Minute), s.List(t.Context(), x.env, usage.Query{Window: 3 * day, Flags: true}),
 			} {
@@ -180,15 +182,15 @@ func FuzzFiles(f *testing.F) {
 				require.NoError(t, err)
 			}
 
-			require.NoError(t, s.Accept(t.Context(), apitest.Dev, batchOf("shop", math.MaxUint64, counted("shop", "checkout", "on", 1))))
+			require.NoError(t, s.Accept(t.Context(), apitest.DevScope, usageBatch("shop", math.MaxUint64, applicationUsage("shop", "checkout", "on", 1))))
 			s.Close()
-			after := x.list(t, x.open(files))
+			after := x.listUsage(t, x.openStore(files))
 			if name == hourFile && !usage.IsBlock(data) { // it was replaced, even if the first query skipped the invalid record
-				require.EqualValues(t, 1, evaluationsOf(after))
+				require.EqualValues(t, 1, firstFlagEvaluations(after))
 				require.True(t, reportsLoss(after))
 				return
 			}
-			require.Equal(t, saturatingSum(evaluationsOf(before), 1), evaluationsOf(after))
+			require.Equal(t, saturatingSum(firstFlagEvaluations(before), 1), firstFlagEvaluations(after))
 			require.Equal(t, reportsLoss(before), reportsLoss(after))
 		})
 	})

@@ -33,16 +33,16 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 		}
 		var all []evaluation
 		c, random := newCluster(t), rand.New(rand.NewPCG(1, 2))
-		c.add("a", "")
-		c.add("b", "")
-		c.Put(t, apitest.SimpleFlag("fresh", "on"))
+		c.addServer("a", "")
+		c.addServer("b", "")
+		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
 		for end := time.Now().Add(34 * day); time.Now().Before(end); {
 			time.Sleep(time.Duration(1+random.IntN([]int{90, 3600, 12 * 3600}[random.IntN(3)])) * time.Second)
 			e := evaluation{time.Now(), fmt.Sprint("app-", random.IntN(3)), []string{"on", "off", ""}[random.IntN(3)], 1 + random.Uint64N(1000)}
 			all = append(all, e)
 			s := c.servers[random.IntN(2)]
-			if s.report(counted(e.application, "fresh", e.variant, e.n), counted("noise", "search", "on", 1)); random.IntN(3) > 0 {
-				s.maintain()
+			if s.reportUsage(applicationUsage(e.application, "fresh", e.variant, e.n), applicationUsage("noise", "search", "on", 1)); random.IntN(3) > 0 {
+				s.runMaintenance()
 			}
 			q := [][2]time.Duration{{10 * time.Minute, time.Minute}, {day, time.Minute}, {day, time.Hour}, {day, day}, {26 * time.Hour, time.Hour},
 				{7 * day, 6 * time.Hour}, {30 * day, time.Hour}, {30 * day, day}}[random.IntN(8)]
@@ -58,7 +58,7 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 					atMost[e.application] += e.n
 				}
 			}
-			response, got := c.servers[0].get("fresh", q[0], q[1]), map[string]uint64{}
+			response, got := c.servers[0].getUsage("fresh", q[0], q[1]), map[string]uint64{}
 			for _, interval := range response.GetIntervals() {
 				for variant, n := range interval.GetVariants() {
 					got[fmt.Sprint(interval.GetStart().GetSeconds(), " ", variant)] = n
@@ -67,9 +67,9 @@ func TestStore_MatchesModelAcrossHoursAndDays(t *testing.T) {
 			require.Equal(t, want, got, "window %v, step %v at %v", q[0], q[1], time.Now())
 			require.Equal(t, total, response.GetFlag().GetEvaluations())
 			require.Equal(t, e.at.Unix(), response.GetFlag().GetLastUsed().GetSeconds())
-			require.Empty(t, gapsOf(t, response.GetCoverage()))
+			require.Empty(t, coverageGaps(t, response.GetCoverage()))
 			if q[1] == time.Hour && q[0] > day || q[1] == time.Minute { // List rounds the window in the same way
-				listed := c.servers[1].list(usage.Query{Window: q[0], Flags: true}).GetFlags()[1]
+				listed := c.servers[1].listUsage(usage.Query{Window: q[0], Flags: true}).GetFlags()[1]
 				require.Equal(t, response.GetFlag().GetVariants(), listed.GetVariants())
 				require.Equal(t, e.at.Unix(), listed.GetLastUsed().GetSeconds())
 			}
@@ -87,18 +87,18 @@ func TestStore_ExpiresFiles(t *testing.T) {
 		s := newCluster(t, "a").servers[0]
 		names := func(after time.Duration) (all []string) {
 			time.Sleep(after)
-			s.maintain()
-			for _, path := range s.files() {
+			s.runMaintenance()
+			for _, path := range s.countFilePaths() {
 				all = append(all, filepath.Base(path))
 			}
 			return all
 		}
-		s.report(counted("shop", "checkout", "on", 1))
+		s.reportUsage(applicationUsage("shop", "checkout", "on", 1))
 		require.Equal(t, []string{"hour-2000-01-01T00"}, names(0))
-		require.NoError(t, os.WriteFile(s.files()[0]+".123", []byte("left by a crash"), 0o600))
+		require.NoError(t, os.WriteFile(s.countFilePaths()[0]+".123", []byte("left by a crash"), 0o600))
 		require.Equal(t, []string{"day-2000-01-01", "hour-2000-01-01T00"}, names(day+10*time.Minute))
 		require.Equal(t, []string{"day-2000-01-01"}, names(29*day))
-		require.EqualValues(t, 1, s.get("checkout", 30*day, day).GetFlag().GetEvaluations())
+		require.EqualValues(t, 1, s.getUsage("checkout", 30*day, day).GetFlag().GetEvaluations())
 		require.Empty(t, names(day))
 	})
 }
@@ -106,23 +106,23 @@ func TestStore_ExpiresFiles(t *testing.T) {
 func TestStore_RollingRestartLosesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a", "b", "c")
-		flag, _, _ := c.env().Snapshot().Flag("checkout")
+		flag, _, _ := c.devEnvironment().Snapshot().Flag("checkout")
 		for i, s := range c.servers {
-			s.report(counted("shop", "checkout", "on", 10))
-			s.Meter(apitest.Dev).Evaluated(usage.Application{Name: "web"}, flag, "off", nil)
+			s.reportUsage(applicationUsage("shop", "checkout", "on", 10))
+			s.Meter(apitest.DevScope).Evaluated(usage.Application{Name: "web"}, flag, "off", nil)
 			s.Close()
-			require.Error(t, s.accept(batchOf("late", 1, counted("shop", "checkout", "on", 1))), "a closed store would lose the batch")
-			s.isolate(true)
-			require.Equal(t, []string{"unreachable " + s.name}, gapsOf(t, c.servers[(i+1)%3].get("checkout", day, time.Hour).GetCoverage()))
+			require.Error(t, s.acceptBatch(usageBatch("late", 1, applicationUsage("shop", "checkout", "on", 1))), "a closed store would lose the batch")
+			s.setPartitioned(true)
+			require.Equal(t, []string{"unreachable " + s.name}, coverageGaps(t, c.servers[(i+1)%3].getUsage("checkout", day, time.Hour).GetCoverage()))
 			time.Sleep(20 * time.Second)
-			s.open()
-			s.isolate(false)
-			s.report(counted("shop", "checkout", "on", 100)) // joins the stored counts of the same hour
+			s.openStore()
+			s.setPartitioned(false)
+			s.reportUsage(applicationUsage("shop", "checkout", "on", 100)) // joins the stored counts of the same hour
 		}
 		for _, s := range c.servers {
-			got := s.get("checkout", day, time.Hour)
+			got := s.getUsage("checkout", day, time.Hour)
 			require.Equal(t, map[string]uint64{"on": 330, "off": 3}, got.GetFlag().GetVariants())
-			require.Empty(t, gapsOf(t, got.GetCoverage()))
+			require.Empty(t, coverageGaps(t, got.GetCoverage()))
 		}
 	})
 }
@@ -130,16 +130,16 @@ func TestStore_RollingRestartLosesNothing(t *testing.T) {
 func TestStore_PartitionMakesBothSidesPartial(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	for i, s := range c.servers {
-		s.report(counted("shop", "checkout", "on", 1<<i))
+		s.reportUsage(applicationUsage("shop", "checkout", "on", 1<<i))
 	}
-	c.servers[2].isolate(true)
-	majority, minority := c.servers[0].get("checkout", day, time.Hour), c.servers[2].get("checkout", day, time.Hour)
+	c.servers[2].setPartitioned(true)
+	majority, minority := c.servers[0].getUsage("checkout", day, time.Hour), c.servers[2].getUsage("checkout", day, time.Hour)
 	require.EqualValues(t, 3, majority.GetFlag().GetEvaluations())
-	require.Equal(t, []string{"unreachable c"}, gapsOf(t, majority.GetCoverage()))
+	require.Equal(t, []string{"unreachable c"}, coverageGaps(t, majority.GetCoverage()))
 	require.EqualValues(t, 4, minority.GetFlag().GetEvaluations())
-	require.Equal(t, []string{"unreachable a", "unreachable b"}, gapsOf(t, minority.GetCoverage()))
-	c.servers[2].isolate(false)
-	require.EqualValues(t, 7, c.servers[2].evaluations("checkout"))
+	require.Equal(t, []string{"unreachable a", "unreachable b"}, coverageGaps(t, minority.GetCoverage()))
+	c.servers[2].setPartitioned(false)
+	require.EqualValues(t, 7, c.servers[2].evaluationsInLastDay("checkout"))
 }
 
 func TestStore_CrashLosesTheLastMinuteAndReportsIt(t *testing.T) {
@@ -147,20 +147,20 @@ func TestStore_CrashLosesTheLastMinuteAndReportsIt(t *testing.T) {
 		s := newCluster(t, "a").servers[0]
 		ctx, crash := context.WithCancel(t.Context())
 		go s.Run(ctx)
-		s.report(counted("shop", "checkout", "on", 5))
+		s.reportUsage(applicationUsage("shop", "checkout", "on", 5))
 		time.Sleep(61 * time.Second)
-		s.report(counted("shop", "checkout", "on", 70))
+		s.reportUsage(applicationUsage("shop", "checkout", "on", 70))
 		crash()
 		synctest.Wait()
-		s.open()
+		s.openStore()
 		s.Close() // a clean restart does not erase the loss
-		s.open()
-		got := s.get("checkout", time.Hour, time.Minute)
+		s.openStore()
+		got := s.getUsage("checkout", time.Hour, time.Minute)
 		require.EqualValues(t, 5, got.GetFlag().GetEvaluations())
-		require.Equal(t, []string{"lost a"}, gapsOf(t, got.GetCoverage()))
+		require.Equal(t, []string{"lost a"}, coverageGaps(t, got.GetCoverage()))
 		require.Contains(t, got.GetCoverage().GetGaps()[0].GetMessage(), "between 2000-01-01T00:01:00Z and 2000-01-01T00:01:01Z")
 		time.Sleep(62 * time.Minute)
-		require.Empty(t, gapsOf(t, s.get("checkout", time.Hour, time.Minute).GetCoverage()), "the loss precedes the window")
+		require.Empty(t, coverageGaps(t, s.getUsage("checkout", time.Hour, time.Minute).GetCoverage()), "the loss precedes the window")
 	})
 }
 
@@ -175,22 +175,22 @@ func TestStore_ReportsDamagedFiles(t *testing.T) {
 				s := newCluster(t, "a").servers[0]
 				for _, n := range []uint64{1, 20, 300} {
 					time.Sleep(time.Hour)
-					s.report(counted("shop", "checkout", "on", n))
+					s.reportUsage(applicationUsage("shop", "checkout", "on", n))
 				}
 				s.Close()
-				for _, path := range s.files()[1:] { // a past hour and the current one
+				for _, path := range s.countFilePaths()[1:] { // a past hour and the current one
 					data, err := os.ReadFile(path)
 					require.NoError(t, err)
 					require.NoError(t, os.WriteFile(path, damage(data), 0o600))
 				}
-				s.open()
-				s.report(counted("shop", "checkout", "on", 4000))
+				s.openStore()
+				s.reportUsage(applicationUsage("shop", "checkout", "on", 4000))
 				for range 2 { // from the hour files, then from the day file
-					got := s.get("checkout", 7*day, time.Hour)
+					got := s.getUsage("checkout", 7*day, time.Hour)
 					require.EqualValues(t, 4001, got.GetFlag().GetEvaluations())
-					require.Equal(t, []string{"lost a", "lost a"}, gapsOf(t, got.GetCoverage()))
+					require.Equal(t, []string{"lost a", "lost a"}, coverageGaps(t, got.GetCoverage()))
 					time.Sleep(2 * day)
-					s.maintain()
+					s.runMaintenance()
 				}
 			})
 		})
@@ -202,18 +202,18 @@ func TestStore_KeepsCountsWhileItCannotWrite(t *testing.T) {
 		c := newCluster(t)
 		obstacle := filepath.Join(t.TempDir(), "usage")
 		require.NoError(t, os.WriteFile(obstacle, nil, 0o600))
-		s := c.add("a", obstacle)
+		s := c.addServer("a", obstacle)
 		for range 4 {
-			s.report(counted("shop", "checkout", "on", 1))
+			s.reportUsage(applicationUsage("shop", "checkout", "on", 1))
 			time.Sleep(time.Hour)
 			require.Error(t, s.Maintain(t.Context()))
 		}
-		require.True(t, s.get("checkout", day, time.Hour).GetCoverage().GetPartial())
+		require.True(t, s.getUsage("checkout", day, time.Hour).GetCoverage().GetPartial())
 		require.NoError(t, os.Remove(obstacle))
-		s.maintain()
-		got := s.get("checkout", day, time.Hour)
+		s.runMaintenance()
+		got := s.getUsage("checkout", day, time.Hour)
 		require.EqualValues(t, 3, got.GetFlag().GetEvaluations(), "memory holds three hours")
-		require.Contains(t, gapsOf(t, got.GetCoverage()), "lost a")
+		require.Contains(t, coverageGaps(t, got.GetCoverage()), "lost a")
 	})
 }
 
@@ -221,20 +221,20 @@ func TestStore_LateStartIsPartialOnlyForOlderFlags(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a")
 		time.Sleep(time.Hour)
-		upgraded := c.add("b", t.TempDir())
+		upgraded := c.addServer("b", t.TempDir())
 		time.Sleep(time.Second)
-		c.Put(t, apitest.SimpleFlag("checkout", "off")) // an edit does not make it new
-		c.Put(t, apitest.SimpleFlag("fresh", "on"))
-		require.Equal(t, []string{"started b"}, gapsOf(t, upgraded.get("checkout", day, time.Hour).GetCoverage()))
-		require.Equal(t, []string{"started b"}, gapsOf(t, upgraded.list(usage.Query{Window: day, Attributes: true}).GetCoverage()))
-		require.Empty(t, gapsOf(t, upgraded.get("fresh", day, time.Hour).GetCoverage()))
+		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "off")) // an edit does not make it new
+		c.PutFlagJSON(t, apitest.BoolFlagServing("fresh", "on"))
+		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.getUsage("checkout", day, time.Hour).GetCoverage()))
+		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.listUsage(usage.Query{Window: day, Attributes: true}).GetCoverage()))
+		require.Empty(t, coverageGaps(t, upgraded.getUsage("fresh", day, time.Hour).GetCoverage()))
 
 		time.Sleep(2 * day)
-		require.Empty(t, gapsOf(t, upgraded.get("checkout", day, time.Hour).GetCoverage()))
+		require.Empty(t, coverageGaps(t, upgraded.getUsage("checkout", day, time.Hour).GetCoverage()))
 		upgraded.Close()
 		require.NoError(t, os.WriteFile(filepath.Join(upgraded.dir, "status"), []byte("damaged"), 0o600))
-		upgraded.open()
-		require.Equal(t, []string{"started b"}, gapsOf(t, upgraded.get("fresh", day, time.Hour).GetCoverage()))
+		upgraded.openStore()
+		require.Equal(t, []string{"started b"}, coverageGaps(t, upgraded.getUsage("fresh", day, time.Hour).GetCoverage()))
 	})
 }
 
@@ -243,8 +243,8 @@ func TestStore_FreesDeletedFlags(t *testing.T) {
 		c := newCluster(t, "a")
 		s := c.servers[0]
 		stored := func() (all string) {
-			s.maintain()
-			for _, path := range s.files() {
+			s.runMaintenance()
+			for _, path := range s.countFilePaths() {
 				data, err := os.ReadFile(path)
 				require.NoError(t, err)
 				all += string(data)
@@ -253,43 +253,43 @@ func TestStore_FreesDeletedFlags(t *testing.T) {
 		}
 		for range 3 {
 			time.Sleep(day)
-			s.report(counted("shop", "checkout", "on", 1), counted("shop", "search", "on", 1))
+			s.reportUsage(applicationUsage("shop", "checkout", "on", 1), applicationUsage("shop", "search", "on", 1))
 			require.Contains(t, stored(), "checkout")
 		}
-		c.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "checkout"})
-		c.Put(t, apitest.SimpleFlag("checkout", "on"))
-		require.Nil(t, s.get("checkout", 7*day, day).GetFlag().GetLastUsed(), "a new flag does not inherit counts")
+		c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "checkout"})
+		c.PutFlagJSON(t, apitest.BoolFlagServing("checkout", "on"))
+		require.Nil(t, s.getUsage("checkout", 7*day, day).GetFlag().GetLastUsed(), "a new flag does not inherit counts")
 		require.NotContains(t, stored(), "checkout")
-		require.EqualValues(t, 3, s.get("search", 7*day, day).GetFlag().GetEvaluations())
+		require.EqualValues(t, 3, s.getUsage("search", 7*day, day).GetFlag().GetEvaluations())
 
-		c.Put(t, apitest.SimpleFlag("short-lived", "on"))
-		s.report(counted("shop", "short-lived", "on", 1))
-		c.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "short-lived"})
+		c.PutFlagJSON(t, apitest.BoolFlagServing("short-lived", "on"))
+		s.reportUsage(applicationUsage("shop", "short-lived", "on", 1))
+		c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "short-lived"})
 		require.NotContains(t, stored(), "short-lived")
 	})
 }
 
 func TestStore_FreesDeletedEnvironmentsButNotWhileReplaying(t *testing.T) {
 	c := newCluster(t, "a")
-	s, scope, replaying := c.servers[0], model.Scope{Tenant: apitest.Dev.Tenant, Environment: "preview"}, c.Restarted(t)
-	replaying.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "search"})
-	c.SkipTo(100)
-	c.Put(t, apitest.SimpleFlag("later", "on"))
+	s, scope, replaying := c.servers[0], model.Scope{Tenant: apitest.DevScope.Tenant, Environment: "preview"}, c.RestartedCopy(t)
+	replaying.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "search"})
+	c.SkipToRevision(100)
+	c.PutFlagJSON(t, apitest.BoolFlagServing("later", "on"))
 	c.Write(t, fsm.CreateEnvironment{Tenant: scope.Tenant, Environment: scope.Environment})
-	s.report(counted("shop", "later", "on", 1))
-	require.NoError(t, s.Accept(t.Context(), scope, &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{counted("shop", "typo", "", 1)}}))
+	s.reportUsage(applicationUsage("shop", "later", "on", 1))
+	require.NoError(t, s.Accept(t.Context(), scope, &hoistv1.UsageBatch{Applications: []*hoistv1.ApplicationUsage{applicationUsage("shop", "typo", "", 1)}}))
 	s.Close()
 
 	current := c.Node
 	for _, c.Node = range []*apitest.Node{replaying, current} {
-		s.open()
-		s.maintain()
-		require.Len(t, s.files(), 2)
+		s.openStore()
+		s.runMaintenance()
+		require.Len(t, s.countFilePaths(), 2)
 	}
-	require.EqualValues(t, 1, s.evaluations("later"))
+	require.EqualValues(t, 1, s.evaluationsInLastDay("later"))
 	c.Write(t, fsm.DeleteEnvironment(scope))
-	s.maintain()
-	require.Len(t, s.files(), 1)
+	s.runMaintenance()
+	require.Len(t, s.countFilePaths(), 1)
 }
 
 func TestStore_MergesLossesOfOneServer(t *testing.T) {
@@ -297,10 +297,10 @@ func TestStore_MergesLossesOfOneServer(t *testing.T) {
 		s := newCluster(t, "a").servers[0]
 		for range 3 {
 			time.Sleep(10 * time.Second)
-			s.open() // without Close, as after a crash
+			s.openStore() // without Close, as after a crash
 		}
-		coverage := s.get("checkout", time.Hour, time.Minute).GetCoverage()
-		require.Equal(t, []string{"lost a"}, gapsOf(t, coverage))
+		coverage := s.getUsage("checkout", time.Hour, time.Minute).GetCoverage()
+		require.Equal(t, []string{"lost a"}, coverageGaps(t, coverage))
 		require.Contains(t, coverage.GetGaps()[0].GetMessage(), "in 3 periods (30s in total) between 2000-01-01T00:00:00Z and 2000-01-01T00:00:30Z")
 	})
 }
@@ -308,9 +308,9 @@ func TestStore_MergesLossesOfOneServer(t *testing.T) {
 // The check of a deletion runs after the commit, with the environment from before it.
 func TestStore_CountsUndrainedEvaluationsOfDeletedFlag(t *testing.T) {
 	c := newCluster(t, "a")
-	s, before := c.servers[0], c.env()
-	s.Meter(apitest.Dev).Add(usage.Application{Name: "web"}, "checkout", "on", 1)
-	c.Write(t, fsm.DeleteFlag{Scope: apitest.Dev, Key: "checkout"})
+	s, before := c.servers[0], c.devEnvironment()
+	s.Meter(apitest.DevScope).Add(usage.Application{Name: "web"}, "checkout", "on", 1)
+	c.Write(t, fsm.DeleteFlag{Scope: apitest.DevScope, Key: "checkout"})
 	got := s.List(t.Context(), before, usage.Query{Window: time.Hour, Flags: true, Keys: []string{"checkout"}})
 	require.EqualValues(t, 1, got.GetFlags()[0].GetEvaluations())
 }
@@ -319,16 +319,16 @@ func TestStore_CountsUndrainedEvaluationsOfDeletedFlag(t *testing.T) {
 func TestStore_CompactsDayWithUndecodableFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newCluster(t, "a").servers[0]
-		s.report(counted("shop", "checkout", "on", 1))
+		s.reportUsage(applicationUsage("shop", "checkout", "on", 1))
 		s.Close()
-		require.NoError(t, sealed.Write(s.files()[0], func(w io.Writer) error {
+		require.NoError(t, sealed.Write(s.countFilePaths()[0], func(w io.Writer) error {
 			_, err := io.WriteString(w, "no block")
 			return err
 		}))
 		time.Sleep(3 * day)
-		s.open()
-		s.maintain()
-		require.Contains(t, gapsOf(t, s.get("checkout", 7*day, time.Hour).GetCoverage()), "lost a")
+		s.openStore()
+		s.runMaintenance()
+		require.Contains(t, coverageGaps(t, s.getUsage("checkout", 7*day, time.Hour).GetCoverage()), "lost a")
 	})
 }
 

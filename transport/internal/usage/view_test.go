@@ -24,12 +24,12 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 	c := newCluster(t, "a")
 	s := c.servers[0]
 	for _, pair := range [][2]string{{"wallet", "checkout"}, {"rewards", "wallet"}, {"retired", "checkout"}} {
-		c.Put(t, strings.Replace(apitest.SimpleFlag(pair[0], "on"), "{", `{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`, 1))
+		c.PutFlagJSON(t, strings.Replace(apitest.BoolFlagServing(pair[0], "on"), "{", `{"prerequisites":[{"flag":"`+pair[1]+`","variants":["on"]}],`, 1))
 	}
-	c.Write(t, fsm.SetArchived{Scope: apitest.Dev, Key: "retired", Archived: true})
-	s.report(counted("app", "rewards", "on", 5), counted("shop", "wallet", "on", 20), counted("shop", "checkout", "off", 300), counted("old", "retired", "", 1))
+	c.Write(t, fsm.SetArchived{Scope: apitest.DevScope, Key: "retired", Archived: true})
+	s.reportUsage(applicationUsage("app", "rewards", "on", 5), applicationUsage("shop", "wallet", "on", 20), applicationUsage("shop", "checkout", "off", 300), applicationUsage("old", "retired", "", 1))
 
-	flag := s.get("checkout", day, time.Hour).GetFlag()
+	flag := s.getUsage("checkout", day, time.Hour).GetFlag()
 	require.Equal(t, []uint64{300, 25}, []uint64{flag.GetEvaluations(), flag.GetIndirectEvaluations()})
 	var rows []string
 	for _, u := range flag.GetApplications() {
@@ -38,7 +38,7 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 	require.Equal(t, []string{"app 0 5 [rewards]", "shop 300 20 [wallet]"}, rows)
 
 	rows = nil
-	for _, f := range s.list(usage.Query{Window: 30 * day, Flags: true}).GetFlags() {
+	for _, f := range s.listUsage(usage.Query{Window: 30 * day, Flags: true}).GetFlags() {
 		require.Empty(t, f.GetApplications())
 		rows = append(rows, fmt.Sprint(f.GetKey(), " ", f.GetEvaluations(), f.GetThrough(), f.GetLastUsed() != nil))
 	}
@@ -47,17 +47,17 @@ func TestList_FollowsPrerequisites(t *testing.T) {
 
 func TestList_UnknownKeysAndAttributes(t *testing.T) {
 	c := newCluster(t, "a")
-	s, meter := c.servers[0], c.servers[0].Meter(apitest.Dev)
-	hidden, _, _ := c.env().Snapshot().Flag("search")
+	s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
+	hidden, _, _ := c.devEnvironment().Snapshot().Flag("search")
 	shop, browser := usage.Application{Name: "shop"}, usage.Application{Name: "browser", ClientToken: true}
 	meter.NotFound(shop, "chekout", nil, evaluator.NewContext("user", evaluator.Attribute{Name: "age", Value: evaluator.Number(7)}))
 	meter.NotFound(shop, "created-later", nil, nil)
 	meter.NotFound(browser, "search", hidden, evaluator.NewContext("", evaluator.Attribute{Name: "age", Value: evaluator.String("7")}))
-	s.report(counted("stale\x1b[2J\n\u202e", "deleted", "on", 3))
-	s.maintain()
-	c.Put(t, apitest.SimpleFlag("created-later", "on"))
+	s.reportUsage(applicationUsage("stale\x1b[2J\n\u202e", "deleted", "on", 3))
+	s.runMaintenance()
+	c.PutFlagJSON(t, apitest.BoolFlagServing("created-later", "on"))
 
-	got := s.list(usage.Query{Window: time.Hour, UnknownKeys: true, Attributes: true})
+	got := s.listUsage(usage.Query{Window: time.Hour, UnknownKeys: true, Attributes: true})
 	var rows []string
 	for _, k := range got.GetUnknownKeys() {
 		rows = append(rows, fmt.Sprint(k.GetKey(), " ", k.GetHidden(), evaluationsByApplication(k.GetApplications())))
@@ -67,18 +67,18 @@ func TestList_UnknownKeysAndAttributes(t *testing.T) {
 	}
 	require.Equal(t, []string{"chekout false map[shop:1]", "deleted false map[stale\ufffd[2J\ufffd\ufffd:3]", "search true map[browser:1]",
 		"age [number string] 2", "targetingKey [string] 1"}, rows)
-	require.Zero(t, s.evaluations("search"), "a client token cannot make a hidden flag appear to be in use")
+	require.Zero(t, s.evaluationsInLastDay("search"), "a client token cannot make a hidden flag appear to be in use")
 }
 
 func TestLimits_ClientTokenCannotDisplaceServerTokens(t *testing.T) {
 	for _, throughEdge := range []bool{false, true} {
 		c := newCluster(t, "a")
 		s := c.servers[0]
-		meter, flush := s.Meter(apitest.Dev), func() int { s.evaluations("checkout"); return 0 }
+		meter, flush := s.Meter(apitest.DevScope), func() int { s.evaluationsInLastDay("checkout"); return 0 }
 		if throughEdge {
 			var edge usage.Relays
-			edge, flush = newEdge(t, s)
-			meter = edge.Meter(apitest.Dev)
+			edge, flush = newEdgeRelay(t, s)
+			meter = edge.Meter(apitest.DevScope)
 		}
 		token := &fsm.Token{ID: "id", Grant: model.Grant{Kind: model.TokenClient, Name: "browser"}}
 		for i := range 3000 {
@@ -92,37 +92,37 @@ func TestLimits_ClientTokenCannotDisplaceServerTokens(t *testing.T) {
 		meter.NotFound(usage.Application{Name: "shop"}, "chekout", nil, evaluator.NewContext("user"))
 		flush()
 
-		got := s.list(usage.Query{Window: time.Hour, UnknownKeys: true, Attributes: true})
+		got := s.listUsage(usage.Query{Window: time.Hour, UnknownKeys: true, Attributes: true})
 		require.Len(t, got.GetUnknownKeys(), 101)
 		require.Len(t, got.GetUnknownKeys()[0].GetKey(), 256)
 		require.Equal(t, "browser", got.GetUnknownKeys()[0].GetApplications()[0].GetApplication())
 		require.Equal(t, "chekout", got.GetUnknownKeys()[100].GetKey())
 		require.Len(t, got.GetAttributes(), 101)
 		require.Equal(t, "targetingKey", got.GetAttributes()[100].GetName())
-		require.Equal(t, []string{"limit", "limit"}, gapsOf(t, got.GetCoverage()))
-		require.Empty(t, gapsOf(t, s.get("checkout", day, time.Hour).GetCoverage()), "the counts of flags are complete")
+		require.Equal(t, []string{"limit", "limit"}, coverageGaps(t, got.GetCoverage()))
+		require.Empty(t, coverageGaps(t, s.getUsage("checkout", day, time.Hour).GetCoverage()), "the counts of flags are complete")
 	}
 }
 
 func TestLimits_ExcessApplicationsAndVariantsKeepTheirCounts(t *testing.T) {
 	s := newCluster(t, "a").servers[0]
 	for i := range 300 {
-		s.report(counted(fmt.Sprint("pod-", i), "checkout", fmt.Sprint("v", i), 1))
+		s.reportUsage(applicationUsage(fmt.Sprint("pod-", i), "checkout", fmt.Sprint("v", i), 1))
 	}
-	got := s.get("checkout", day, time.Hour)
+	got := s.getUsage("checkout", day, time.Hour)
 	require.EqualValues(t, 300, got.GetFlag().GetEvaluations())
 	require.EqualValues(t, 200, got.GetFlag().GetVariants()["(other)"])
 	require.EqualValues(t, 100, evaluationsByApplication(got.GetFlag().GetApplications())["(other)"])
-	require.Equal(t, []string{"limit"}, gapsOf(t, got.GetCoverage()))
+	require.Equal(t, []string{"limit"}, coverageGaps(t, got.GetCoverage()))
 
-	s.report(&hoistv1.ApplicationUsage{DroppedEvaluations: 1})
-	require.Equal(t, []string{"limit"}, gapsOf(t, s.list(usage.Query{Window: day, Flags: true}).GetCoverage()))
+	s.reportUsage(&hoistv1.ApplicationUsage{DroppedEvaluations: 1})
+	require.Equal(t, []string{"limit"}, coverageGaps(t, s.listUsage(usage.Query{Window: day, Flags: true}).GetCoverage()))
 }
 
 func TestMeter_CountsExactlyWhileItIsRead(t *testing.T) {
 	c := newCluster(t, "a")
-	s, meter := c.servers[0], c.servers[0].Meter(apitest.Dev)
-	flag, _, _ := c.env().Snapshot().Flag("checkout")
+	s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
+	flag, _, _ := c.devEnvironment().Snapshot().Flag("checkout")
 	var wg sync.WaitGroup
 	for worker := range 4 {
 		wg.Go(func() {
@@ -132,44 +132,44 @@ func TestMeter_CountsExactlyWhileItIsRead(t *testing.T) {
 		})
 	}
 	for range 3 {
-		s.evaluations("checkout")
-		s.maintain()
+		s.evaluationsInLastDay("checkout")
+		s.runMaintenance()
 	}
 	wg.Wait()
-	require.EqualValues(t, 20_000, s.evaluations("checkout"))
+	require.EqualValues(t, 20_000, s.evaluationsInLastDay("checkout"))
 }
 
 func TestMeter_FreesIdleApplications(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a")
-		s, meter := c.servers[0], c.servers[0].Meter(apitest.Dev)
+		s, meter := c.servers[0], c.servers[0].Meter(apitest.DevScope)
 		for i := range 200 {
 			meter.Add(usage.Application{Name: fmt.Sprint("job-", i)}, "search", "on", 1)
 		}
-		s.maintain()
+		s.runMaintenance()
 		time.Sleep(time.Hour)
-		s.maintain()
+		s.runMaintenance()
 		meter.Add(usage.Application{Name: "shop"}, "checkout", "on", 1)
-		require.Equal(t, map[string]uint64{"shop": 1}, evaluationsByApplication(s.get("checkout", day, time.Hour).GetFlag().GetApplications()))
+		require.Equal(t, map[string]uint64{"shop": 1}, evaluationsByApplication(s.getUsage("checkout", day, time.Hour).GetFlag().GetApplications()))
 	})
 }
 
-func TestList_ReportsFlagsThatAScopeHid(t *testing.T) {
+func TestList_ReportsFlagsOutsideTokenScope(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, "a")
 		s, shop := c.servers[0], usage.Application{Name: "shop"}
 		gaps := func() []*hoistv1.UsageGap {
-			return slices.DeleteFunc(s.list(usage.Query{Window: time.Hour, UnknownKeys: true}).GetCoverage().GetGaps(),
+			return slices.DeleteFunc(s.listUsage(usage.Query{Window: time.Hour, UnknownKeys: true}).GetCoverage().GetGaps(),
 				func(g *hoistv1.UsageGap) bool { return g.GetKind() != "scope" })
 		}
-		s.Meter(apitest.Dev).NotFound(shop, "created-later", nil, nil)
-		s.Meter(apitest.Dev).NotFound(shop, "search", nil, nil)
-		c.Token(t, "all", apitest.ServerGrant())
+		s.Meter(apitest.DevScope).NotFound(shop, "created-later", nil, nil)
+		s.Meter(apitest.DevScope).NotFound(shop, "search", nil, nil)
+		c.CreateToken(t, "all", apitest.ServerGrant())
 		require.Empty(t, gaps(), "no key has a scope")
 
 		time.Sleep(time.Minute) // simulated time
-		c.Put(t, apitest.SimpleFlag("created-later", "on"))
-		c.Token(t, "shop", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Scope: model.Selector{"key:checkout"}})
+		c.PutFlagJSON(t, apitest.BoolFlagServing("created-later", "on"))
+		c.CreateToken(t, "shop", model.Grant{Kind: model.TokenServer, Environments: []string{"dev"}, Scope: model.Selector{"key:checkout"}})
 		require.Len(t, gaps(), 1)
 		require.Regexp(t, `FLAG_NOT_FOUND for 1 existing flag, .* omits search \(shop\)$`, gaps()[0].GetMessage())
 	})

@@ -51,7 +51,7 @@ func TestPace_LateClientSendsOneRequest(t *testing.T) {
 
 // Third-party servers may use chunked encoding, Content-Length, status 304 and a path prefix.
 func TestBench_SupportsThirdPartyServers(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	seen := make(chan *http.Request, 10_000)
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // drain the request body
@@ -78,7 +78,7 @@ func TestBench_SupportsThirdPartyServers(t *testing.T) {
 	require.Equal(t, "/base/ofrep/v1/evaluate/flags", r.URL.Path)
 	require.Equal(t, "Bearer secret", r.Header.Get("Authorization"))
 
-	mustFail(t, failure.ExitFailed, "missing: the server responded with HTTP/1.1 401", "bench", "ofrep", "--url", dev(t), "--flag", "missing", "--token", "hst_no", "--rounds", "1", "--round", "10ms")
+	mustFail(t, failure.ExitFailed, "missing: the server responded with HTTP/1.1 401", "bench", "ofrep", "--url", startDevServer(t), "--flag", "missing", "--token", "hst_no", "--rounds", "1", "--round", "10ms")
 	mustFail(t, failure.ExitUsage, "--url requires --flag", "bench", "ofrep", "--url", other.URL)
 	mustFail(t, failure.ExitUsage, "JSON object", "bench", "ofrep", "--context-json", "[]")
 	mustFail(t, failure.ExitUsage, "--rate not negative", "bench", "ofrep", "--rate", "-1")
@@ -89,7 +89,7 @@ func TestBench_MeasuresInProcessServer_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("pumps requests")
 	}
-	isolate(t)
+	isolateConfig(t)
 	for _, args := range [][]string{
 		{"ofrep", "--compare-baseline", "--rate", "500"}, {"bulk", "--compare-baseline"}, {"connect", "--compare-baseline"},
 		{"ofrep", "--compare-baseline", "--tls"}, {"connect", "--compare-baseline", "--grpc"}, {"connect", "--compare-baseline", "--grpc", "--tls"},

@@ -13,7 +13,7 @@ func TestBenchEvents_UsesAtMost64BytesPerUser_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server process")
 	}
-	isolate(t)
+	isolateConfig(t)
 	var got eventsResult
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "bench", "events", "--people", "200000", "--rounds", "1", "--round", "100ms", "-o", "json")), &got))
 	require.Greater(t, got.BytesPerUser, 16.0, "a hash, a time and an arm")

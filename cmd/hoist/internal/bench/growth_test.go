@@ -28,7 +28,7 @@ func TestBenchGrowth_MeasuresEveryRow_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts server processes, and waits until they are at rest")
 	}
-	isolate(t)
+	isolateConfig(t)
 	var answer struct{ Results []figure }
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "bench", "growth", "--flags", "100", "--members", "2000", "--environments", "10",
 		"--subscribers", "20", "-o", "json")), &answer))

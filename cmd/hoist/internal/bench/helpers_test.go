@@ -4,8 +4,8 @@ import "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 
 // Short names for the shared test helpers.
 var (
-	isolate  = hoisttest.Isolate
-	dev      = hoisttest.Dev
-	mustRun  = hoisttest.MustRun
-	mustFail = hoisttest.MustFail
+	isolateConfig  = hoisttest.IsolateConfig
+	startDevServer = hoisttest.StartDevServer
+	mustRun        = hoisttest.MustRun
+	mustFail       = hoisttest.MustFail
 )

@@ -13,7 +13,7 @@ func TestBenchFanout_ReachesEverySubscriber_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server process")
 	}
-	isolate(t)
+	isolateConfig(t)
 	var answer struct{ Results []fanoutResult }
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "bench", "fanout", "--subscribers", "1,50", "--rounds", "3", "--flags", "5", "-o", "json")), &answer))
 	require.Len(t, answer.Results, 2)
@@ -45,7 +45,7 @@ func TestBenchReconnect_ReconnectsEverySubscriber_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a server process twice")
 	}
-	isolate(t)
+	isolateConfig(t)
 	for _, how := range []string{"--kill=false", "--kill"} {
 		var answer struct{ Results []reconnectResult }
 		require.NoError(t, json.Unmarshal([]byte(mustRun(t, "bench", "reconnect", "--subscribers", "50", "--flags", "5", "--rounds", "1", "-o", "json", how)), &answer))

@@ -17,7 +17,7 @@ func TestApplyHistory_RecordsCommitsInAuditLog(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("git is not installed")
 	}
-	dev(t)
+	startDevServer(t)
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	repository := t.TempDir()
 	folder := filepath.Join(repository, ".cloudbees", "casc", "feature-management")
@@ -27,13 +27,13 @@ func TestApplyHistory_RecordsCommitsInAuditLog(t *testing.T) {
 		return string(out)
 	}
 	commit := func(value, message string) {
-		require.NoError(t, hoisttest.WriteUnder(folder, "flag-configurations/Dev/size.yaml", "{flag: size, enabled: true, defaultValue: "+value+"}"))
+		require.NoError(t, hoisttest.WriteFileInDir(folder, "flag-configurations/Dev/size.yaml", "{flag: size, enabled: true, defaultValue: "+value+"}"))
 		git("add", ".")
 		git("commit", "-m", message)
 	}
 	apply := []string{"apply", folder, "--format", "cloudbees", "--history", "--prune"}
-	require.NoError(t, hoisttest.WriteUnder(folder, "flags/size.yaml", "{flag: size, flagType: number}"))
-	require.NoError(t, hoisttest.WriteUnder(folder, "flags/old.yaml", "{flag: old, flagType: string}"))
+	require.NoError(t, hoisttest.WriteFileInDir(folder, "flags/size.yaml", "{flag: size, flagType: number}"))
+	require.NoError(t, hoisttest.WriteFileInDir(folder, "flags/old.yaml", "{flag: old, flagType: string}"))
 	git("init")
 	commit("101", "begin\x1b small\n\n"+strings.Repeat("ü", 600))
 	commit("large", "a mistake")
@@ -43,7 +43,7 @@ func TestApplyHistory_RecordsCommitsInAuditLog(t *testing.T) {
 	commit("102", "grow")
 	require.Equal(t, 3, strings.Count(mustRun(t, append(apply, "--dry-run")...), "would apply"))
 
-	require.Contains(t, hoist(t, apply...).Stderr, "skipped commit")
+	require.Contains(t, runHoist(t, apply...).Stderr, "skipped commit")
 	require.Regexp(t, `(?s)by author <author@example.com> on \S+ grow.*: begin\? small üü`, mustRun(t, "audit", "list", "-o", "json"))
 	require.NotContains(t, mustRun(t, "export"), "key: old")
 	require.Empty(t, mustRun(t, apply...), "nothing is applied twice")

@@ -16,17 +16,17 @@ import (
 
 func TestApply_AgreesWithDiffAndExport(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	got := mustFail(t, failure.ExitDifferent, "10 difference(s)", "diff", "-f", shop)
+	startDevServer(t)
+	got := mustFail(t, failure.ExitDifferent, "10 difference(s)", "diff", "-f", shopExampleDir)
 	require.Contains(t, got.Stdout, "+ flag new-checkout")
-	require.Contains(t, mustRun(t, "apply", "-f", shop, "--dry-run"), "nothing changed")
+	require.Contains(t, mustRun(t, "apply", "-f", shopExampleDir, "--dry-run"), "nothing changed")
 	require.Empty(t, mustRun(t, "flag", "list", "-o", "name"))
 
-	mustRun(t, "apply", "-f", shop, "--wait")
-	require.Empty(t, mustRun(t, "diff", "-f", shop))
+	mustRun(t, "apply", "-f", shopExampleDir, "--wait")
+	require.Empty(t, mustRun(t, "diff", "-f", shopExampleDir))
 
 	exported := mustRun(t, "export")
-	path := file(t, "export.yaml", exported)
+	path := writeTempFile(t, "export.yaml", exported)
 	require.Empty(t, mustRun(t, "diff", "-f", path, "--prune"))
 	mustRun(t, "apply", "-f", path, "-e", "staging")
 	require.Equal(t, exported, mustRun(t, "export", "-e", "staging"))
@@ -40,17 +40,17 @@ func TestApply_AgreesWithDiffAndExport(t *testing.T) {
 	require.Empty(t, mustRun(t, "diff", "-f", folder, "--prune"))
 
 	mustRun(t, "flag", "create", "extra")
-	require.Empty(t, mustRun(t, "diff", "-f", shop), "what the files do not name stays")
-	got = mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", shop, "--prune")
+	require.Empty(t, mustRun(t, "diff", "-f", shopExampleDir), "what the files do not name stays")
+	got = mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", shopExampleDir, "--prune")
 	require.Contains(t, got.Stdout, "- flag extra")
-	mustRun(t, "apply", "-f", shop, "--prune")
+	mustRun(t, "apply", "-f", shopExampleDir, "--prune")
 	mustFail(t, failure.ExitNotFound, "extra", "flag", "get", "extra")
 
 	// diff reports the environment's revision, even if the changed flag has an older one.
-	one := file(t, "one.yaml", "flags:\n  - {key: one, kind: config, type: number, value: 1}\n")
+	one := writeTempFile(t, "one.yaml", "flags:\n  - {key: one, kind: config, type: number, value: 1}\n")
 	mustRun(t, "apply", "-f", one)
 	mustRun(t, "flag", "create", "later")
-	one = file(t, "one.yaml", "flags:\n  - {key: one, kind: config, type: number, value: 2}\n")
+	one = writeTempFile(t, "one.yaml", "flags:\n  - {key: one, kind: config, type: number, value: 2}\n")
 	var seen struct{ EnvironmentRevision uint64 }
 	require.NoError(t, json.Unmarshal([]byte(mustFail(t, failure.ExitDifferent, "", "diff", "-f", one, "-o", "json").Stdout), &seen))
 	mustRun(t, "flag", "create", "latest")
@@ -61,13 +61,13 @@ func TestApply_AgreesWithDiffAndExport(t *testing.T) {
 // apply warns about writes since the last apply, and does not revert a completed rollout.
 func TestApply_WarnsAboutNewerChanges(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	files := file(t, "flags.yaml", `flags:
+	startDevServer(t)
+	files := writeTempFile(t, "flags.yaml", `flags:
   - {key: checkout, type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off", default: {variant: "off"}}
   - {key: banner, kind: config, type: string, value: hello}
 `)
 	mustRun(t, "apply", files)
-	mustRun(t, "rollout", "start", "-f", file(t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout, target: {variant: "on"}, analysis: none,
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", `{kind: RolloutPlan, name: checkout, flag: checkout, target: {variant: "on"}, analysis: none,
  steps: [{setWeight: 50}, {hold: {}}]}`))
 	mustRun(t, "rollout", "promote", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")), "--full", "--reason", "measured elsewhere")
 	mustRun(t, "flag", "set", "banner", "--value", "by hand")
@@ -77,21 +77,21 @@ func TestApply_WarnsAboutNewerChanges(t *testing.T) {
 	mustFail(t, failure.ExitDifferent, "warning: flag banner", "diff", files, "-o", "json", "--force")
 
 	require.True(t, json.Valid([]byte(mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force", "--dry-run", "-o", "json"))))
-	waits := hoist(t, "change", "open", "-f", files, "--title", "as the files say")
+	waits := runHoist(t, "change", "open", "-f", files, "--title", "as the files say")
 	require.Contains(t, waits.Stderr, "warning: flag checkout serves on since rollout checkout-")
 	require.NotContains(t, waits.Stdout, "checkout")
 	require.Contains(t, mustRun(t, "change", "open", "-f", files, "--title", "as the files say", "--force"), "~ flag checkout")
 	require.Contains(t, mustRun(t, "apply", files), "1 change(s)")
 	require.Contains(t, mustRun(t, "eval", "checkout", "-c", "targetingKey=u"), "true")
-	require.Contains(t, hoist(t, "diff", files).Stderr, "there is nothing to apply")
+	require.Contains(t, runHoist(t, "diff", files).Stderr, "there is nothing to apply")
 	mustRun(t, "apply", files, "--force")
 	require.Contains(t, mustRun(t, "eval", "checkout", "-c", "targetingKey=u"), "false")
-	require.Contains(t, hoist(t, "diff", files).Stderr, " matches the ")
+	require.Contains(t, runHoist(t, "diff", files).Stderr, " matches the ")
 }
 
 func TestValidate_ReportsFieldWithoutServer(t *testing.T) {
-	isolate(t)
-	require.Contains(t, mustRun(t, "validate", "-f", shop), "9 flag(s) and 1 segment(s), all valid")
+	isolateConfig(t)
+	require.Contains(t, mustRun(t, "validate", "-f", shopExampleDir), "9 flag(s) and 1 segment(s), all valid")
 	for name, c := range map[string]struct{ manifest, words string }{
 		"unknown member":           {"flags: [{key: a, type: boolean, colour: red}]", "colour"},
 		"weights that do not sum":  {"flags: [{key: a, type: boolean, variants: [{key: t, value: true}], default: {split: {weights: [{variant: t, weight: 5}]}}}]", "weights"},
@@ -100,7 +100,7 @@ func TestValidate_ReportsFieldWithoutServer(t *testing.T) {
 		"unknown top-level member": {"flag: []", "flag"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := hoist(t, "validate", "-f", file(t, "flags.yaml", c.manifest))
+			got := runHoist(t, "validate", "-f", writeTempFile(t, "flags.yaml", c.manifest))
 			require.Equal(t, failure.ExitFailed, got.Code)
 			require.Contains(t, got.Stdout+got.Stderr, c.words)
 		})
@@ -111,7 +111,7 @@ func TestValidate_ReportsFieldWithoutServer(t *testing.T) {
 
 // Every problem with the files is a finding, also in JSON output.
 func TestValidate_ReportsFileProblemsAsFindings(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	flag := "  - {key: %s, type: string, variants: [{key: \"on\", value: yes}], default: {variant: \"on\"}, prerequisites: [{flag: %s, variants: [\"on\"]}]}\n"
 	for name, c := range map[string]struct {
 		rule string
@@ -139,7 +139,7 @@ func TestValidate_ReportsFileProblemsAsFindings(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			require.NoError(t, c.make(dir))
-			got := hoist(t, "validate", "-f", dir, "-o", "json")
+			got := runHoist(t, "validate", "-f", dir, "-o", "json")
 			require.Equal(t, failure.ExitFailed, got.Code)
 			var report struct {
 				Errors   int
@@ -160,11 +160,11 @@ func TestValidate_ReportsFileProblemsAsFindings(t *testing.T) {
 func TestDev_PersistsStateInDataDir(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	t.Run("first life", func(t *testing.T) {
-		dev(t, "--data-dir", dir, shop)
+		startDevServer(t, "--data-dir", dir, shopExampleDir)
 		mustRun(t, "flag", "enable", "gift-cards")
 	})
 	t.Run("second life", func(t *testing.T) {
-		dev(t, "--data-dir", dir)
+		startDevServer(t, "--data-dir", dir)
 		require.Contains(t, mustRun(t, "eval", "gift-cards"), "STATIC")
 	})
 	_, err := os.Stat(dir)
@@ -173,7 +173,7 @@ func TestDev_PersistsStateInDataDir(t *testing.T) {
 
 // hoist export | hoist apply -f - copies one environment to another.
 func TestApply_ReadsStandardInput(t *testing.T) {
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	piped := func(text string) {
 		read, write, err := os.Pipe()
 		require.NoError(t, err)
@@ -198,10 +198,10 @@ func TestApply_ReadsStandardInput(t *testing.T) {
 
 func TestApply_LimitsPrintedErrors(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	path := file(t, "many.yaml", "flags:\n"+strings.Repeat("  - {key: a, type: 5}\n", 150))
+	startDevServer(t)
+	path := writeTempFile(t, "many.yaml", "flags:\n"+strings.Repeat("  - {key: a, type: 5}\n", 150))
 	got := mustFail(t, failure.ExitFailed, "nothing was applied", "apply", "-f", path)
 	require.Equal(t, 100, strings.Count(got.Stderr, "decode.type"))
 	require.Contains(t, got.Stderr, "50 more error(s); hoist validate shows all")
-	require.Equal(t, 150, strings.Count(hoist(t, "validate", "-f", path).Stdout, "decode.type"))
+	require.Equal(t, 150, strings.Count(runHoist(t, "validate", "-f", path).Stdout, "decode.type"))
 }

@@ -14,7 +14,7 @@ import (
 
 func TestAudit_ListExportAndVerify(t *testing.T) {
 	data := t.TempDir()
-	dev(t, "--data-dir", data)
+	startDevServer(t, "--data-dir", data)
 	mustRun(t, "flag", "create", "checkout")
 	mustRun(t, "flag", "enable", "checkout", "--comment", "launch day")
 	mustRun(t, "flag", "create", "search")
@@ -54,12 +54,12 @@ func TestAudit_ListExportAndVerify(t *testing.T) {
 func TestAuditVerify_DetectsTruncation(t *testing.T) {
 	data := t.TempDir()
 	t.Run("server", func(t *testing.T) {
-		dev(t, "--data-dir", data)
+		startDevServer(t, "--data-dir", data)
 		mustRun(t, "flag", "create", "checkout")
 		mustRun(t, "flag", "enable", "checkout")
-		require.Contains(t, hoist(t, "audit", "verify", "--dir", data).Stderr, "in use")
+		require.Contains(t, runHoist(t, "audit", "verify", "--dir", data).Stderr, "in use")
 	})
-	require.Contains(t, hoist(t, "audit", "verify", "--dir", data).Stderr, "and the state, which ends with the same events")
+	require.Contains(t, runHoist(t, "audit", "verify", "--dir", data).Stderr, "and the state, which ends with the same events")
 	files, err := filepath.Glob(filepath.Join(data, "audit", "*.rows"))
 	require.NoError(t, err)
 	info, err := os.Stat(files[0])
@@ -75,7 +75,7 @@ func TestAuditVerify_DetectsTruncation(t *testing.T) {
 func TestAuditVerify_DataDirectoryWithoutServer(t *testing.T) {
 	data := t.TempDir()
 	t.Run("server", func(t *testing.T) {
-		dev(t, "--data-dir", data)
+		startDevServer(t, "--data-dir", data)
 		mustRun(t, "flag", "create", "checkout")
 		mustRun(t, "flag", "enable", "checkout", "--comment", "launch day")
 	})
@@ -91,7 +91,7 @@ func TestAuditVerify_DataDirectoryWithoutServer(t *testing.T) {
 
 func TestFlagHistory_ComparesTwoVersions(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "timeout", "--kind", "config", "--type", "string", "--value", "10s")
 	mustRun(t, "flag", "set", "timeout", "--value", "60s")
 	require.Contains(t, mustRun(t, "flag", "history", "timeout", "--diff"), `"10s" → "60s"`)
@@ -104,7 +104,7 @@ func TestFlagHistory_ComparesTwoVersions(t *testing.T) {
 
 func TestSchedule_Lifecycle(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout")
 	made := mustRun(t, "flag", "schedule", "create", "checkout", "--enable", "--at", "2190-12-24T18:00", "--timezone", "Europe/Berlin", "--name", "launch")
 	require.Contains(t, made, "due 2190-12-24T17:00:00Z")

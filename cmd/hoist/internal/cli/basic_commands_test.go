@@ -12,7 +12,7 @@ import (
 
 func TestSegment_AddAndRemoveMembers(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "segment", "set", "beta", "--include", "u1", "--exclude", "u9")
 	mustRun(t, "segment", "add", "beta", "u2", "u3", "u1")
 	mustRun(t, "segment", "remove", "beta", "u3")
@@ -28,7 +28,7 @@ func TestSegment_AddAndRemoveMembers(t *testing.T) {
 	require.Equal(t, "beta\n", mustRun(t, "segments", "list", "-o", "name"))
 	require.Contains(t, mustRun(t, "segment", "history", "beta"), "segment.put")
 
-	mustRun(t, "flag", "create", "-f", file(t, "f.yaml",
+	mustRun(t, "flag", "create", "-f", writeTempFile(t, "f.yaml",
 		"key: f\ntype: boolean\nvariants: [{key: t, value: true}, {key: f, value: false}]\nrules: [{id: r, if: [{operator: segment, values: [beta]}], then: {variant: t}}]\ndefault: {variant: t}\n"))
 	mustFail(t, failure.ExitConflict, "f", "segment", "delete", "beta")
 	mustRun(t, "flag", "delete", "f")
@@ -38,7 +38,7 @@ func TestSegment_AddAndRemoveMembers(t *testing.T) {
 
 func TestEnv_CreateAndList(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	require.Equal(t, "dev\nstaging\nproduction\n", mustRun(t, "env", "list", "-o", "name"))
 	mustRun(t, "env", "create", "qa", "--name", "Quality")
 	require.Contains(t, mustRun(t, "env", "list", "-o", "wide"), "Quality")
@@ -51,7 +51,7 @@ func TestEnv_CreateAndList(t *testing.T) {
 
 // Invalid durations are rejected during parsing. Otherwise -2h would freeze indefinitely.
 func TestDurations_RejectsOutOfRangeValues(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustFail(t, failure.ExitUsage, "--for -2h: the minimum is 0s", "env", "freeze", "--reason", "x", "--for", "-2h")
 	mustFail(t, failure.ExitUsage, "such as 90s, 1h30m or 7d", "env", "freeze", "--reason", "x", "--for", "2")
 	mustFail(t, failure.ExitUsage, "--expires", "token", "create", "--kind", "srv", "--expires", "-1s")
@@ -61,7 +61,7 @@ func TestDurations_RejectsOutOfRangeValues(t *testing.T) {
 
 func TestClusterStatus_SingleServer(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	require.Contains(t, mustRun(t, "cluster", "status"), "quorum     1 of 1 voters; only one server: if it stops, writes stop")
 	require.Equal(t, "dev\n", mustRun(t, "cluster", "members", "-o", "name"))
 	require.Contains(t, mustRun(t, "cluster", "snapshot"), "snapshot written at revision")
@@ -70,7 +70,7 @@ func TestClusterStatus_SingleServer(t *testing.T) {
 }
 
 func TestConnection_NoServer(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	mustFail(t, failure.ExitUnavailable, "cannot reach a server at 127.0.0.1:1", "flag", "list", "--addr", "127.0.0.1:1")
 	mustFail(t, failure.ExitTimeout, "timed out", "health", "--wait", "--timeout", "150ms", "--addr", "127.0.0.1:1")
 	mustFail(t, failure.ExitUnavailable, "hoist dev", "health", "--addr", "http://127.0.0.1:1")
@@ -79,14 +79,14 @@ func TestConnection_NoServer(t *testing.T) {
 
 func TestContexts_SelectServerAndEnvironment(t *testing.T) {
 	t.Parallel()
-	url := dev(t)
+	url := startDevServer(t)
 	hoisttest.Setenv(t, "HOIST_ADDR", "")
 	home := t.TempDir()
 	hoisttest.Setenv(t, "XDG_CONFIG_HOME", home)
-	require.NoError(t, writeUnder(home, "hoist/config.yaml", "current: here\ncontexts:\n  here: {addr: \""+url+"\", env: staging}\n"))
+	require.NoError(t, writeFileInDir(home, "hoist/config.yaml", "current: here\ncontexts:\n  here: {addr: \""+url+"\", env: staging}\n"))
 	mustRun(t, "flag", "create", "placed")
 	require.Equal(t, "placed\n", mustRun(t, "flag", "list", "-o", "name", "-e", "staging"))
 	mustFail(t, failure.ExitFailed, `context "there"`, "flag", "list", "--context", "there")
-	require.NoError(t, writeUnder(home, "hoist/config.yaml", "contexts: {here: {adr: x}}\n"))
+	require.NoError(t, writeFileInDir(home, "hoist/config.yaml", "contexts: {here: {adr: x}}\n"))
 	mustFail(t, failure.ExitFailed, "adr", "flag", "list")
 }

@@ -21,18 +21,18 @@ func openSDK(t *testing.T, addr, environment, token, instance string) *client.Cl
 	return c
 }
 
-func awaitCurrentClients(t *testing.T, environment string, count int) {
+func waitForCurrentClients(t *testing.T, environment string, count int) {
 	t.Helper()
-	hoisttest.Eventually(t, "the clients to report", func() bool {
+	hoisttest.WaitFor(t, "the clients to report", func() bool {
 		return strings.Contains(hoisttest.Run(t, "clients", environment).Stderr, fmt.Sprintf(": %d current", count))
 	})
 }
 
 func TestWaitForClients_KeepsRolloutRecordAloneOnStdout(t *testing.T) {
-	hoisttest.Dev(t)
+	hoisttest.StartDevServer(t)
 	mustRun(t, "flag", "create", "beta")
 	mustRun(t, "flag", "enable", "beta")
-	plan := hoisttest.File(t, "plan.yaml", "name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\nsteps: [{setWeight: 10}, {hold: 1s}]")
+	plan := hoisttest.WriteTempFile(t, "plan.yaml", "name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\nsteps: [{setWeight: 10}, {hold: 1s}]")
 	start := []string{"rollout", "start", "-f", plan, "--wait", "--wait-for", "clients", "--timeout", "1m"}
 	got := hoisttest.Run(t, start...)
 	require.True(t, json.Valid([]byte(got.Stdout)), got.Stdout+got.Stderr)
@@ -44,11 +44,11 @@ func TestWaitForClients_KeepsRolloutRecordAloneOnStdout(t *testing.T) {
 }
 
 func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
-	url := hoisttest.Dev(t)
+	url := hoisttest.StartDevServer(t)
 	wait := func(args ...string) []string { return append(args, "--wait-for", "clients", "--timeout", "1m") }
 	require.Contains(t, mustRun(t, wait("flag", "create", "beta")...), "no client of dev is known")
 	sdk := openSDK(t, url, "staging", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "staging")), "pod-1")
-	awaitCurrentClients(t, "staging", 1)
+	waitForCurrentClients(t, "staging", 1)
 	require.Equal(t, "shop on pod-1\n", mustRun(t, "clients", "staging", "-o", "name"))
 
 	const served = "served by 1 of 1 clients of staging"
@@ -57,7 +57,7 @@ func TestWaitForClients_CoversEveryKindOfWrite(t *testing.T) {
 	mustRun(t, "promotion", "validate", promotion)
 	mustRun(t, "promotion", "approve", promotion, "--token", approver)
 	require.Contains(t, mustRun(t, wait("promotion", "execute", promotion)...), served, "the target environment, not the default one")
-	plan := hoisttest.File(t, "plan.yaml", "name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\ngenerate: {list: [10], hold: 1h, delivery: true}")
+	plan := hoisttest.WriteTempFile(t, "plan.yaml", "name: beta\nflag: beta\ntarget: {variant: \"off\"}\nanalysis: none\ngenerate: {list: [10], hold: 1h, delivery: true}")
 	for _, write := range [][]string{{"flag", "enable", "beta"}, {"flag", "enable", "beta"}, {"rollout", "start", "-f", plan},
 		{"flag", "kill", "--all-rollouts"}, {"flag", "kill", "--all"}} {
 		require.Contains(t, mustRun(t, wait(append(write, "-e", "staging")...)...), served, write)

@@ -24,10 +24,10 @@ func TestWaitForClients_StoppedEdgeAndRestartedServers_Long(t *testing.T) {
 	edge, err := servers[1].StartEdge("eu-1", token("edge"))
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, edge.Kill()) })
-	hoisttest.Eventually(t, "the edge to report", func() bool { return mustRun(t, "clients", "-o", "name") != "" })
+	hoisttest.WaitFor(t, "the edge to report", func() bool { return mustRun(t, "clients", "-o", "name") != "" })
 	openSDK(t, "http://"+edge.HTTP, "dev", "", "behind")
 	openSDK(t, "http://"+servers[0].HTTP, "dev", token("server"), "direct")
-	awaitCurrentClients(t, "dev", 3)
+	waitForCurrentClients(t, "dev", 3)
 
 	require.NoError(t, edge.Signal(syscall.SIGSTOP))
 	var stopped syscall.WaitStatus

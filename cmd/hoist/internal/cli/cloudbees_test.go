@@ -11,41 +11,41 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-const tree = "../../../../examples/cloudbees"
+const cloudBeesExampleDir = "../../../../examples/cloudbees"
 
-// copyTree returns a copy of the example tree that a test may modify.
-func copyTree(t *testing.T) string {
+// copyCloudBeesExample returns a copy of the example tree that a test may modify.
+func copyCloudBeesExample(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS(tree)))
+	require.NoError(t, os.CopyFS(dir, os.DirFS(cloudBeesExampleDir)))
 	return dir
 }
 
-func write(t *testing.T, dir, name, text string) {
+func mustWriteFile(t *testing.T, dir, name, text string) {
 	t.Helper()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 }
 
 func TestApply_CloudBeesTreeIsServed(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	applied := mustRun(t, "apply", "-f", tree, "--format", "cloudbees")
+	startDevServer(t)
+	applied := mustRun(t, "apply", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	require.Contains(t, applied, "+ segment Beta-testers")
 	require.Contains(t, applied, "+ schedule summer: true 10% from 2026-06-01T06:00:00.000Z")
 	require.Contains(t, mustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-7", "-c", "rox.app_release=2.1.0"), "TARGETING_MATCH")
 	require.Contains(t, mustRun(t, "eval", "summer", "-c", "targetingKey=user-7"), "true")
 
-	require.Empty(t, mustRun(t, "diff", "-f", tree, "--format", "cloudbees", "--prune"))
+	require.Empty(t, mustRun(t, "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees", "--prune"))
 	dir := t.TempDir()
 	mustRun(t, "export", "-f", dir, "--format", "cloudbees")
 	require.Empty(t, mustRun(t, "diff", "-f", dir, "--format", "cloudbees", "--prune"), "export then apply is a no-op")
-	require.Empty(t, mustRun(t, "diff", "-f", file(t, "native.yaml", mustRun(t, "export")), "--prune"))
+	require.Empty(t, mustRun(t, "diff", "-f", writeTempFile(t, "native.yaml", mustRun(t, "export")), "--prune"))
 }
 
 func TestExport_ReusesExistingFiles(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	dir := copyTree(t)
+	startDevServer(t)
+	dir := copyCloudBeesExample(t)
 	mustRun(t, "apply", "-f", dir, "--format", "cloudbees")
 	mustRun(t, "flag", "disable", "new-checkout")
 	mustRun(t, "flag", "archive", "old-search", "--undo")
@@ -62,13 +62,13 @@ func TestExport_ReusesExistingFiles(t *testing.T) {
 
 func TestApply_RejectsFilesWithErrors(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	dir := copyTree(t)
-	write(t, dir, "experiments/bad.yml", "type: experiment\nflag: bad\nconditions:\n  - gruop: {name: QA}\n    value: true\n")
+	startDevServer(t)
+	dir := copyCloudBeesExample(t)
+	mustWriteFile(t, dir, "experiments/bad.yml", "type: experiment\nflag: bad\nconditions:\n  - gruop: {name: QA}\n    value: true\n")
 	got := mustFail(t, failure.ExitFailed, "nothing was applied", "apply", "-f", dir, "--format", "cloudbees")
 	require.Contains(t, got.Stderr, `bad.yml:4:5: error key-unknown: conditions[0].gruop: unknown key "gruop" (did you mean group?)`)
 	require.Empty(t, mustRun(t, "flag", "list", "-o", "name"))
-	got = hoist(t, "apply", "-f", dir, "--format", "cloudbees", "--skip-invalid")
+	got = runHoist(t, "apply", "-f", dir, "--format", "cloudbees", "--skip-invalid")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "skipped 1: "+filepath.Join(dir, "experiments/bad.yml"))
 	require.Contains(t, mustRun(t, "flag", "list", "-o", "name"), "new-checkout")
@@ -80,7 +80,7 @@ func TestApply_RejectsFilesWithErrors(t *testing.T) {
 			Line                       int
 		}
 	}
-	got = hoist(t, "validate", "-f", dir, "--format", "cloudbees", "-o", "json")
+	got = runHoist(t, "validate", "-f", dir, "--format", "cloudbees", "-o", "json")
 	require.Equal(t, failure.ExitFailed, got.Code)
 	require.NoError(t, json.Unmarshal([]byte(got.Stdout), &report))
 	require.Equal(t, 1, report.Errors)
@@ -91,27 +91,27 @@ func TestApply_RejectsFilesWithErrors(t *testing.T) {
 // An unreadable file may define any flag, so no flag can be assumed to be deleted.
 func TestApply_DoesNotPruneWhenAFileHasErrors(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	dir := copyTree(t)
+	startDevServer(t)
+	dir := copyCloudBeesExample(t)
 	mustRun(t, "apply", "-f", dir, "--format", "cloudbees")
 	all := mustRun(t, "flag", "list", "-o", "name")
-	write(t, dir, "experiments/new-checkout.yml", "flag: new-checkout\ntype: experiment\nvalue: [\n")
+	mustWriteFile(t, dir, "experiments/new-checkout.yml", "flag: new-checkout\ntype: experiment\nvalue: [\n")
 	for _, path := range []string{dir, t.TempDir()} {
-		got := hoist(t, "apply", "-f", path, "--format", "cloudbees", "--skip-invalid", "--prune")
+		got := runHoist(t, "apply", "-f", path, "--format", "cloudbees", "--skip-invalid", "--prune")
 		require.Zero(t, got.Code, got.Stderr)
 		require.Contains(t, got.Stderr, "--prune is ignored")
 		require.Equal(t, all, mustRun(t, "flag", "list", "-o", "name"))
-		got = hoist(t, "change", "open", "-f", path, "--format", "cloudbees", "--skip-invalid", "--prune", "--title", "all", "--dry-run")
+		got = runHoist(t, "change", "open", "-f", path, "--format", "cloudbees", "--skip-invalid", "--prune", "--title", "all", "--dry-run")
 		require.Zero(t, got.Code, got.Stderr)
 		require.NotContains(t, got.Stdout, "deleted")
 		require.Contains(t, got.Stderr, "--prune is ignored")
-		got = hoist(t, "diff", "-f", path, "--format", "cloudbees", "--skip-invalid", "--prune")
+		got = runHoist(t, "diff", "-f", path, "--format", "cloudbees", "--skip-invalid", "--prune")
 		require.Zero(t, got.Code, got.Stdout)
 	}
 
 	mustRun(t, "flag", "set", "buy-button", "--off", "v1")
-	dir = copyTree(t)
-	got := hoist(t, "export", "-f", dir, "--format", "cloudbees", "--skip-invalid", "--prune")
+	dir = copyCloudBeesExample(t)
+	got := runHoist(t, "export", "-f", dir, "--format", "cloudbees", "--skip-invalid", "--prune")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "not-expressible")
 	require.FileExists(t, filepath.Join(dir, "experiments", "button.yml"))
@@ -119,27 +119,27 @@ func TestApply_DoesNotPruneWhenAFileHasErrors(t *testing.T) {
 
 func TestApply_SingleFileResolvesReferencesInEnvironment(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	mustRun(t, "apply", "-f", tree, "--format", "cloudbees")
-	path := filepath.Join(copyTree(t), "experiments", "button.yml")
+	startDevServer(t)
+	mustRun(t, "apply", "-f", cloudBeesExampleDir, "--format", "cloudbees")
+	path := filepath.Join(copyCloudBeesExample(t), "experiments", "button.yml")
 	require.Empty(t, mustRun(t, "diff", "-f", path, "--format", "cloudbees"))
 	require.Contains(t, mustRun(t, "validate", "-f", path, "--format", "cloudbees"), "all valid")
 }
 
 func TestFlagFiles_RejectsInvalidPathsAndOptions(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	validate := func(words, path string) {
 		t.Helper()
-		got := hoist(t, "validate", "-f", path, "--format", "cloudbees")
+		got := runHoist(t, "validate", "-f", path, "--format", "cloudbees")
 		require.Equal(t, failure.ExitFailed, got.Code)
 		require.Contains(t, got.Stdout+got.Stderr, words)
 	}
 	validate("error tree: ", t.TempDir())
 	validate("no such file", filepath.Join(t.TempDir(), "none"))
-	dir := copyTree(t)
+	dir := copyCloudBeesExample(t)
 	require.NoError(t, os.Symlink("/etc/passwd", filepath.Join(dir, "experiments", "link.yml")))
 	validate("link.yml: error file: ", dir)
-	dir = copyTree(t)
+	dir = copyCloudBeesExample(t)
 	big, err := os.Create(filepath.Join(dir, "experiments", "big.yml"))
 	require.NoError(t, err)
 	require.NoError(t, big.Truncate(100<<20))
@@ -151,7 +151,7 @@ func TestFlagFiles_RejectsInvalidPathsAndOptions(t *testing.T) {
 
 func TestExport_RejectsWhatCloudBeesCannotExpress(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	dir := t.TempDir()
 	got := mustFail(t, failure.ExitFailed, "nothing was written", "export", "-f", dir, "--format", "cloudbees")
 	require.Contains(t, got.Stderr, "error not-expressible: /off")
@@ -163,12 +163,12 @@ func TestExport_RejectsWhatCloudBeesCannotExpress(t *testing.T) {
 
 func TestDiff_JSONContainsFullDefinitions(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	mustRun(t, "apply", "-f", tree, "--format", "cloudbees")
+	startDevServer(t)
+	mustRun(t, "apply", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	mustRun(t, "flag", "disable", "new-checkout")
-	got := mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", tree, "--format", "cloudbees")
+	got := mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees")
 	require.Regexp(t, "^Flag `new-checkout`: .*\n~ flag new-checkout: enabled false → true\n$", got.Stdout)
-	got = mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", tree, "--format", "cloudbees", "-o", "json")
+	got = mustFail(t, failure.ExitDifferent, "1 difference(s)", "diff", "-f", cloudBeesExampleDir, "--format", "cloudbees", "-o", "json")
 	var report struct {
 		Changes []struct {
 			Key           string

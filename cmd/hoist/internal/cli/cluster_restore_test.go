@@ -33,13 +33,13 @@ func takeBackup(t *testing.T) (string, *fsm.State) {
 }
 
 func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	for _, key := range []string{"killed", "unkilled", "disabled", "rolling", "tested", "timed", "requested"} {
 		mustRun(t, "flag", "create", key, "--default", "off", "--enabled")
 	}
 	mustRun(t, "flag", "set", "killed", "--default", "on")
 	mustRun(t, "flag", "kill", "unkilled")
-	mustRun(t, "rollout", "start", "-f", file(t, "plan.yaml", "{name: p, flag: rolling, target: {variant: 'on'}, steps: [{setWeight: 100}, {hold: 1h}], analysis: none}"))
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", "{name: p, flag: rolling, target: {variant: 'on'}, steps: [{setWeight: 100}, {hold: 1h}], analysis: none}"))
 	rollout := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	mustRun(t, "experiment", "create", "trial", "--flag", "tested", "--split", "off=50%,on=50%", "--metric", "sales")
@@ -89,13 +89,13 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 	require.Equal(t, overdue, restore.Compare(frozen, present, later).Held)
 
 	served := func(key string) string { return mustRun(t, "eval", key, "-c", "targetingKey=u") }
-	got := hoist(t, "cluster", "restore", path, "--yes", "--keep-kills", "--freeze")
+	got := runHoist(t, "cluster", "restore", path, "--yes", "--keep-kills", "--freeze")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Regexp(t, `kills are kept:\n  flag killed .*\nthese kills end, because .*\n  flag newer `, got.Stderr)
 	require.NotContains(t, got.Stderr, "rollout "+rollout)
 	require.Contains(t, served("killed"), "false")
 	require.Contains(t, served("rolling"), "false")
-	require.Contains(t, hoist(t, "rollout", "retry", rollout).Stderr, "the cluster is frozen by restore")
+	require.Contains(t, runHoist(t, "rollout", "retry", rollout).Stderr, "the cluster is frozen by restore")
 	mustRun(t, "env", "unfreeze", "--whole", "cluster")
 	require.Contains(t, mustRun(t, "audit", "verify"), "complete and unaltered")
 	mustRun(t, "flag", "kill", "disabled", "--wait-for", "clients") // the cluster still knows its clients
@@ -106,7 +106,7 @@ func TestClusterRestore_NamesAndKeepsSafetyActions(t *testing.T) {
 }
 
 func TestClusterRestore_CancelsUnkillOfKeptKill(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "flag", "unkill", "beta", "--change", "release")
@@ -117,31 +117,31 @@ func TestClusterRestore_CancelsUnkillOfKeptKill(t *testing.T) {
 	require.Contains(t, mustRun(t, "change", "get", request), "SCHEDULED")
 
 	mustRun(t, "change", "cancel", request)
-	require.Contains(t, hoist(t, "cluster", "restore", path).Stderr, `"release" (ends the kill of beta)`)
+	require.Contains(t, runHoist(t, "cluster", "restore", path).Stderr, `"release" (ends the kill of beta)`)
 	mustRun(t, "cluster", "restore", path, "--yes", "--keep-kills")
 	require.Contains(t, mustRun(t, "change", "get", request), "CANCELLED")
 }
 
 func TestClusterRestore_NamesRevertedWrite(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	var errors atomic.Int32
 	source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, errors.Load()) }))
 	defer source.Close()
-	mustRun(t, "template", "put", "standard", "--default", "-f", file(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: 1m}], analysis: {background: {metrics: [
+	mustRun(t, "template", "put", "standard", "--default", "-f", writeTempFile(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: 1m}], analysis: {background: {metrics: [
         {name: errors, scope: global, interval: 1s, failureCondition: result > 0.05, web: {url: "`+source.URL+`"}}]}}}`))
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "flag", "set", "beta", "--default", "on", "--guard", "1h")
 	guard := strings.TrimSpace(mustRun(t, "guard", "list", "-o", "name"))
 	path, _ := takeBackup(t)
 	errors.Store(1)
-	hoist(t, "guard", "get", guard, "--wait")
-	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta", hoist(t, "cluster", "restore", path).Stderr)
+	runHoist(t, "guard", "get", guard, "--wait")
+	require.Regexp(t, "reverted by their guards.*\n  guard "+guard+" of flag/beta", runHoist(t, "cluster", "restore", path).Stderr)
 }
 
 func TestClusterRestore_NewClusterLacksSourcesAndClients(t *testing.T) {
-	url, _ := errorRates(t)
-	dev(t, "--metrics-file", file(t, "metrics.yaml", "rates: {url: '"+url+"'}"))
-	plan := file(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: {}}], analysis: {args: {source: none}, background: {metrics: [
+	url, _ := startErrorRateSource(t)
+	startDevServer(t, "--metrics-file", writeTempFile(t, "metrics.yaml", "rates: {url: '"+url+"'}"))
+	plan := writeTempFile(t, "plan.yaml", `{steps: [{setWeight: 50}, {hold: {}}], analysis: {args: {source: none}, background: {metrics: [
         {name: errors, scope: global, interval: 1m, failureCondition: result > 0.05, web: {source: rates, path: /shop, jsonPath: $.rate}}]}}}`)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "template", "put", "standard", "--default", "-f", plan)
@@ -152,7 +152,7 @@ func TestClusterRestore_NewClusterLacksSourcesAndClients(t *testing.T) {
 	path, _ := takeBackup(t)
 	token := hoisttest.Getenv(t, "HOIST_TOKEN")
 
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "cluster", "restore", path, "--yes")
 	hoisttest.Setenv(t, "HOIST_TOKEN", token)
 	findings := mustFail(t, failure.ExitFailed, "2 of", "doctor").Stdout

@@ -23,9 +23,9 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// breakingProxy returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the connection instead of
+// startResponseDroppingProxy returns a proxy to node. It forwards the nth request whose path ends in path, and then breaks the connection instead of
 // responding.
-func breakingProxy(t *testing.T, node, path string, nth int32) *httptest.Server {
+func startResponseDroppingProxy(t *testing.T, node, path string, nth int32) *httptest.Server {
 	t.Helper()
 	target, err := url.Parse(node)
 	require.NoError(t, err)
@@ -44,22 +44,22 @@ func breakingProxy(t *testing.T, node, path string, nth int32) *httptest.Server 
 }
 
 func TestWrite_AppliedOnceAfterBrokenConnection(t *testing.T) {
-	server := breakingProxy(t, dev(t), "/Put", 1)
+	server := startResponseDroppingProxy(t, startDevServer(t), "/Put", 1)
 	require.Contains(t, mustRun(t, "flag", "create", "once", "--addr", server.URL), "flag once in dev created at revision")
 	require.Equal(t, 2, strings.Count(mustRun(t, "flag", "history", "once"), "\n"), "a header and one version")
 }
 
 func TestRead_ReportsBrokenConnection(t *testing.T) {
-	server := breakingProxy(t, dev(t), "/List", 1)
+	server := startResponseDroppingProxy(t, startDevServer(t), "/List", 1)
 	mustFail(t, failure.ExitUnavailable, "broke before the response", "flag", "list", "--addr", server.URL)
 }
 
 func TestRolloutWatch_Reconnects(t *testing.T) {
-	node := dev(t)
+	node := startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "rollout", "start", "-f", file(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: none}`))
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: none}`))
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
-	server := breakingProxy(t, node, "", 0)
+	server := startResponseDroppingProxy(t, node, "", 0)
 	a := &command.App{Stderr: io.Discard, Variables: hoisttest.Variables(t)}
 	a.Target.Addr = server.URL
 	n, err := a.Connect()
@@ -80,10 +80,10 @@ func TestRolloutWatch_Reconnects(t *testing.T) {
 
 // Watch commands survive a server restart and print no duplicates.
 func TestWatch_ReconnectsWithoutDuplicates(t *testing.T) {
-	server := breakingProxy(t, dev(t, shop), "", 0)
-	values := watching(t, "eval", "--watch", "gift-cards", "--addr", server.URL)
+	server := startResponseDroppingProxy(t, startDevServer(t, shopExampleDir), "", 0)
+	values := startStreamingCommand(t, "eval", "--watch", "gift-cards", "--addr", server.URL)
 	require.Contains(t, values(), "gift-cards\tfalse")
-	flags := watching(t, "flag", "list", "--watch", "--addr", server.URL)
+	flags := startStreamingCommand(t, "flag", "list", "--watch", "--addr", server.URL)
 	for range 9 + 1 { // the flags and the segment
 		require.Contains(t, flags(), "\tpresent\t")
 	}
@@ -94,8 +94,8 @@ func TestWatch_ReconnectsWithoutDuplicates(t *testing.T) {
 }
 
 func TestAuditTail_Reconnects(t *testing.T) {
-	server := breakingProxy(t, dev(t, shop), "AuditService/List", 2) // the first call fetches the head of the log
-	row, rows := make(chan string, 1), watching(t, "audit", "tail", "--addr", server.URL)
+	server := startResponseDroppingProxy(t, startDevServer(t, shopExampleDir), "AuditService/List", 2) // the first call fetches the head of the log
+	row, rows := make(chan string, 1), startStreamingCommand(t, "audit", "tail", "--addr", server.URL)
 	go func() { row <- rows() }()
 	for turn := 0; ; turn++ {
 		mustRun(t, "flag", []string{"enable", "disable"}[turn%2], "gift-cards") // repeat until tail is polling
@@ -109,7 +109,7 @@ func TestAuditTail_Reconnects(t *testing.T) {
 }
 
 func TestWatch_FailsImmediatelyIfServerNeverResponded(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	for _, command := range []string{"eval --watch", "flag list --watch", "rollout watch x", "rollout status x --wait", "audit tail"} {
 		mustFail(t, failure.ExitUnavailable, "cannot reach a server at 127.0.0.1:1", append(strings.Fields(command), "--addr", "127.0.0.1:1")...)
 	}

@@ -54,7 +54,7 @@ func TestClusterRestore_FollowerBackupThroughAnyServer_Long(t *testing.T) {
 // The restore removes the token that started it. It outlasts the periodic check for revoked tokens, because it waits for a server that is
 // down.
 func TestClusterRestore_IntoNewClusterReportsSuccess_Long(t *testing.T) {
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	path := filepath.Join(t.TempDir(), "backup.bin")
 	mustRun(t, "cluster", "backup", path)
 	tokenOfBackup := hoisttest.Getenv(t, "HOIST_TOKEN")
@@ -92,7 +92,7 @@ func TestDoctor_SuggestsFixes_Long(t *testing.T) {
 	children := startThreeServers(t)
 	require.NoError(t, children[2].Kill())
 	require.Eventually(t, func() bool {
-		got := hoist(t, "doctor", "-o", "json")
+		got := runHoist(t, "doctor", "-o", "json")
 		var report struct {
 			Findings []struct{ Severity, What, Fix string }
 		}

@@ -12,14 +12,14 @@ import (
 )
 
 func TestDurations_DaysAndWeeksInOptionsFilesAndRequests(t *testing.T) {
-	url := dev(t)
+	url := startDevServer(t)
 	mustRun(t, "metric", "put", "orders", "--event", "purchase", "--window", "1w")
 	require.Contains(t, mustRun(t, "metric", "list"), "168h0m0s")
 	require.Contains(t, mustRun(t, "audit", "list", "--since", "1d"), "orders")
 	require.NotContains(t, mustRun(t, "audit", "list", "--until", "1d"), "orders")
 	mustFail(t, failure.ExitUsage, `invalid duration "1y"`, "metric", "put", "orders", "--event", "purchase", "--window", "1y")
 
-	budget := file(t, "budget.yaml", "{objective: 0.999, period: 4w, address: '"+url+"', bad: 'b[{{window}}]', total: 't[{{window}}]'}")
+	budget := writeTempFile(t, "budget.yaml", "{objective: 0.999, period: 4w, address: '"+url+"', bad: 'b[{{window}}]', total: 't[{{window}}]'}")
 	require.Contains(t, mustRun(t, "env", "budget", "-f", budget), "over 672h0m0s")
 
 	request, err := http.NewRequest(http.MethodPost, url+"/hoist.v1.ExperimentService/PutMetric",
@@ -35,10 +35,10 @@ func TestDurations_DaysAndWeeksInOptionsFilesAndRequests(t *testing.T) {
 }
 
 func TestDurations_DaysAndWeeksInSettings(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	hoisttest.Setenv(t, "HOIST_SERVER__DOWNGRADE_WINDOW", "1w")
-	settings := file(t, "hoist.yaml", "backup_every: 1d\nbootstrap_expect: 1\n")
+	settings := writeTempFile(t, "hoist.yaml", "backup_every: 1d\nbootstrap_expect: 1\n")
 	args := []string{"config", "check", "--config", settings, "--backup-dir", t.TempDir(), "--data-dir", t.TempDir()}
 	mustRun(t, append(args, "--archive-retention", "52w1d")...)
-	require.Contains(t, hoist(t, append(args, "--backup-every", "1y")...).Stderr, `invalid backup_every "1y"`)
+	require.Contains(t, runHoist(t, append(args, "--backup-every", "1y")...).Stderr, `invalid backup_every "1y"`)
 }

@@ -10,31 +10,31 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-func TestEffect_IsTheFirstLineEverywhere(t *testing.T) {
-	dev(t)
+func TestEffectSummary_IsFirstLineOfEveryWriteOutput(t *testing.T) {
+	startDevServer(t)
 	const launch = "Before: `off` for everyone. After: `on` for everyone."
 	firstLine := func(text string) string {
 		line, _, _ := strings.Cut(text, "\n")
 		return line
 	}
-	files := hoisttest.File(t, "flags.yaml", "flags: [{key: pilot, type: boolean, enabled: true, default: {variant: \"on\"}}]")
+	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: pilot, type: boolean, enabled: true, default: {variant: \"on\"}}]")
 	mustRun(t, "flag", "create", "pilot")
 
-	require.Equal(t, launch, firstLine(hoist(t, "flag", "enable", "pilot", "--dry-run").Stderr))
-	require.Equal(t, launch, firstLine(hoist(t, "diff", files).Stdout))
-	require.Contains(t, hoist(t, "diff", files, "-o", "markdown").Stdout, "\n\n"+launch+"\n\n```diff")
-	require.Contains(t, hoist(t, "diff", files, "-o", "json").Stdout, launch)
+	require.Equal(t, launch, firstLine(runHoist(t, "flag", "enable", "pilot", "--dry-run").Stderr))
+	require.Equal(t, launch, firstLine(runHoist(t, "diff", files).Stdout))
+	require.Contains(t, runHoist(t, "diff", files, "-o", "markdown").Stdout, "\n\n"+launch+"\n\n```diff")
+	require.Contains(t, runHoist(t, "diff", files, "-o", "json").Stdout, launch)
 
-	opened := hoist(t, "flag", "enable", "pilot", "--change", "Pilot for Acme only")
+	opened := runHoist(t, "flag", "enable", "pilot", "--change", "Pilot for Acme only")
 	require.Equal(t, launch, firstLine(opened.Stderr))
 	id := strings.Fields(opened.Stdout)[2]
 	require.Equal(t, launch, firstLine(mustRun(t, "change", "get", id)))
-	require.Contains(t, hoist(t, "flag", "enable", "pilot", "--change", "Again", "--dry-run").Stderr, "duplicate: the open change request "+id)
-	require.Equal(t, launch, firstLine(hoist(t, "flag", "set", "pilot", "--description", "text", "--edit-change", id).Stderr))
+	require.Contains(t, runHoist(t, "flag", "enable", "pilot", "--change", "Again", "--dry-run").Stderr, "duplicate: the open change request "+id)
+	require.Equal(t, launch, firstLine(runHoist(t, "flag", "set", "pilot", "--description", "text", "--edit-change", id).Stderr))
 	mustRun(t, "change", "cancel", id)
 	require.Contains(t, mustRun(t, "flag", "stale", "--days", "0"), "pilot")
 
-	written := hoist(t, "flag", "enable", "pilot")
+	written := runHoist(t, "flag", "enable", "pilot")
 	require.Equal(t, launch, firstLine(written.Stderr))
 	require.Contains(t, mustRun(t, "flag", "history", "pilot"), launch+" enabled false → true")
 	before := strings.TrimSpace(written.Stdout[strings.LastIndex(written.Stdout, " "):])
@@ -42,14 +42,14 @@ func TestEffect_IsTheFirstLineEverywhere(t *testing.T) {
 	promotion := strings.Fields(mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging"))[1]
 	require.Equal(t, "New flag: everyone gets `on`.", firstLine(mustRun(t, "promotion", "get", promotion)))
 
-	require.Equal(t, "Before: `on` for everyone. After: `off` for everyone.", firstLine(hoist(t, "flag", "kill", "pilot").Stderr))
+	require.Equal(t, "Before: `on` for everyone. After: `off` for everyone.", firstLine(runHoist(t, "flag", "kill", "pilot").Stderr))
 	mustRun(t, "flag", "unkill", "pilot")
 	mustRun(t, "flag", "disable", "pilot")
 	require.Equal(t, launch, firstLine(mustRun(t, "env", "revert", "dev", "--at", before, "--dry-run")))
 }
 
 func TestEffect_ImpactCountsLaterResults(t *testing.T) {
-	addr := dev(t)
+	addr := startDevServer(t)
 	mustRun(t, "flag", "create", "pilot")
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, addr+"/ofrep/v1/evaluate/flags/pilot", strings.NewReader(`{"context":{"targetingKey":"user-1"}}`))
 	require.NoError(t, err)

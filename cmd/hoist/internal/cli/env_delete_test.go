@@ -10,14 +10,14 @@ import (
 )
 
 func TestEnvDelete_RequiresNameConfirmation(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "create", "branch-1")
 	mustRun(t, "env", "create", "branch-2")
 	mustRun(t, "env", "delete", "branch-2")
 	mustRun(t, "flag", "create", "checkout", "-e", "branch-1")
-	typeInput(t, "yes\n")
+	typeOnStdin(t, "yes\n")
 	mustFail(t, failure.ExitFailed, "its name was not confirmed", "env", "delete", "branch-1")
-	typeInput(t, "branch-1\n")
+	typeOnStdin(t, "branch-1\n")
 	mustRun(t, "env", "delete", "branch-1")
 	require.NotContains(t, mustRun(t, "env", "list", "-o", "name"), "branch")
 	mustFail(t, failure.ExitNotFound, `environment "branch-1" not found`, "env", "delete", "branch-1")
@@ -25,9 +25,9 @@ func TestEnvDelete_RequiresNameConfirmation(t *testing.T) {
 	require.Contains(t, mustRun(t, "audit", "list"), "environment.delete")
 }
 
-// typeInput sets the standard input of the next command.
-func typeInput(t *testing.T, text string) {
-	in := file(t, "typed", text)
+// typeOnStdin sets the standard input of the next command.
+func typeOnStdin(t *testing.T, text string) {
+	in := writeTempFile(t, "typed", text)
 	read, err := os.Open(in)
 	require.NoError(t, err)
 	was := os.Stdin

@@ -14,21 +14,21 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-// protectedDev starts a server whose environment dev needs one approval and has the flag beta, and returns an approver's token.
+// startProtectedDevServer starts a server whose environment dev needs one approval and has the flag beta, and returns an approver's token.
 // setup runs before the environment is protected.
-func protectedDev(t *testing.T, setup ...string) (approver string) {
-	dev(t)
+func startProtectedDevServer(t *testing.T, setup ...string) (approver string) {
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	for _, line := range setup {
 		mustRun(t, strings.Fields(line)...)
 	}
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
-	return second(t, "bob", "approver")
+	return createToken(t, "bob", "approver")
 }
 
-// openRequest checks that the policy rejects the command, follows the advice to add --change, and returns the ID of the request.
-func openRequest(t *testing.T, args ...string) string {
+// openChangeRequest checks that the policy rejects the command, follows the advice to add --change, and returns the ID of the request.
+func openChangeRequest(t *testing.T, args ...string) string {
 	t.Helper()
 	mustFail(t, failure.ExitConflict, "--change TITLE", args...)
 	found := regexp.MustCompile(`^change request (\S+) opened`).FindStringSubmatch(mustRun(t, append(args, "--change", "as advised")...))
@@ -37,22 +37,22 @@ func openRequest(t *testing.T, args ...string) string {
 }
 
 func TestChangeRequest_ShowsShipBlockersAtEachStage(t *testing.T) {
-	approver := protectedDev(t, "experiment create x --flag beta --split off,on --metric sales", "experiment start x")
+	approver := startProtectedDevServer(t, "experiment create x --flag beta --split off,on --metric sales", "experiment start x")
 	const warning = "warning: experiment x: on is not safe to ship: sales has no result yet"
-	opened := hoist(t, "experiment", "ship", "x", "on", "--change", "ship it")
+	opened := runHoist(t, "experiment", "ship", "x", "on", "--change", "ship it")
 	require.Contains(t, opened.Stderr, warning)
 	id := regexp.MustCompile(`change request (\S+) opened`).FindStringSubmatch(opened.Stdout)[1]
 	require.Contains(t, mustRun(t, "change", "get", id), warning)
 	require.Contains(t, mustRun(t, "change", "get", id, "-o", "json"), "not safe to ship")
 	for _, args := range [][]string{{"change", "approve", id, "--token", approver}, {"change", "apply", id}} {
-		done := hoist(t, args...)
+		done := runHoist(t, args...)
 		require.Zero(t, done.Code, done.Stderr)
 		require.Contains(t, done.Stdout+done.Stderr, warning, args[1])
 	}
 }
 
 func TestRolloutStart_WarnsIfTheDeadlinePrecedesTheFirstResult(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "metric", "put", "refunds", "--event", "refund", "--good", "down", "--window", "1h")
 	const metrics = "{metrics: [{name: m, interval: 5s, count: 2, outcomes: {metric: refunds}}]}"
@@ -64,22 +64,22 @@ func TestRolloutStart_WarnsIfTheDeadlinePrecedesTheFirstResult(t *testing.T) {
 		"onDeadline: rollback\nsteps: [{setWeight: 50}, {hold: 55m}, {hold: 1m}, {setWeight: 100}, {hold: 1m}]" + background: false,
 		"steps: [{setWeight: 50}, {hold: 10s}]" + background:                                                                 false,
 	} {
-		done := hoist(t, "rollout", "start", "-f", planFile(t, plan+"\n"), "--dry-run")
+		done := runHoist(t, "rollout", "start", "-f", writePlanFile(t, plan+"\n"), "--dry-run")
 		require.Zero(t, done.Code, done.Stderr)
 		require.Equal(t, warns, strings.Contains(done.Stdout+done.Stderr, "metric m has its first result 1h2m30s after"), "%s\n%s", plan, done.Stderr)
 	}
 }
 
-func TestChangeOption_WorksWhereverTheErrorAdvisesIt(t *testing.T) {
+func TestChangeOption_WorksForEveryCommandThatSuggestsIt(t *testing.T) {
 	t.Parallel()
-	approver := protectedDev(t)
+	approver := startProtectedDevServer(t)
 	mustRun(t, "env", "policy", "--rollouts", "approval")
 	// through runs the command through a change request, and checks what the approver is shown.
 	through := func(shown string, args ...string) string {
 		t.Helper()
-		id := openRequest(t, args...)
+		id := openChangeRequest(t, args...)
 		require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), shown)
-		applied := hoist(t, "change", "apply", id)
+		applied := runHoist(t, "change", "apply", id)
 		require.Zero(t, applied.Code, applied.Stderr)
 		return applied.Stderr
 	}
@@ -96,7 +96,7 @@ func TestChangeOption_WorksWhereverTheErrorAdvisesIt(t *testing.T) {
 	mustRun(t, "experiment", "resume", "kept")
 	through("experiment kept: keep", "experiment", "keep", "kept")
 
-	plan := planFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric: sales}}]}}
 `)
 	mustFail(t, failure.ExitUsage, "rollout status ID --wait", "rollout", "start", "-f", plan, "--change", "t", "--wait")
@@ -112,62 +112,62 @@ analysis: {background: {metrics: [{name: buys, interval: 30s, outcomes: {metric:
 
 func TestEnvPolicy_ReportsProtectionGaps(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	const gap = "the protection of production does not cover rollouts and experiments"
-	require.Contains(t, hoist(t, "env", "policy", "production").Stderr, gap)
+	require.Contains(t, runHoist(t, "env", "policy", "production").Stderr, gap)
 	require.Contains(t, mustRun(t, "doctor"), gap)
 
 	mustFail(t, failure.ExitFailed, "expected direct, templates or approval", "env", "policy", "production", "--rollouts", "yes")
 	mustRun(t, "env", "policy", "production", "--rollouts", "approval")
-	shown := hoist(t, "env", "policy", "production")
+	shown := runHoist(t, "env", "policy", "production")
 	require.Regexp(t, `rollouts +approval`, shown.Stdout)
 	require.Empty(t, shown.Stderr)
 	require.NotContains(t, mustRun(t, "doctor"), gap)
 
-	require.Contains(t, hoist(t, "env", "policy", "production", "--protected=false").Stderr, "can still edit its flags directly")
-	require.Contains(t, hoist(t, "env", "policy", "production", "--approvals", "0").Stderr, "authors can apply their own change requests")
+	require.Contains(t, runHoist(t, "env", "policy", "production", "--protected=false").Stderr, "can still edit its flags directly")
+	require.Contains(t, runHoist(t, "env", "policy", "production", "--approvals", "0").Stderr, "authors can apply their own change requests")
 }
 
 func TestChange_ReportsBlockers(t *testing.T) {
 	t.Parallel()
-	approver := protectedDev(t)
-	launch, spare, owner := openRequest(t, "flag", "set", "beta", "--default", "on"), openRequest(t, "flag", "disable", "beta"), openRequest(t, "flag", "set", "beta", "--owner", "web")
+	approver := startProtectedDevServer(t)
+	launch, spare, owner := openChangeRequest(t, "flag", "set", "beta", "--default", "on"), openChangeRequest(t, "flag", "disable", "beta"), openChangeRequest(t, "flag", "set", "beta", "--owner", "web")
 	for _, id := range []string{launch, spare, owner} {
 		mustRun(t, "change", "approve", id, "--token", approver)
 	}
 	mustRun(t, "change", "schedule", launch, "--at", "2099-01-01T00:00:00Z")
 	require.NotContains(t, mustRun(t, "change", "get", launch), "cannot be applied")
 
-	applied := hoist(t, "change", "apply", owner)
+	applied := runHoist(t, "change", "apply", owner)
 	require.Regexp(t, `warning: change request `+launch+` .* will fail at its scheduled time, 2099-01-01T00:00:00Z: flag "beta" was changed`, applied.Stderr)
-	require.NotContains(t, hoist(t, "flag", "kill", "beta").Stderr, "warning", "only the write that blocks it warns")
+	require.NotContains(t, runHoist(t, "flag", "kill", "beta").Stderr, "warning", "only the write that blocks it warns")
 
-	got := hoist(t, "change", "get", spare)
+	got := runHoist(t, "change", "get", spare)
 	require.Contains(t, got.Stdout, `cannot be applied: flag "beta" was changed`)
 	require.Contains(t, got.Stderr, "next: edit, approve, cancel (")
-	require.Contains(t, hoist(t, "change", "list").Stderr, spare+" cannot be applied")
+	require.Contains(t, runHoist(t, "change", "list").Stderr, spare+" cannot be applied")
 	mustFail(t, failure.ExitConflict, "changed the same", "change", "schedule", spare, "--at", "2099-01-01T00:00:00Z")
 }
 
 func TestExperimentStart_WarnsAboutTheScheduleThatItBlocks(t *testing.T) {
 	t.Parallel()
-	protectedDev(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z", "experiment create x --flag beta --split off,on --metric sales")
-	require.NotContains(t, hoist(t, "flag", "schedule", "list").Stderr, "warning")
+	startProtectedDevServer(t, "flag schedule create beta --value on --at 2099-01-01T00:00:00Z", "experiment create x --flag beta --split off,on --metric sales")
+	require.NotContains(t, runHoist(t, "flag", "schedule", "list").Stderr, "warning")
 	const warning = `experiment/x controls the default of flag "beta"; the schedule is skipped`
-	require.Contains(t, hoist(t, "experiment", "start", "x").Stderr, warning)
-	require.Contains(t, hoist(t, "flag", "schedule", "list").Stderr, warning)
+	require.Contains(t, runHoist(t, "experiment", "start", "x").Stderr, warning)
+	require.Contains(t, runHoist(t, "flag", "schedule", "list").Stderr, warning)
 }
 
 func TestApply_KeepsAShippedWinner(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	files := file(t, "flags.yaml", `flags: [{key: button, type: string, enabled: true, variants: [{key: red, value: red}, {key: blue, value: blue}], default: {variant: red}}]`)
+	startDevServer(t)
+	files := writeTempFile(t, "flags.yaml", `flags: [{key: button, type: string, enabled: true, variants: [{key: red, value: red}, {key: blue, value: blue}], default: {variant: red}}]`)
 	mustRun(t, "apply", "-f", files)
 	for _, line := range []string{"metric put sales --event purchase", "experiment create colour --flag button --split red,blue --metric sales",
 		"experiment start colour", "experiment ship colour blue", "experiment archive colour"} {
 		mustRun(t, strings.Fields(line)...)
 	}
-	require.Contains(t, hoist(t, "apply", "-f", files).Stderr, "flag button serves blue since experiment colour was shipped")
+	require.Contains(t, runHoist(t, "apply", "-f", files).Stderr, "flag button serves blue since experiment colour was shipped")
 	require.Contains(t, mustRun(t, "eval", "button"), "blue")
 	mustRun(t, "apply", "-f", files, "--force")
 	require.Contains(t, mustRun(t, "eval", "button"), "red")
@@ -176,10 +176,10 @@ func TestApply_KeepsAShippedWinner(t *testing.T) {
 // The plan has the name of its flag, so both items of the request have the same key.
 func TestEditChange_AddsAFlagEditToARolloutStart(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
-	id := openRequest(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	id := openChangeRequest(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	mustFail(t, failure.ExitFailed, "skip the steps", "flag", "set", "beta", "--default", "on", "--edit-change", id)
 	mustRun(t, "flag", "set", "beta", "--owner", "web", "--edit-change", id)
 	mustRun(t, "change", "apply", id)
@@ -189,10 +189,10 @@ func TestEditChange_AddsAFlagEditToARolloutStart(t *testing.T) {
 
 func TestChangeGet_OmitsThePlanOfARolloutThatWouldNotStart(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	mustRun(t, "env", "policy", "--rollouts", "approval")
-	id := openRequest(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	id := openChangeRequest(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	require.Contains(t, mustRun(t, "change", "get", id), "setWeight")
 	mustRun(t, "flag", "set", "beta", "--default", "on")
 	review := mustRun(t, "change", "get", id)
@@ -202,7 +202,7 @@ func TestChangeGet_OmitsThePlanOfARolloutThatWouldNotStart(t *testing.T) {
 
 func TestEnvPolicy_ApproverGroupWithCommas(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	const group = "CN=Release Managers,OU=Groups"
 	create := []string{"token", "create", "--kind", "admin", "--role", "approver", "--owner", "bob", "--group"}
 	mustFail(t, failure.ExitUsage, "double quotes", "env", "policy", "--approvers", group)
@@ -215,10 +215,10 @@ func TestEnvPolicy_ApproverGroupWithCommas(t *testing.T) {
 }
 
 func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
-	server, err := url.Parse(dev(t))
+	server, err := url.Parse(startDevServer(t))
 	require.NoError(t, err)
 	read := func(format string) string {
-		return file(t, "policy."+format, mustRun(t, "env", "policy", "-o", format))
+		return writeTempFile(t, "policy."+format, mustRun(t, "env", "policy", "-o", format))
 	}
 	mustRun(t, "env", "policy", "--approvers", "ops,web", "--approver-scope", "web=key:web.*", "--max-step", "12.5")
 	stale := read("json")
@@ -227,7 +227,7 @@ func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "changed meanwhile", "env", "policy", "--approvers", "ops,web,search", "--if-policy", stale)
 	mustRun(t, "env", "policy", "--max-step", "20", "--if-policy", read("yaml"))
 	mustFail(t, failure.ExitUsage, "needs a change", "env", "policy", "--if-policy", stale)
-	mustFail(t, failure.ExitFailed, "empty.json", "env", "policy", "--defaults", "--if-policy", file(t, "empty.json", ""))
+	mustFail(t, failure.ExitFailed, "empty.json", "env", "policy", "--defaults", "--if-policy", writeTempFile(t, "empty.json", ""))
 
 	// Another save arrives between the command's read and its write.
 	proxy := httputil.NewSingleHostReverseProxy(server)
@@ -247,19 +247,19 @@ func TestEnvPolicy_IfPolicyDetectsConcurrentSave(t *testing.T) {
 
 func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	revision := regexp.MustCompile(`revision (\d+)`).FindStringSubmatch(mustRun(t, "flag", "create", "beta"))[1]
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	// Each command succeeds with the same revision, because none advances it.
 	for _, line := range []string{"env policy --max-step 10", "env policy --max-step 20", "env freeze --reason x", "env unfreeze",
 		"env freeze --whole tenant --reason x", "env unfreeze --whole tenant", "env order dev production staging",
 		"metric put sales --event order", "metric delete sales"} {
-		got := hoist(t, append(strings.Fields(line), "--if-revision", revision)...)
+		got := runHoist(t, append(strings.Fields(line), "--if-revision", revision)...)
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.Contains(t, got.Stderr, "warning: the expected revision", line)
 	}
 	for _, line := range []string{"env policy --max-step 100", "metric put sales --event order --if-revision 0", "flag enable beta --if-revision " + revision} {
-		got := hoist(t, strings.Fields(line)...)
+		got := runHoist(t, strings.Fields(line)...)
 		require.Zero(t, got.Code, "%s: %s", line, got.Stderr)
 		require.NotContains(t, got.Stderr, "expected revision", line)
 	}
@@ -267,10 +267,10 @@ func TestIfRevision_WarnsWhereItCannotDetectConcurrentWrites(t *testing.T) {
 
 func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	warnings := func(line string) string {
 		t.Helper()
-		got := hoist(t, strings.Fields(line)...)
+		got := runHoist(t, strings.Fields(line)...)
 		require.Zero(t, got.Code, got.Stderr)
 		return strings.Join(regexp.MustCompile(`(?m)^warning: too few approvers.*`).FindAllString(got.Stderr, -1), "\n")
 	}
@@ -287,13 +287,13 @@ func TestChange_WarnsAboutTooFewApprovers(t *testing.T) {
 	for _, line := range []string{"--role editor --owner eve", "--role approver --owner sam -e staging", "--role approver --owner ann --scope owner:search"} {
 		warnings(token + line)
 	}
-	warnings("token revoke " + strings.TrimSpace(second(t, "rex", "approver")) + " --reason left")
+	warnings("token revoke " + strings.TrimSpace(createToken(t, "rex", "approver")) + " --reason left")
 	require.Contains(t, warnings("flag enable pay --change scoped"), `flag "pay"`)
 	warnings(token + "--role approver --owner bob --group ops")
 	warnings(token + "--role approver --owner Bob --group ops")
 	require.Empty(t, warnings("flag enable pay --change enough"))
 	mustRun(t, "segment", "set", "vip", "--include", "u", "--owner", "payments")
-	mustRun(t, "flag", "create", "banner", "-f", file(t, "banner.yaml",
+	mustRun(t, "flag", "create", "banner", "-f", writeTempFile(t, "banner.yaml",
 		"{type: boolean, owner: ads, default: off, rules: [{id: r, if: [{operator: segment, values: [vip]}], then: on}]}"))
 	require.Empty(t, warnings("env policy --team-approval"))
 	require.Contains(t, warnings("segment add vip v --change shared"), `flag "banner" (owner ads)`)

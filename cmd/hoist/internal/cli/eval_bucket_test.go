@@ -9,8 +9,8 @@ import (
 // --explain shows the user's bucket, and when a split falls through to the next rule.
 func TestEval_ExplainShowsBucket(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	mustRun(t, "flag", "create", "-f", file(t, "flag.yaml", `
+	startDevServer(t)
+	mustRun(t, "flag", "create", "-f", writeTempFile(t, "flag.yaml", `
 key: search
 type: boolean
 enabled: true

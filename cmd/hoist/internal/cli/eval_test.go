@@ -13,7 +13,7 @@ import (
 )
 
 func TestEval_ShopExampleOverOFREPAndCLI(t *testing.T) {
-	url := dev(t, shop)
+	url := startDevServer(t, shopExampleDir)
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags/new-checkout",
 		strings.NewReader(`{"context":{"targetingKey":"user-7"}}`))
 	require.NoError(t, err)
@@ -42,7 +42,7 @@ func TestEval_ShopExampleOverOFREPAndCLI(t *testing.T) {
 
 func TestEval_ExplainShowsEveryStep(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	got := mustRun(t, "eval", "new-checkout", "-c", "targetingKey=user-1", "-c", "email=a@other.example", "--explain")
 	require.Contains(t, got, "prerequisite payments-v2")
 	require.Contains(t, got, "no-match     rule staff")
@@ -58,7 +58,7 @@ func TestEval_ExplainShowsEveryStep(t *testing.T) {
 
 func TestEval_AtEarlierRevision(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	var killed struct{ Receipt struct{ Revision string } }
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "flag", "kill", "payments-v2", "-o", "json")), &killed))
 	revision := killed.Receipt.Revision
@@ -74,8 +74,8 @@ func TestEval_AtEarlierRevision(t *testing.T) {
 
 func TestEval_AllFlagsWithContextFile(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
-	path := file(t, "context.yaml", "targetingKey: user-1\ncountry: DE\n")
+	startDevServer(t, shopExampleDir)
+	path := writeTempFile(t, "context.yaml", "targetingKey: user-1\ncountry: DE\n")
 	got := mustRun(t, "eval", "--context-file", path, "-c", "country=US", "-o", "json")
 	var all struct {
 		Evaluations []struct{ Key, Variant string }
@@ -92,13 +92,13 @@ func TestEval_AllFlagsWithContextFile(t *testing.T) {
 // A watcher gets all results first, then only the changes for its context.
 func TestWatch_PrintsEveryChange(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
-	lines := watching(t, "eval", "gift-cards", "--watch")
+	startDevServer(t, shopExampleDir)
+	lines := startStreamingCommand(t, "eval", "gift-cards", "--watch")
 	require.Contains(t, lines(), "gift-cards\tfalse\toff\tDISABLED")
 	mustRun(t, "flag", "enable", "gift-cards")
 	require.Contains(t, lines(), "gift-cards\ttrue\ton\tSTATIC")
 
-	events := watching(t, "flag", "list", "--watch", "-o", "json")
+	events := startStreamingCommand(t, "flag", "list", "--watch", "-o", "json")
 	for range 9 + 1 { // the flags and the segment
 		require.Contains(t, events(), `"action":"present"`)
 	}

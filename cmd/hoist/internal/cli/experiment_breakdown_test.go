@@ -9,7 +9,7 @@ import (
 )
 
 func TestExperimentCreate_AnalysisOptions(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
 	put := func(more ...string) []string {
 		return append([]string{"metric", "put", "basket", "--event", "purchase"}, more...)

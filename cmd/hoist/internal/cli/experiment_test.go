@@ -17,7 +17,7 @@ import (
 // Follows docs/guides/experiments.md, including common mistakes.
 func TestExperiment_Lifecycle(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--variant", "green=green", "--default", "red", "--enabled")
 	mustFail(t, failure.ExitFailed, `metric "sales" not found; create it first`, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
 	mustRun(t, "metric", "put", "sales", "--event", "purchase", "--margin", "0.5")
@@ -31,7 +31,7 @@ func TestExperiment_Lifecycle(t *testing.T) {
 	mustFail(t, failure.ExitFailed, "invalid sample size 5", "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales", "--planned-users", "5")
 	require.Contains(t, mustRun(t, "experiment", "get", "colour"), "not started")
 	mustFail(t, failure.ExitConflict, "it is DRAFT; possible now: start", "experiment", "keep", "colour")
-	plan := file(t, "plan.yaml", "{kind: RolloutPlan, name: more, flag: button, target: {variant: blue}, steps: [{setWeight: 10}, {hold: 1h}], analysis: none}")
+	plan := writeTempFile(t, "plan.yaml", "{kind: RolloutPlan, name: more, flag: button, target: {variant: blue}, steps: [{setWeight: 10}, {hold: 1h}], analysis: none}")
 	mustRun(t, "rollout", "start", "-f", plan)
 	mustFail(t, failure.ExitConflict, ` controls the default of flag "button"; abort it, or wait until it has ended`, "experiment", "start", "colour")
 	mustRun(t, "rollout", "abort", strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name")))
@@ -67,7 +67,7 @@ func TestExperimentPlan_ComputesSampleSize_Long(t *testing.T) {
 
 func TestExperiment_MutuallyExclusiveGroup(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	create := func(key, group string) []string {
 		return []string{"experiment", "create", key, "--flag", key, "--split", "old,new", "--metric", "sales", "--group", group}
@@ -98,7 +98,7 @@ func TestExperiment_MutuallyExclusiveGroup(t *testing.T) {
 
 func TestMetricPut_ValidatesPrometheusMetric(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	put := func(events string, more ...string) []string {
 		return append([]string{"metric", "put", "errors", "--prometheus", "http://prometheus:9090", "--total", "sum by (v) (all)", "--events", events}, more...)
 	}
@@ -115,17 +115,17 @@ func TestMetricPut_ValidatesPrometheusMetric(t *testing.T) {
 	mustRun(t, put(good)...)
 	require.Contains(t, mustRun(t, "metric", "list"), good)
 	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
-	mustFail(t, failure.ExitFailed, `metric "errors" comes from Prometheus`, "rollout", "start", "-f", file(t, "plan.yaml",
+	mustFail(t, failure.ExitFailed, `metric "errors" comes from Prometheus`, "rollout", "start", "-f", writeTempFile(t, "plan.yaml",
 		"{name: p, flag: button, target: {variant: blue}, steps: [{setWeight: 10}, {analysis: {metrics: [{name: e, outcomes: {metric: errors}}]}}]}"))
 }
 
 func TestExperiment_ExplainsWhyNoUserCanEnter(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "metric", "put", "sales", "--event", "purchase")
 	mustRun(t, "flag", "create", "payments", "--default", "off", "--enabled")
 	mustRun(t, "flag", "create", "gate", "--enabled")
-	mustRun(t, "segment", "create", "empty", "-f", file(t, "segment.yaml", "{key: empty}"))
+	mustRun(t, "segment", "create", "empty", "-f", writeTempFile(t, "segment.yaml", "{key: empty}"))
 	for key, c := range map[string]struct{ fields, controls, later, cause string }{
 		"unmet":    {fields: `prerequisites: [{flag: payments, variants: ["on"]}]`, cause: "its prerequisite payments"},
 		"shadowed": {fields: "rules: [{id: all, if: [], then: {variant: red}}]", cause: `rule "all"`},
@@ -133,14 +133,14 @@ func TestExperiment_ExplainsWhyNoUserCanEnter(t *testing.T) {
 		"disabled": {later: "flag disable disabled", cause: "the flag is disabled"},
 		"killed":   {fields: `prerequisites: [{flag: gate, variants: ["on"]}]`, later: "flag kill gate", cause: "its prerequisite gate is killed"},
 	} {
-		mustRun(t, "flag", "create", "-f", file(t, "flag.yaml",
+		mustRun(t, "flag", "create", "-f", writeTempFile(t, "flag.yaml",
 			"{key: "+key+", type: string, enabled: true, variants: [{key: red, value: r}, {key: blue, value: b}], off: red, default: {variant: red}, "+c.fields+"}"))
 		mustRun(t, "experiment", "create", key, "--flag", key, "--split", "red,blue", "--metric", "sales", "--controls", cmp.Or(c.controls, "default"))
 		warning := "no users can enter the experiment: " + c.cause
 		if c.later == "" {
 			requireOutput(t, warning, "experiment", "start", key)
 		} else {
-			require.NotContains(t, hoist(t, "experiment", "start", key).Stderr, "no users")
+			require.NotContains(t, runHoist(t, "experiment", "start", key).Stderr, "no users")
 			mustRun(t, strings.Fields(c.later)...)
 		}
 		requireOutput(t, warning, "experiment", "get", key)
@@ -148,9 +148,9 @@ func TestExperiment_ExplainsWhyNoUserCanEnter(t *testing.T) {
 	}
 }
 
-func TestExperiment_EditsAndRestoresWarnAboutIt(t *testing.T) {
+func TestExperiment_FlagEditsAndRestoresWarnAboutExperiment(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "price", "--type", "string", "--variant", "old=10", "--variant", "new=12", "--variant", "spare=0", "--default", "old", "--off", "old", "--enabled")
 	mustFail(t, failure.ExitUsage, "invalid grace period", "metric", "put", "sales", "--event", "purchase", "--grace", "0s")
 	mustFail(t, failure.ExitFailed, "invalid grace period", "metric", "put", "sales", "--event", "purchase", "--grace", "800h")
@@ -159,12 +159,12 @@ func TestExperiment_EditsAndRestoresWarnAboutIt(t *testing.T) {
 	mustRun(t, "experiment", "start", "dearer")
 	requireOutput(t, "30 hours after", "experiment", "get", "dearer")
 	mustFail(t, failure.ExitConflict, `experiment "dearer" compares variant "new"`, "flag", "set", "price", "--variant", "new=8")
-	notes := hoist(t, "flag", "set", "price", "--description", "list price").Stderr
+	notes := runHoist(t, "flag", "set", "price", "--description", "list price").Stderr
 	require.Contains(t, notes, `"spare" is never served`)
 	require.NotContains(t, notes, `"new" is never served`)
 	requireOutput(t, "experiment/dearer gets no users while the flag is disabled", "flag", "schedule", "create", "price", "--disable", "--at", "2190-01-01T00:00:00Z")
 
-	mustRun(t, "flag", "set", "price", "-f", file(t, "flag.yaml", `{key: price, type: string, enabled: true, off: old, default: {variant: old},
+	mustRun(t, "flag", "set", "price", "-f", writeTempFile(t, "flag.yaml", `{key: price, type: string, enabled: true, off: old, default: {variant: old},
 		variants: [{key: old, value: "10"}, {key: new, value: "12"}], rules: [{id: nl, if: [{attribute: country, operator: in, values: [NL]}], then: {variant: old}}]}`))
 	requireOutput(t, "the audience was edited during the experiment (edits: 1; latest: flag/price at 20", "experiment", "get", "dearer")
 

@@ -21,8 +21,8 @@ import (
 
 func TestExport_SDKFileServesKillsAndSegmentsOffline(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	mustRun(t, "apply", "-f", file(t, "flags.yaml", `
+	startDevServer(t)
+	mustRun(t, "apply", "-f", writeTempFile(t, "flags.yaml", `
 segments: [{key: accounts, by: account, include: ["1234567890123456789"]}]
 flags:
   - {key: killed, type: boolean, enabled: true, variants: [{key: "on", value: true}, {key: "off", value: false}], off: "off", default: {variant: "on"}}
@@ -56,9 +56,9 @@ flags:
 	for want, cfg := range map[string]client.Config{
 		`holds environment "dev"`:   {OfflineFile: path, Environment: "production"},
 		"cannot be combined":        {OfflineFile: path, Addr: "127.0.0.1:1"},
-		"hoist export --format sdk": {OfflineFile: file(t, "declared.json", mustRun(t, "export", "-o", "json"))},
-		`duplicate key "beta"`:      {OfflineFile: file(t, "twice.json", strings.Replace(string(content), `"killed"`, `"beta"`, 1))},
-		"/flags/0":                  {OfflineFile: file(t, "newer.json", strings.Replace(string(content), `"clientVisible"`, `"unknown"`, 1))},
+		"hoist export --format sdk": {OfflineFile: writeTempFile(t, "declared.json", mustRun(t, "export", "-o", "json"))},
+		`duplicate key "beta"`:      {OfflineFile: writeTempFile(t, "twice.json", strings.Replace(string(content), `"killed"`, `"beta"`, 1))},
+		"/flags/0":                  {OfflineFile: writeTempFile(t, "newer.json", strings.Replace(string(content), `"clientVisible"`, `"unknown"`, 1))},
 	} {
 		_, err := client.Open(t.Context(), cfg)
 		require.ErrorContains(t, err, want)
@@ -78,7 +78,7 @@ func (disconnectedEdge) Follow(_ context.Context, r *hoistv1.FollowRequest, out 
 }
 
 func TestExport_SDKFileFailsUnlessFlagsAreCurrent(t *testing.T) {
-	hoisttest.Isolate(t)
+	hoisttest.IsolateConfig(t)
 	_, handler := hoistv1connect.NewSyncServiceHandler(disconnectedEdge{})
 	edge := httptest.NewServer(handler)
 	defer edge.Close()

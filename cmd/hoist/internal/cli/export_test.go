@@ -10,10 +10,10 @@ import (
 
 func TestExport_NewFlagDoesNotOverwriteAnotherFlagsFile(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	tree, other := t.TempDir(), t.TempDir()
-	require.NoError(t, hoisttest.WriteUnder(tree, "experiments/checkout.yaml", "type: experiment\nflag: old-checkout\nvalue: true\n"))
-	require.NoError(t, hoisttest.WriteUnder(other, "experiments/new.yaml", "type: experiment\nflag: checkout\nvalue: true\n"))
+	require.NoError(t, hoisttest.WriteFileInDir(tree, "experiments/checkout.yaml", "type: experiment\nflag: old-checkout\nvalue: true\n"))
+	require.NoError(t, hoisttest.WriteFileInDir(other, "experiments/new.yaml", "type: experiment\nflag: checkout\nvalue: true\n"))
 	mustRun(t, "apply", "-f", tree, "--format", "cloudbees")
 	mustRun(t, "apply", "-f", other, "--format", "cloudbees")
 

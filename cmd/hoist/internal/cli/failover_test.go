@@ -28,15 +28,15 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func mockServer(t *testing.T, h http.HandlerFunc) string {
+func startMockServer(t *testing.T, h http.HandlerFunc) string {
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
 	return server.URL
 }
 
-// rejectingServer returns a server that fails every Connect call with a hoist error code.
-func rejectingServer(t *testing.T, code string) string {
-	return mockServer(t, func(w http.ResponseWriter, r *http.Request) { writeUnavailable(t, w, r, code) })
+// startRejectingServer returns a server that fails every Connect call with a hoist error code.
+func startRejectingServer(t *testing.T, code string) string {
+	return startMockServer(t, func(w http.ResponseWriter, r *http.Request) { writeUnavailable(t, w, r, code) })
 }
 
 func writeUnavailable(t *testing.T, w http.ResponseWriter, r *http.Request, code string) {
@@ -47,27 +47,27 @@ func writeUnavailable(t *testing.T, w http.ResponseWriter, r *http.Request, code
 	require.NoError(t, connect.NewErrorWriter().Write(w, r, failed))
 }
 
-// hangingServer returns a port that accepts connections and never responds, like a stopped process.
-func hangingServer(t *testing.T) string {
+// startHangingServer returns a port that accepts connections and never responds, like a stopped process.
+func startHangingServer(t *testing.T) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l.Addr().String()
 }
 
-// closedServer returns a reserved address that refuses connections.
-func closedServer(t *testing.T) string {
+// closedPortURL returns a reserved address that refuses connections.
+func closedPortURL(t *testing.T) string {
 	addresses, err := freeport.Addresses(1)
 	require.NoError(t, err)
 	return "http://" + addresses[0]
 }
 
-// partitionedServer returns a proxy that makes node look like a server without a quorum: its data is a minute old, and linearizable reads
+// startPartitionedServer returns a proxy that makes node look like a server without a quorum: its data is a minute old, and linearizable reads
 // fail.
-func partitionedServer(t *testing.T, node string) string {
+func startPartitionedServer(t *testing.T, node string) string {
 	target, err := url.Parse(node)
 	require.NoError(t, err)
-	return mockServer(t, func(w http.ResponseWriter, r *http.Request) {
+	return startMockServer(t, func(w http.ResponseWriter, r *http.Request) {
 		found, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(r.URL.Path[1:], "/", ".")))
 		if err != nil {
 			return // a health probe
@@ -104,10 +104,10 @@ func partitionedServer(t *testing.T, node string) string {
 }
 
 func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
-	node := dev(t, shop)
-	stale := partitionedServer(t, node)
+	node := startDevServer(t, shopExampleDir)
+	stale := startPartitionedServer(t, node)
 	run := func(line, addr string) (int, string) {
-		got := hoist(t, append(strings.Fields(line), "--addr", addr)...)
+		got := runHoist(t, append(strings.Fields(line), "--addr", addr)...)
 		return got.Code, got.Stderr
 	}
 	t.Run("reads warn once and keep their exit code", func(t *testing.T) {
@@ -121,47 +121,47 @@ func TestStaleServer_ReadsWarnAndWritesFail(t *testing.T) {
 		}
 	})
 	t.Run("verdicts and read-modify-write commands fail", func(t *testing.T) {
-		for _, line := range []string{"diff " + shop, "diff -o json " + shop, "promotion diff dev staging", "flag set gift-cards --description x", "flag undo gift-cards"} {
+		for _, line := range []string{"diff " + shopExampleDir, "diff -o json " + shopExampleDir, "promotion diff dev staging", "flag set gift-cards --description x", "flag undo gift-cards"} {
 			code, stderr := run(line, stale)
 			require.Equal(t, failure.ExitUnavailable, code, "%s: %s", line, stderr)
 		}
 	})
 	t.Run("a list prefers a current server", func(t *testing.T) {
-		for _, line := range []string{"flag list", "diff " + shop} {
+		for _, line := range []string{"flag list", "diff " + shopExampleDir} {
 			code, stderr := run(line, stale+","+node)
 			require.Zero(t, code, stderr)
 			require.NotContains(t, stderr, "is stale")
 		}
-		code, stderr := run("flag list", stale+","+closedServer(t))
+		code, stderr := run("flag list", stale+","+closedPortURL(t))
 		require.Zero(t, code, stderr)
 		require.Contains(t, stderr, stale+" is stale")
 	})
 }
 
 func TestAddressList_FailsOver(t *testing.T) {
-	node := dev(t, shop)
+	node := startDevServer(t, shopExampleDir)
 	for name, first := range map[string]string{
-		"refused":   closedServer(t),
-		"no-quorum": rejectingServer(t, "NO_QUORUM"),
-		"starting":  rejectingServer(t, "NOT_READY") + "/prefix/",
-		"gateway":   mockServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }),
+		"refused":   closedPortURL(t),
+		"no-quorum": startRejectingServer(t, "NO_QUORUM"),
+		"starting":  startRejectingServer(t, "NOT_READY") + "/prefix/",
+		"gateway":   startMockServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			hoisttest.Setenv(t, "HOIST_ADDR", first+", "+node+"//")
 			mustRun(t, "flag", "create", name)
 			mustRun(t, "flag", "get", name)
 			mustRun(t, "cluster", "backup", filepath.Join(t.TempDir(), "backup"))
-			require.Contains(t, watching(t, "eval", "--watch", "gift-cards")(), "gift-cards\tfalse")
+			require.Contains(t, startStreamingCommand(t, "eval", "--watch", "gift-cards")(), "gift-cards\tfalse")
 		})
 	}
 	t.Run("hanging", func(t *testing.T) {
-		mustRun(t, "flag", "kill", "gift-cards", "--addr", hangingServer(t)+","+node, "--timeout", "30s")
+		mustRun(t, "flag", "kill", "gift-cards", "--addr", startHangingServer(t)+","+node, "--timeout", "30s")
 	})
 	t.Run("web UI", func(t *testing.T) {
-		require.Contains(t, mustRun(t, "ui", "--print", "--addr", closedServer(t)+","+node), node+"/ui/#code=")
+		require.Contains(t, mustRun(t, "ui", "--print", "--addr", closedPortURL(t)+","+node), node+"/ui/#code=")
 	})
 	t.Run("all down", func(t *testing.T) {
-		one, two := closedServer(t), closedServer(t)
+		one, two := closedPortURL(t), closedPortURL(t)
 		got := mustFail(t, failure.ExitUnavailable, one, "flag", "list", "--addr", one+","+two)
 		require.Contains(t, got.Stderr, two)
 		mustFail(t, failure.ExitUnavailable, "cannot reach a server", "eval", "--watch", "--addr", one+","+two)
@@ -169,24 +169,24 @@ func TestAddressList_FailsOver(t *testing.T) {
 }
 
 func TestAddressList_WritesOnce(t *testing.T) {
-	node := dev(t)
+	node := startDevServer(t)
 	t.Run("a lost response is replayed by the next server", func(t *testing.T) {
-		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json", "--addr", breakingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
+		require.Contains(t, mustRun(t, "flag", "create", "once", "-o", "json", "--addr", startResponseDroppingProxy(t, node, "/Put", 1).URL+","+node), `"replayed": true`)
 	})
 	t.Run("a later rejection does not hide an unknown outcome", func(t *testing.T) {
-		mustFail(t, failure.ExitFailed, "whether the write was applied", "flag", "kill", "once", "--timeout", "1s", "--addr", rejectingServer(t, "UNKNOWN_OUTCOME")+","+rejectingServer(t, "NO_QUORUM"))
+		mustFail(t, failure.ExitFailed, "whether the write was applied", "flag", "kill", "once", "--timeout", "1s", "--addr", startRejectingServer(t, "UNKNOWN_OUTCOME")+","+startRejectingServer(t, "NO_QUORUM"))
 	})
 	t.Run("a call without a request ID is not repeated", func(t *testing.T) {
 		var calls atomic.Int32
-		second := mockServer(t, func(http.ResponseWriter, *http.Request) { calls.Add(1) })
-		mustFail(t, failure.ExitUnavailable, "broke", "cluster", "transfer", "--addr", breakingProxy(t, node, "/Transfer", 1).URL+","+second)
+		second := startMockServer(t, func(http.ResponseWriter, *http.Request) { calls.Add(1) })
+		mustFail(t, failure.ExitUnavailable, "broke", "cluster", "transfer", "--addr", startResponseDroppingProxy(t, node, "/Transfer", 1).URL+","+second)
 		require.Zero(t, calls.Load())
 	})
 }
 
-func TestAddressList_Rejected(t *testing.T) {
-	isolate(t)
-	one, two := closedServer(t), closedServer(t)
+func TestAddressList_RejectedBySingleServerCommandsOrWithEmptyEntry(t *testing.T) {
+	isolateConfig(t)
+	one, two := closedPortURL(t), closedPortURL(t)
 	for _, line := range []string{"health", "cluster snapshot", "cluster join 127.0.0.1:1", "cluster debug out.tar.gz", "audit verify"} {
 		mustFail(t, failure.ExitUsage, "addresses one server", append(strings.Fields(line), "--addr", one+","+two)...)
 	}
@@ -194,7 +194,7 @@ func TestAddressList_Rejected(t *testing.T) {
 }
 
 func TestSavedToken_NeedsEveryAddressOfAList(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	require.NoError(t, remote.SaveSession(hoisttest.Variables(t), "https://a.test,https://b.test", "secret"))
 	require.Equal(t, "secret", remote.SavedToken(hoisttest.Variables(t), "https://b.test"))
 	require.Equal(t, "secret", remote.SavedToken(hoisttest.Variables(t), "https://b.test, https://a.test"))

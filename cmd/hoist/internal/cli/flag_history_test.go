@@ -8,7 +8,7 @@ import (
 
 func TestFlagHistory_RejectsNegativeLimit(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout")
 	mustFail(t, failure.ExitFailed, "between 1 and 1000", "flag", "history", "checkout", "--limit=-1")
 }

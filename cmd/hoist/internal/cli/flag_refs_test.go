@@ -12,13 +12,13 @@ import (
 )
 
 func TestFlagRefs_JoinsReferencesWithUsage(t *testing.T) {
-	url := hoisttest.Dev(t)
+	url := hoisttest.StartDevServer(t)
 	t.Chdir(t.TempDir())
 	mustFail(t, failure.ExitFailed, "no text files found", "flag", "refs", ".")
 	mustFail(t, failure.ExitUsage, "invalid --days -1", "flag", "refs", ".", "--days", "-1")
-	require.NoError(t, hoisttest.WriteUnder(".", ".gitignore", "build/"))
-	require.NoError(t, hoisttest.WriteUnder(".", "build/a.js", `"forgotten"`))
-	require.NoError(t, hoisttest.WriteUnder(".", "a.go", "\n\"launched\"\n\"lanched\""))
+	require.NoError(t, hoisttest.WriteFileInDir(".", ".gitignore", "build/"))
+	require.NoError(t, hoisttest.WriteFileInDir(".", "build/a.js", `"forgotten"`))
+	require.NoError(t, hoisttest.WriteFileInDir(".", "a.go", "\n\"launched\"\n\"lanched\""))
 	for _, key := range []string{"launched", "forgotten", "elsewhere"} {
 		mustRun(t, "flag", "create", key)
 	}
@@ -47,9 +47,9 @@ elsewhere: keep
 }
 
 func TestFlagRefs_ReviewsFlagsWithDependentsOrPendingChanges(t *testing.T) {
-	hoisttest.Dev(t)
+	hoisttest.StartDevServer(t)
 	t.Chdir(t.TempDir())
-	require.NoError(t, hoisttest.WriteUnder(".", "a.go", `"requested" "promoted" "cancelled"`))
+	require.NoError(t, hoisttest.WriteFileInDir(".", "a.go", `"requested" "promoted" "cancelled"`))
 	for _, key := range strings.Fields("requested promoted cancelled in-clause in-segment in-route in-request") {
 		mustRun(t, "flag", "create", key)
 	}
@@ -57,19 +57,19 @@ func TestFlagRefs_ReviewsFlagsWithDependentsOrPendingChanges(t *testing.T) {
 		return "[{operator: any, clauses: [{operator: prerequisite, attribute: " + key + ", values: ['on']}]}]"
 	}
 	dependent := func(key string) string {
-		return file(t, "flags.yaml", "flags: [{key: needs-"+key+", type: boolean, default: 'off', rules: [{id: r, then: 'on', if: "+needs(key)+"}]}]")
+		return writeTempFile(t, "flags.yaml", "flags: [{key: needs-"+key+", type: boolean, default: 'off', rules: [{id: r, then: 'on', if: "+needs(key)+"}]}]")
 	}
 	mustRun(t, "apply", dependent("in-clause"))
 	mustRun(t, "apply", dependent("in-request"), "--change", "depend")
-	mustRun(t, "segment", "create", "s", "-f", file(t, "segment.yaml", "{key: s, rules: [{if: "+needs("in-segment")+"}]}"))
+	mustRun(t, "segment", "create", "s", "-f", writeTempFile(t, "segment.yaml", "{key: s, rules: [{if: "+needs("in-segment")+"}]}"))
 	mustRun(t, "route", "create", "shop", "--flag", "in-route", "--user", "X-User", "--to", "off=v1,on=v2")
 	mustRun(t, "flag", "enable", "requested", "--change", "launch")
-	mustRun(t, "change", "cancel", memberText(t, mustRun(t, "flag", "enable", "cancelled", "--change", "launch", "-o", "json"), "receipt", "changeId"))
+	mustRun(t, "change", "cancel", jsonField(t, mustRun(t, "flag", "enable", "cancelled", "--change", "launch", "-o", "json"), "receipt", "changeId"))
 	mustRun(t, "flag", "enable", "promoted")
 	mustRun(t, "flag", "create", "promoted", "-e", "staging")
 	mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--flag", "promoted", "--validate")
 
-	withToken(t, second(t, "vera", "viewer"))
+	useToken(t, createToken(t, "vera", "viewer"))
 	report := mustRun(t, "flag", "refs", ".", "--days", "0")
 	for key, reason := range map[string]string{
 		"requested": `change request \S+ is open`, "in-clause": "referenced by flag/needs-in-clause",
@@ -82,10 +82,10 @@ func TestFlagRefs_ReviewsFlagsWithDependentsOrPendingChanges(t *testing.T) {
 	require.Regexp(t, `^promoted: review\n(  .*\n)*  promotion \S+ is open`, mustRun(t, "flag", "refs", ".", "--days", "0", "-e", "staging"))
 }
 
-func TestFlagRefs_ReviewsFlagsThatStillDecide(t *testing.T) {
-	hoisttest.Dev(t)
+func TestFlagRefs_ReviewsFlagsWithTriggerOrRecentKill(t *testing.T) {
+	hoisttest.StartDevServer(t)
 	t.Chdir(t.TempDir())
-	require.NoError(t, hoisttest.WriteUnder(".", "a.go", `"triggered" "unkilled" "lasting" flags.darkMode`))
+	require.NoError(t, hoisttest.WriteFileInDir(".", "a.go", `"triggered" "unkilled" "lasting" flags.darkMode`))
 	for _, key := range strings.Fields("triggered unkilled dark-mode") {
 		mustRun(t, "flag", "create", key, "--enabled")
 	}

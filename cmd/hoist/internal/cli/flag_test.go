@@ -17,12 +17,12 @@ import (
 // A new flag serves its off variant until it is enabled.
 func TestFlagKill_AcceptsAnyText(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	text := "5xx above 5 %\nservice: caf\xc3" // as `head -c` cuts it
 	for i, args := range [][]string{{"kill", "--reason"}, {"kill", "--comment"}, {"disable", "--comment"}} {
 		key := fmt.Sprint("flag-", i)
 		mustRun(t, "flag", "create", key, "--enabled")
-		require.Contains(t, hoist(t, "flag", args[0], key, args[1], text).Stderr, "warning: text changed: ")
+		require.Contains(t, runHoist(t, "flag", args[0], key, args[1], text).Stderr, "warning: text changed: ")
 		require.Contains(t, mustRun(t, "eval", key), "false  off")
 	}
 	require.Equal(t, 3, strings.Count(mustRun(t, "audit", "list", "-o", "json"), "5xx above 5 % service: caf?"))
@@ -30,7 +30,7 @@ func TestFlagKill_AcceptsAnyText(t *testing.T) {
 
 func TestFlag_CreateEnableKillUnkill(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--owner", "payments", "--tag", "shop")
 	require.Contains(t, mustRun(t, "eval", "checkout", "-c", "targetingKey=u"), "false  off      DISABLED")
 
@@ -57,7 +57,7 @@ func TestFlag_CreateEnableKillUnkill(t *testing.T) {
 
 func TestFlagRestore_DeletedFlag(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "timeout", "--kind", "config", "--type", "string", "--value", "10s")
 	mustRun(t, "flag", "set", "timeout", "--value", "60s", "--comment", "slow provider")
 	mustRun(t, "flag", "delete", "timeout")
@@ -81,7 +81,7 @@ func TestFlagRestore_DeletedFlag(t *testing.T) {
 
 func TestFlagSet_ChangesOnlyGivenFields(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "theme", "--type", "string", "--variant", "light=bright", "--variant", "dark=dusk",
 		"--off", "light", "--default", "dark", "--enabled", "--owner", "web")
 	require.Contains(t, mustRun(t, "eval", "theme"), "dusk")
@@ -99,7 +99,7 @@ func TestFlagSet_ChangesOnlyGivenFields(t *testing.T) {
 
 func TestFlagWrite_ChecksRevision(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "guarded")
 
 	mustFail(t, failure.ExitConflict, "guarded", "flag", "create", "guarded")
@@ -112,7 +112,7 @@ func TestFlagWrite_ChecksRevision(t *testing.T) {
 
 func TestFlagList_FiltersAndOutputFormats(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "one", "--tag", "red")
 	mustRun(t, "flag", "create", "two", "--owner", "web")
 
@@ -130,12 +130,12 @@ func TestFlagList_FiltersAndOutputFormats(t *testing.T) {
 
 func TestFlagCreate_FromFile(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	path := file(t, "flag.yaml", "key: from-file\ntype: number\nenabled: true\nvariants: [{key: few, value: 3}]\noff: few\ndefault: {variant: few}\n")
+	startDevServer(t)
+	path := writeTempFile(t, "flag.yaml", "key: from-file\ntype: number\nenabled: true\nvariants: [{key: few, value: 3}]\noff: few\ndefault: {variant: few}\n")
 	mustRun(t, "flag", "create", "-f", path)
 	require.Contains(t, mustRun(t, "eval", "from-file"), "3")
 	mustFail(t, failure.ExitUsage, "not \"other\"", "flag", "set", "other", "-f", path)
-	mustFail(t, failure.ExitFailed, "colour", "flag", "create", "-f", file(t, "bad.yaml", "key: x\ntype: boolean\ncolour: red\n"))
+	mustFail(t, failure.ExitFailed, "colour", "flag", "create", "-f", writeTempFile(t, "bad.yaml", "key: x\ntype: boolean\ncolour: red\n"))
 }
 
 func TestParseWeights(t *testing.T) {
@@ -154,7 +154,7 @@ func TestParseWeights(t *testing.T) {
 
 func TestFlagList_FilterArguments(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	all := mustRun(t, "flag", "list", "-o", "name")
 	require.Equal(t, all, mustRun(t, "flag", "list", "key:*", "-o", "name"))
 	require.Equal(t, "new-checkout\n", mustRun(t, "flag", "list", "key:new-check???", "kind:flag", "-o", "name"))
@@ -170,25 +170,25 @@ func TestFlagList_FilterArguments(t *testing.T) {
 
 func TestHints_KeepConnectionOptions(t *testing.T) {
 	t.Parallel()
-	url := dev(t, shop)
+	url := startDevServer(t, shopExampleDir)
 	hoisttest.Setenv(t, "HOIST_ADDR", "127.0.0.1:1")
-	got := hoist(t, "flag", "enable", "gift-cards", "--addr", url, "--change", "sell them")
+	got := runHoist(t, "flag", "enable", "gift-cards", "--addr", url, "--change", "sell them")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Regexp(t, "hoist change apply [0-9a-f-]+ --addr "+url+"\n", got.Stderr)
 }
 
 func TestErrors_PrintEachProblemOnce(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
+	startDevServer(t, shopExampleDir)
 	got := mustFail(t, failure.ExitFailed, "expected five", "flag", "schedule", "create", "gift-cards", "--enable", "--cron", "x x")
 	require.Equal(t, 1, strings.Count(got.Stderr, "expected five"), got.Stderr)
 }
 
 func TestFlagStale_ExplainsEmptyList(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	require.Contains(t, hoist(t, "flag", "stale").Stderr, "dev has no flags")
+	startDevServer(t)
+	require.Contains(t, runHoist(t, "flag", "stale").Stderr, "dev has no flags")
 	mustRun(t, "flag", "create", "young")
-	got := hoist(t, "flag", "stale")
+	got := runHoist(t, "flag", "stale")
 	require.Contains(t, got.Stderr, "none of the 1 flags of dev is past its expiry, or unused for 30 days since its last change; young")
 }

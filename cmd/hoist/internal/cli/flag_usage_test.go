@@ -12,7 +12,7 @@ import (
 )
 
 func TestFlagUsage_ShowsVariantsApplicationsAndUnknownKeys(t *testing.T) {
-	url := hoisttest.Dev(t)
+	url := hoisttest.StartDevServer(t)
 	evaluate := func(path string) {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags"+path, strings.NewReader(`{"context":{"contry\u001b[2J":"NL"}}`))
 		require.NoError(t, err)
@@ -44,7 +44,7 @@ func TestFlagUsage_ShowsVariantsApplicationsAndUnknownKeys(t *testing.T) {
 }
 
 func TestFlagUsage_ReportsFlagsOutsideTheScopeOfAnSDKKey(t *testing.T) {
-	url := hoisttest.Dev(t)
+	url := hoisttest.StartDevServer(t)
 	key := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "server", "-e", "dev", "--name", "shop", "--scope", "key:pay*"))
 	evaluate := func(flag string) {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/ofrep/v1/evaluate/flags/"+flag, strings.NewReader(`{"context":{}}`))

@@ -18,16 +18,16 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// guardSource is a web metric provider. Its path is the response body; /down fails.
-type guardSource struct {
+// mockMetricSource is a web metric provider. Its path is the response body; /down fails.
+type mockMetricSource struct {
 	*httptest.Server
 	queries atomic.Int32
 }
 
-// guardedDev starts a server whose environments dev and staging have the templates healthy (the default), failing, empty and down.
-func guardedDev(t *testing.T) *guardSource {
-	dev(t)
-	s := &guardSource{}
+// startDevServerWithGuardTemplates starts a server whose environments dev and staging have the templates healthy (the default), failing, empty and down.
+func startDevServerWithGuardTemplates(t *testing.T) *mockMetricSource {
+	startDevServer(t)
+	s := &mockMetricSource{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.queries.Add(1)
 		if r.URL.Path == "/down" {
@@ -37,7 +37,7 @@ func guardedDev(t *testing.T) *guardSource {
 	}))
 	t.Cleanup(s.Close)
 	for key, body := range map[string]string{"healthy": "0", "failing": "1", "empty": "null", "down": "down"} {
-		plan := hoisttest.File(t, "plan.yaml", fmt.Sprintf(`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [
+		plan := hoisttest.WriteTempFile(t, "plan.yaml", fmt.Sprintf(`{steps: [{setWeight: 100}, {hold: 1m}], analysis: {background: {metrics: [
 			{name: errors, scope: global, interval: 1s, successCondition: "result < 0.5", web: {url: "%s/%s"}}]}}}`, s.URL, body))
 		for _, env := range []string{"dev", "staging"} {
 			mustRun(t, "template", "put", key, "-f", plan, "-e", env, fmt.Sprint("--default=", key == "healthy"))
@@ -47,7 +47,7 @@ func guardedDev(t *testing.T) *guardSource {
 	return s
 }
 
-func guardIDIn(t *testing.T, text string) string {
+func parseGuardID(t *testing.T, text string) string {
 	t.Helper()
 	found := regexp.MustCompile(`guard (\d+)`).FindStringSubmatch(text)
 	require.NotNil(t, found, text)
@@ -55,20 +55,20 @@ func guardIDIn(t *testing.T, text string) string {
 }
 
 func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
-	guardedDev(t)
+	startDevServerWithGuardTemplates(t)
 	before := mustRun(t, "export")
-	for _, write := range [][]string{{"flag", "enable", "beta"}, {"flag", "delete", "beta"}, {"segment", "create", "staff"}, {"apply", "-f", hoisttest.Shop}} {
+	for _, write := range [][]string{{"flag", "enable", "beta"}, {"flag", "delete", "beta"}, {"segment", "create", "staff"}, {"apply", "-f", hoisttest.ShopExampleDir}} {
 		got := mustFail(t, failure.ExitRolledBack, "reverted the write", append(write, "--guard", "1m", "--guard-template", "failing", "--wait")...)
 		assert.Contains(t, got.Stderr, "already fails")
 		require.Equal(t, before, mustRun(t, "export"), write)
 	}
-	empty := guardIDIn(t, hoist(t, "flag", "create", "other", "--guard", "1s", "--guard-template", "empty").Stderr)
+	empty := parseGuardID(t, runHoist(t, "flag", "create", "other", "--guard", "1s", "--guard-template", "empty").Stderr)
 	assert.Contains(t, mustFail(t, 0, "passed", "flag", "enable", "beta", "--guard", "1s", "--wait").Stdout, "enabled at revision")
 	assert.Contains(t, mustFail(t, failure.ExitPaused, "unverified", "guard", "get", empty, "--wait").Stdout, "NO_DATA  dev  flag/other")
 
-	running := guardIDIn(t, hoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
+	running := parseGuardID(t, runHoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
 	assert.Equal(t, running+"\n", mustRun(t, "guard", "list", "--status", "running", "-o", "name"))
-	mustFail(t, failure.ExitDenied, "editor", "guard", "cancel", running, "--token", second(t, "vera", "viewer"))
+	mustFail(t, failure.ExitDenied, "editor", "guard", "cancel", running, "--token", createToken(t, "vera", "viewer"))
 	mustRun(t, "guard", "cancel", running)
 	mustFail(t, failure.ExitPaused, "cancelled", "guard", "get", running, "--wait")
 	mustFail(t, failure.ExitConflict, "already ended as NO_DATA", "guard", "cancel", empty)
@@ -76,12 +76,12 @@ func TestGuard_WaitReturnsResultAsExitCode(t *testing.T) {
 }
 
 func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
-	guardedDev(t)
-	files := hoisttest.File(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
+	startDevServerWithGuardTemplates(t)
+	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
 	writes := [][]string{{"apply", "-f", files}, {"flag", "enable", "beta"}, {"promotion", "create", "--from", "dev", "--to", "staging", "--execute"}}
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
 	for _, write := range writes {
-		hoist(t, append(write, "--guard", "1s", "--guard-template", "empty")...)
+		runHoist(t, append(write, "--guard", "1s", "--guard-template", "empty")...)
 	}
 	for _, write := range writes {
 		mustFail(t, failure.ExitPaused, "NO_DATA", append(write, "--guard", "1s", "--wait")...)
@@ -102,27 +102,27 @@ func TestGuard_RepeatedWriteReturnsEarlierResult(t *testing.T) {
 	mustRun(t, "flag", "create", "unguarded")
 	mustRun(t, "flag", "disable", "unguarded", "--guard", "1s", "--wait")
 
-	running := guardIDIn(t, hoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
+	running := parseGuardID(t, runHoist(t, "flag", "disable", "beta", "--guard", "1d").Stderr)
 	hoisttest.MustTimeOut(t, []string{"guard " + running + " is still running"}, "flag", "disable", "beta", "--guard", "1d", "--wait")
 	mustFail(t, 0, "can revert flag beta", "flag", "disable", "beta", "--guard", "off")
 }
 
 func TestGuard_RepeatedPruneReturnsEarlierResult(t *testing.T) {
-	guardedDev(t)
-	files := hoisttest.File(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
+	startDevServerWithGuardTemplates(t)
+	files := hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 60s}]")
 	mustRun(t, "apply", "-f", files)
 	prune := []string{"apply", "-f", files, "--prune", "--guard", "1d"}
-	id := guardIDIn(t, hoist(t, prune...).Stderr)
+	id := parseGuardID(t, runHoist(t, prune...).Stderr)
 	hoisttest.MustTimeOut(t, []string{"guard " + id + " is still running"}, append(prune, "--wait")...)
 	mustRun(t, "guard", "cancel", id)
 	mustFail(t, failure.ExitPaused, "cancelled", append(prune, "--wait")...)
-	mustRun(t, "apply", "-f", hoisttest.File(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 30s}]"))
+	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "flags.yaml", "flags: [{key: timeout, kind: config, type: string, value: 30s}]"))
 	mustRun(t, "apply", "-f", files)
 	mustRun(t, append(prune, "--wait")...)
 }
 
 func TestUndo_OfDeletionKeepsKill(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "flag", "delete", "beta")
@@ -132,9 +132,9 @@ func TestUndo_OfDeletionKeepsKill(t *testing.T) {
 }
 
 func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
-	guardedDev(t)
+	startDevServerWithGuardTemplates(t)
 	mustRun(t, "flag", "create", "checkout", "--default", "on", "--enabled")
-	mustRun(t, "apply", "-f", hoisttest.File(t, "flags.yaml", `flags: [{key: checkout, type: boolean, enabled: true, variants: {"on": true, "off": false},
+	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "flags.yaml", `flags: [{key: checkout, type: boolean, enabled: true, variants: {"on": true, "off": false},
 		"off": "off", default: "on", prerequisites: [{flag: beta, variants: ["on"]}]}]`))
 	mustRun(t, "flag", "kill", "beta")
 	mustRun(t, "env", "policy", "--guard", "1m", "--guard-template", "failing")
@@ -146,7 +146,7 @@ func TestUndo_WarnsAboutKillsAndIsNotGuarded(t *testing.T) {
 
 func TestFreeze_NamesHeldChangeRequests(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on")
 	id := strings.Fields(mustRun(t, "flag", "enable", "beta", "--change", "launch"))[2]
 	mustRun(t, "change", "schedule", id, "--at", "2099-01-01T00:00:00Z")
@@ -155,7 +155,7 @@ func TestFreeze_NamesHeldChangeRequests(t *testing.T) {
 }
 
 func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
-	source := guardedDev(t)
+	source := startDevServerWithGuardTemplates(t)
 	before := mustRun(t, "audit", "list")
 	for options, want := range map[string]string{
 		"--guard 1m --guard-template typo":           `template "typo" not found`,
@@ -167,7 +167,7 @@ func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
 		"--guard 8d":                                 "expected 1s to 7d",
 		"--guard-template healthy":                   "needs a duration",
 	} {
-		got := hoist(t, append([]string{"flag", "enable", "beta"}, strings.Fields(options)...)...)
+		got := runHoist(t, append([]string{"flag", "enable", "beta"}, strings.Fields(options)...)...)
 		assert.NotZero(t, got.Code, options)
 		assert.Contains(t, got.Stderr, want, options)
 	}
@@ -185,13 +185,13 @@ func TestGuard_UnusableGuardWritesNothing(t *testing.T) {
 }
 
 func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
-	guardedDev(t)
+	startDevServerWithGuardTemplates(t)
 	failing := []string{"--guard", "1m", "--guard-template", "failing"}
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
-	id := openRequest(t, append([]string{"flag", "enable", "beta"}, failing...)...)
+	id := openChangeRequest(t, append([]string{"flag", "enable", "beta"}, failing...)...)
 	assert.Contains(t, mustRun(t, "change", "get", id), "guard: 1m0s with template failing")
-	mustRun(t, "change", "approve", id, "--token", second(t, "bob", "approver"))
-	guard := guardIDIn(t, mustFail(t, failure.ExitRolledBack, "reverted the write", "change", "apply", id, "--wait").Stderr)
+	mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
+	guard := parseGuardID(t, mustFail(t, failure.ExitRolledBack, "reverted the write", "change", "apply", id, "--wait").Stderr)
 	assert.Contains(t, mustRun(t, "change", "get", id), "guard "+guard+": REVERTED")
 
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
@@ -201,7 +201,7 @@ func TestGuard_StartsWithChangeRequestsAndPromotions(t *testing.T) {
 }
 
 func TestGuard_OverREST(t *testing.T) {
-	guardedDev(t)
+	startDevServerWithGuardTemplates(t)
 	call := func(method, path, guard string) (*http.Response, string) {
 		r, err := http.NewRequestWithContext(t.Context(), method, hoisttest.Getenv(t, "HOIST_ADDR")+"/api/v1"+path, nil)
 		require.NoError(t, err)
@@ -235,7 +235,7 @@ func TestGuard_OverREST(t *testing.T) {
 }
 
 func TestKill_RepeatedForAllFlagsWithBreakGlassToken(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on", "--enabled")
 	token := regexp.MustCompile(`hst_brk_[\w-]+`).FindString(mustRun(t, "token", "create", "--kind", "break-glass", "--owner", "ann", "--expires", "1d"))
 	require.NotEmpty(t, token)

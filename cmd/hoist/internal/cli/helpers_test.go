@@ -4,18 +4,18 @@ import "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 
 // Short names for the hoisttest helpers.
 var (
-	isolate    = hoisttest.Isolate
-	dev        = hoisttest.Dev
-	mustRun    = hoisttest.MustRun
-	file       = hoisttest.File
-	hoist      = hoisttest.Run
-	memberText = hoisttest.JSONField
-	planFile   = hoisttest.PlanFile
-	mustFail   = hoisttest.MustFail
-	second     = hoisttest.CreateToken
-	watching   = hoisttest.Watching
-	withToken  = hoisttest.WithToken
-	writeUnder = hoisttest.WriteUnder
+	isolateConfig         = hoisttest.IsolateConfig
+	startDevServer        = hoisttest.StartDevServer
+	mustRun               = hoisttest.MustRun
+	writeTempFile         = hoisttest.WriteTempFile
+	runHoist              = hoisttest.Run
+	jsonField             = hoisttest.JSONField
+	writePlanFile         = hoisttest.WritePlanFile
+	mustFail              = hoisttest.MustFail
+	createToken           = hoisttest.CreateToken
+	startStreamingCommand = hoisttest.StartStreamingCommand
+	useToken              = hoisttest.UseToken
+	writeFileInDir        = hoisttest.WriteFileInDir
 )
 
-const shop = hoisttest.Shop
+const shopExampleDir = hoisttest.ShopExampleDir

@@ -57,11 +57,11 @@ func TestTimes_AcceptCommonNotations(t *testing.T) {
 // A hint must address the specific cause of an error, not its class.
 func TestHints_MatchTheCause(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustFail(t, failure.ExitUsage, `invalid type "int": expected boolean, string, number or object`, "flag", "create", "retries", "--type", "int", "--variant", "few=1")
 	mustFail(t, failure.ExitUsage, `invalid type "int"`, "flag", "create", "retries", "--kind", "config", "--type", "int", "--value", "1")
 	mustRun(t, "segment", "set", "beta", "--include", "user-7")
-	mustRun(t, "flag", "create", "-f", file(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],
+	mustRun(t, "flag", "create", "-f", writeTempFile(t, "uses.yaml", `{key: uses, type: boolean, variants: [{key: "on", value: true}, {key: "off", value: false}],
 default: {variant: "off"}, rules: [{id: r, if: [{operator: segment, values: [beta]}], then: {variant: "on"}}]}`))
 	used := mustFail(t, failure.ExitConflict, "flag/uses", "segment", "delete", "beta")
 	require.NotContains(t, used.Stderr, "read it again")
@@ -78,8 +78,8 @@ default: {variant: "off"}, rules: [{id: r, if: [{operator: segment, values: [bet
 // During an incident, a kill prints one line and no lint findings.
 func TestFlagKill_PrintsOnlyTheResult(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	args := []string{"button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled"}
-	require.Contains(t, hoist(t, append([]string{"flag", "create"}, args...)...).Stderr, `"blue" is never served`)
-	require.Equal(t, "Before: `red` for everyone. After: the caller's default for everyone.\n", hoist(t, "flag", "kill", "button").Stderr)
+	require.Contains(t, runHoist(t, append([]string{"flag", "create"}, args...)...).Stderr, `"blue" is never served`)
+	require.Equal(t, "Before: `red` for everyone. After: the caller's default for everyone.\n", runHoist(t, "flag", "kill", "button").Stderr)
 }

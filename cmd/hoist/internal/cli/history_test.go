@@ -12,29 +12,29 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/input"
 )
 
-// revisionOfWrite runs a write and returns its revision.
-func revisionOfWrite(t *testing.T, args ...string) string {
-	return memberText(t, mustRun(t, append(args, "-o", "json")...), "receipt", "revision")
+// runAndGetRevision runs a write and returns its revision.
+func runAndGetRevision(t *testing.T, args ...string) string {
+	return jsonField(t, mustRun(t, append(args, "-o", "json")...), "receipt", "revision")
 }
 
 func TestEval_SinceListsCausesAndUnknownFlags(t *testing.T) {
 	t.Parallel()
-	dev(t, shop)
-	start := revisionOfWrite(t, "flag", "create", "busy", "--description", strings.Repeat("long ", 500))
+	startDevServer(t, shopExampleDir)
+	start := runAndGetRevision(t, "flag", "create", "busy", "--description", strings.Repeat("long ", 500))
 	mustRun(t, "flag", "kill", "payments-v2")
 	mustRun(t, "flag", "unkill", "payments-v2")
 	ask := []string{"eval", "-c", "targetingKey=user-7"}
-	got := hoist(t, append(ask, "--since", start)...)
+	got := runHoist(t, append(ask, "--since", start)...)
 	require.Regexp(t, `new-checkout +true \(on\) +false \(off\) +flag.kill flag/payments-v2`, got.Stdout)
 	require.Contains(t, got.Stderr, "changed back: new-checkout, payments-v2")
-	require.Contains(t, hoist(t, append(ask, "new-checkout", "--since", start, "--limit", "1")...).Stderr, "new-checkout changed 2 times")
+	require.Contains(t, runHoist(t, append(ask, "new-checkout", "--since", start, "--limit", "1")...).Stderr, "new-checkout changed 2 times")
 	require.Contains(t, mustRun(t, append(ask, "new-checkout", "--at", "0s", "--explain")...), "prerequisite payments-v2")
 
 	// This server has no archive. The flag's kill outlives its deletion, but its large definition does not outlive 20 versions.
-	killed := revisionOfWrite(t, "flag", "kill", "busy")
+	killed := runAndGetRevision(t, "flag", "kill", "busy")
 	mustRun(t, "flag", "delete", "busy")
 	require.Contains(t, mustRun(t, "eval", "busy", "--at", killed), "false")
-	small := revisionOfWrite(t, "flag", "create", "busy", "--description", "short")
+	small := runAndGetRevision(t, "flag", "create", "busy", "--description", "short")
 	mustRun(t, "flag", "set", "busy", "--description", "edited")
 	for range 11 {
 		mustRun(t, "flag", "enable", "busy")
@@ -52,14 +52,14 @@ func TestEval_SinceListsCausesAndUnknownFlags(t *testing.T) {
 }
 
 func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
-	dev(t)
-	good := revisionOfWrite(t, "flag", "create", "kept")
+	startDevServer(t)
+	good := runAndGetRevision(t, "flag", "create", "kept")
 	mustRun(t, "flag", "create", "added")
-	diffed := revisionOfWrite(t, "flag", "create", "killed")
+	diffed := runAndGetRevision(t, "flag", "create", "killed")
 	mustRun(t, "flag", "kill", "killed")
 	revert := []string{"env", "revert", "dev", "--at", good}
 
-	typeInput(t, "yes\n")
+	typeOnStdin(t, "yes\n")
 	got := mustFail(t, failure.ExitFailed, "its name was not confirmed", revert...)
 	require.Contains(t, got.Stdout, "- flag added")
 	require.Contains(t, got.Stderr, "warning: flag killed is not reverted")
@@ -67,8 +67,8 @@ func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
 	mustFail(t, failure.ExitNotFound, "the retained history begins at", "env", "revert", "dev", "--at", "2d", "--yes")
 	require.Contains(t, mustRun(t, "flag", "list"), "added")
 
-	typeInput(t, "dev\n")
-	got = hoist(t, revert...)
+	typeOnStdin(t, "dev\n")
+	got = runHoist(t, revert...)
 	require.Contains(t, got.Stdout, "with 1 change(s), 1 skipped")
 	require.NotContains(t, mustRun(t, "flag", "list"), "added")
 	require.Contains(t, mustRun(t, "audit", "list"), "reverted to revision "+good)
@@ -78,15 +78,15 @@ func TestEnvRevert_ConfirmsAndCanBeUndone(t *testing.T) {
 
 func TestEnvRevert_ProtectedEnvironmentNeedsApproval(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	good := revisionOfWrite(t, "flag", "create", "kept")
+	startDevServer(t)
+	good := runAndGetRevision(t, "flag", "create", "kept")
 	mustRun(t, "flag", "create", "added")
 	mustRun(t, "env", "policy", "dev", "--protected", "--approvals", "1")
-	require.Contains(t, hoist(t, "env", "revert", "dev", "--at", good).Stderr, "dev is protected")
-	id := memberText(t, mustRun(t, "env", "revert", "dev", "--at", good, "--change", "revert", "-o", "json"), "receipt", "changeId")
+	require.Contains(t, runHoist(t, "env", "revert", "dev", "--at", good).Stderr, "dev is protected")
+	id := jsonField(t, mustRun(t, "env", "revert", "dev", "--at", good, "--change", "revert", "-o", "json"), "receipt", "changeId")
 	require.Contains(t, mustRun(t, "change", "get", id), "revert to revision "+good)
-	require.NotZero(t, hoist(t, "change", "apply", id).Code)
-	withToken(t, second(t, "bob", "approver"))
+	require.NotZero(t, runHoist(t, "change", "apply", id).Code)
+	useToken(t, createToken(t, "bob", "approver"))
 	mustRun(t, "change", "approve", id)
 	mustRun(t, "change", "apply", id)
 	require.NotContains(t, mustRun(t, "flag", "list"), "added")
@@ -94,26 +94,26 @@ func TestEnvRevert_ProtectedEnvironmentNeedsApproval(t *testing.T) {
 
 func TestEval_ExplainsAmbiguousRevisions(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "f")
 	for _, zero := range []string{"0", "0000"} {
-		got := hoist(t, "eval", "f", "--at", zero)
+		got := runHoist(t, "eval", "f", "--at", zero)
 		require.Zero(t, got.Code)
 		require.Contains(t, got.Stderr, "selects the current state")
 	}
-	require.Contains(t, hoist(t, "eval", "f", "--at", "0700").Stderr, "selects revision 448")
-	got := hoist(t, "eval", "--since", "1h")
+	require.Contains(t, runHoist(t, "eval", "f", "--at", "0700").Stderr, "selects revision 448")
+	got := runHoist(t, "eval", "--since", "1h")
 	require.Zero(t, got.Code)
 	require.NotContains(t, got.Stderr, "revision 0")
 	for _, args := range [][]string{{"eval", "f", "--at"}, {"eval", "--at"}, {"eval", "--since"}, {"env", "revert", "dev", "--at"}} {
-		require.Contains(t, hoist(t, append(args, "1400")...).Stderr, "write a time as 14:00", args)
+		require.Contains(t, runHoist(t, append(args, "1400")...).Stderr, "write a time as 14:00", args)
 	}
 }
 
 func TestEnvRevert_DryRunAndApproverSeeWarnings(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	good := revisionOfWrite(t, "flag", "create", "kept")
+	startDevServer(t)
+	good := runAndGetRevision(t, "flag", "create", "kept")
 	for _, key := range []string{"added", "killed"} {
 		mustRun(t, "flag", "create", key)
 	}
@@ -121,19 +121,19 @@ func TestEnvRevert_DryRunAndApproverSeeWarnings(t *testing.T) {
 	mustRun(t, "token", "create", "--kind", "trigger", "--action", "kill", "--flag", "added", "--name", "errors")
 	const trigger = "trigger: flag added is named by 1 trigger token"
 	for _, verb := range []string{"delete", "archive"} {
-		require.Contains(t, hoist(t, "flag", verb, "added", "--dry-run").Stderr, trigger)
-		require.NotContains(t, hoist(t, "flag", verb, "kept", "--dry-run").Stderr, "trigger")
+		require.Contains(t, runHoist(t, "flag", verb, "added", "--dry-run").Stderr, trigger)
+		require.NotContains(t, runHoist(t, "flag", verb, "kept", "--dry-run").Stderr, "trigger")
 	}
 	mustRun(t, "env", "policy", "dev", "--protected", "--approvals", "1")
 	revert := []string{"env", "revert", "dev", "--at", good}
-	got := hoist(t, append(revert, "--dry-run")...)
+	got := runHoist(t, append(revert, "--dry-run")...)
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "needs --change")
 	require.Contains(t, got.Stderr, trigger)
 	require.NotContains(t, mustRun(t, "change", "list"), "revert")
 
-	id := memberText(t, mustRun(t, append(revert, "--change", "revert", "--comment", "incident 7", "-o", "json")...), "receipt", "changeId")
-	got = hoist(t, "change", "get", id)
+	id := jsonField(t, mustRun(t, append(revert, "--change", "revert", "--comment", "incident 7", "-o", "json")...), "receipt", "changeId")
+	got = runHoist(t, "change", "get", id)
 	for _, want := range []string{"incident 7", "warning: flag killed is not reverted", "note: flag killed: it stays killed", trigger} {
 		require.Contains(t, got.Stdout+got.Stderr, want)
 	}
@@ -141,13 +141,13 @@ func TestEnvRevert_DryRunAndApproverSeeWarnings(t *testing.T) {
 	mustRun(t, append(revert, "--edit-change", id)...)
 	require.Contains(t, mustRun(t, "change", "get", id), "flag kept: it stays killed")
 
-	withToken(t, second(t, "vera", "viewer"))
-	got = hoist(t, append(revert, "--dry-run")...)
+	useToken(t, createToken(t, "vera", "viewer"))
+	got = runHoist(t, append(revert, "--dry-run")...)
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stdout, "- flag added")
 	require.Contains(t, got.Stderr, "may only see the diff")
 	require.Contains(t, mustRun(t, append(revert, "--dry-run", "-o", "json")...), "flag killed is not reverted")
-	require.Equal(t, failure.ExitDenied, hoist(t, append(revert, "--yes")...).Code)
+	require.Equal(t, failure.ExitDenied, runHoist(t, append(revert, "--yes")...).Code)
 }
 
 func TestParsePastTime_AcceptsTimesAndDurations(t *testing.T) {

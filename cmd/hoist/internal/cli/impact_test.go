@@ -12,9 +12,9 @@ import (
 )
 
 func TestImpact_InDiffAndChangeRequest(t *testing.T) {
-	url := dev(t)
+	url := startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--default", "off", "--enabled")
-	files := file(t, "flags.yaml", "flags:\n- key: checkout\n  type: boolean\n  enabled: true\n  default: \"off\"\n  rules:\n"+
+	files := writeTempFile(t, "flags.yaml", "flags:\n- key: checkout\n  type: boolean\n  enabled: true\n  default: \"off\"\n  rules:\n"+
 		"  - {id: pro, if: [{attribute: plan, operator: in, values: [pro]}], then: \"on\"}\n"+
 		"  - {id: de, if: [{attribute: plann, operator: in, values: [x]}], then: \"on\"}\n")
 	const different = 8
@@ -40,7 +40,7 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 	require.NotContains(t, comment, "user-0", "an admin's comment must not publish targeting keys")
 	require.Contains(t, mustFail(t, different, "", "diff", files, "--impact", "-o", "json").Stdout, `"changed": 1`)
 
-	id := memberText(t, mustRun(t, "apply", files, "--change", "pro first", "-o", "json"), "receipt", "changeId")
+	id := jsonField(t, mustRun(t, "apply", files, "--change", "pro first", "-o", "json"), "receipt", "changeId")
 	for _, format := range []string{"table", "markdown"} {
 		shown := mustRun(t, "change", "get", id, "-o", format)
 		require.Contains(t, shown, summary)
@@ -49,7 +49,7 @@ func TestImpact_InDiffAndChangeRequest(t *testing.T) {
 	require.Contains(t, mustRun(t, "change", "get", id, "-o", "json", "--impact"), `"changed": 1`)
 	mustFail(t, 0, `warning: in use: flag checkout is evaluated by "@shop"`, "flag", "archive", "checkout")
 
-	withToken(t, second(t, "vera", "viewer"))
+	useToken(t, createToken(t, "vera", "viewer"))
 	require.NotContains(t, mustFail(t, 0, "needs the role editor", "change", "get", id).Stdout, "Impact")
 	require.NotContains(t, mustFail(t, 4, "this needs editor", "change", "get", id, "--impact", "-o", "json").Stderr, "default/",
 		"the request is rejected before its environment is known")

@@ -12,14 +12,14 @@ import (
 
 func TestLogin_FailsWithoutSSO(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustFail(t, failure.ExitFailed, "oidc_file", "login", "--no-browser")
 }
 
 // The token that hoist dev saved for this address is not a session, so logout keeps it.
 func TestLogout_RemovesOnlySessions(t *testing.T) {
 	t.Parallel()
-	addr := dev(t)
+	addr := startDevServer(t)
 	require.NoError(t, remote.SaveSession(hoisttest.Variables(t), addr, "hst_adm_abc"))
 	mustRun(t, "logout")
 	require.Equal(t, "hst_adm_abc", remote.SavedToken(hoisttest.Variables(t), addr))
@@ -27,7 +27,7 @@ func TestLogout_RemovesOnlySessions(t *testing.T) {
 
 // A session is sent only to the exact address that it was opened at.
 func TestLogin_SavesSessionsPerAddress(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	require.NoError(t, remote.SaveSession(hoisttest.Variables(t), "https://flags.example.com/a", "one"))
 	require.NoError(t, remote.SaveSession(hoisttest.Variables(t), "https://flags.example.com", "two"))
 	require.Equal(t, "one", remote.SavedToken(hoisttest.Variables(t), "https://flags.example.com/a/"))

@@ -12,7 +12,7 @@ import (
 
 func TestMember_ListAndOffboard(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	create := func(args ...string) string {
 		return strings.TrimSpace(mustRun(t, append([]string{"token", "create"}, args...)...))
@@ -21,11 +21,11 @@ func TestMember_ListAndOffboard(t *testing.T) {
 	backend := create("--kind", "server", "--owner", "Ann", "--name", "billing")
 	require.Regexp(t, `Ann +editor for key:pay\.\* +release +1 admin, 1 server +0 +none recorded`, mustRun(t, "member", "list"))
 
-	withToken(t, ann)
+	useToken(t, ann)
 	mustRun(t, "flag", "create", "pay.new")
 	mustRun(t, "flag", "schedule", "create", "pay.new", "--enable", "--at", "2099-01-01T00:00:00Z")
 	mustRun(t, "flag", "set", "pay.new", "--name", "New", "--change", "Rename it")
-	withToken(t, root)
+	useToken(t, root)
 	require.NotRegexp(t, `Ann .*none recorded`, mustRun(t, "member", "list"))
 	mustFail(t, failure.ExitNotFound, `did you mean "ann@example.com"`, "member", "offboard", "anne@example.com")
 
@@ -36,16 +36,16 @@ func TestMember_ListAndOffboard(t *testing.T) {
 	require.Contains(t, mustRun(t, "member", "offboard", "ann", "--reason", "left"), "Revoked")
 	require.Contains(t, mustRun(t, "audit", "list"), "member.offboard")
 	require.Regexp(t, `(?s)^user ann has no personal tokens or sessions to revoke: no change\n.*billing`, mustRun(t, "member", "offboard", "ann"))
-	withToken(t, ann)
+	useToken(t, ann)
 	mustFail(t, failure.ExitDenied, "revoked", "flag", "list")
-	withToken(t, backend)
+	useToken(t, backend)
 	mustRun(t, "eval", "pay.new")
 }
 
-func TestMember_OffboardListsWhatOutlivesTheUser(t *testing.T) {
+func TestMember_OffboardListsRemainingObjects(t *testing.T) {
 	t.Parallel()
-	url, _, _ := startReceiver(t)
-	dev(t)
+	url, _, _ := startWebhookReceiver(t)
+	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	createAdmin := func(owner string) string {
 		return strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", "admin", "--owner", owner))
@@ -55,22 +55,22 @@ func TestMember_OffboardListsWhatOutlivesTheUser(t *testing.T) {
 	createTarget("signed")
 	unrelated := createAdmin("amy")
 
-	withToken(t, createAdmin("zed"))
+	useToken(t, createAdmin("zed"))
 	createTarget("feed")
 	createTarget("replaced")
 	mustRun(t, "notification", "update", "unrelated", "--owners", "payments")
-	mustRun(t, "notification", "update", "signed", "--secret-file", file(t, "secret", hidden))
+	mustRun(t, "notification", "update", "signed", "--secret-file", writeTempFile(t, "secret", secretMarker))
 	mustRun(t, "env", "freeze", "staging", "--reason", "migration")
 	mustRun(t, "flag", "create", "legacy")
 	mustRun(t, "flag", "kill", "legacy")
 	bot := createAdmin("ci-bot")
-	withToken(t, bot)
+	useToken(t, bot)
 	second := createAdmin("helper")
-	withToken(t, second)
+	useToken(t, second)
 	third := createAdmin("assistant")
 	createTarget("indirect")
 
-	withToken(t, root)
+	useToken(t, root)
 	mustRun(t, "token", "revoke", tokenID(bot))
 	mustRun(t, "notification", "update", "feed", "--owners", "payments")
 	mustRun(t, "notification", "update", "replaced", "--url", url)

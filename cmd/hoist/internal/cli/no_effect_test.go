@@ -8,9 +8,9 @@ import (
 )
 
 // A write without a visible effect prints a hint with the command that fixes it.
-func TestFlagWrite_HintsWhenWithoutEffect(t *testing.T) {
+func TestFlagWrite_PrintsHintIfWriteHasNoEffect(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	const at = "2190-12-24T18:00:00Z"
 	for _, c := range []struct{ command, hint string }{
 		{"flag create banner", "until the flag is enabled: hoist flag enable banner"},
@@ -30,7 +30,7 @@ func TestFlagWrite_HintsWhenWithoutEffect(t *testing.T) {
 		{"flag set banner --owner ann", "hoist flag archive banner --undo"},
 		{"flag create timeout --kind config --type number --value 1", ""},
 	} {
-		got := hoist(t, strings.Fields(c.command)...)
+		got := runHoist(t, strings.Fields(c.command)...)
 		require.Zero(t, got.Code, "%s: %s", c.command, got.Stderr)
 		if c.hint == "" {
 			require.NotRegexp(t, "no effect|all users get", got.Stderr, c.command)

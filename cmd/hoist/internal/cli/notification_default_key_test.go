@@ -13,21 +13,21 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// keyServer starts a server on dir until the test ends, and returns its log.
-func keyServer(t *testing.T, dir string, args ...string) *hoisttest.Buffer {
+// startServerOnDataDir starts a server on dir until the test ends, and returns its log.
+func startServerOnDataDir(t *testing.T, dir string, args ...string) *hoisttest.SyncBuffer {
 	t.Helper()
-	isolate(t)
-	_, log := hoisttest.RunServer(t, append([]string{"--insecure-no-auth", "--notification-allowlist", "127.0.0.1", "--data-dir", dir}, args...)...)
+	isolateConfig(t)
+	_, log := hoisttest.StartServer(t, append([]string{"--insecure-no-auth", "--notification-allowlist", "127.0.0.1", "--data-dir", dir}, args...)...)
 	return log
 }
 
 func TestSecretsKey_SingleServerCreatesAndKeepsIt(t *testing.T) {
-	working, _, got := startReceiver(t)
+	working, _, got := startWebhookReceiver(t)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "secrets.key")
 	var key []byte
 	t.Run("first start", func(t *testing.T) {
-		log := keyServer(t, dir)
+		log := startServerOnDataDir(t, dir)
 		require.Regexp(t, `keep a copy.*secrets\.key`, log.String())
 		mustRun(t, "notification", "create", "chat", "--format", "slack", "--url", working)
 		mustRun(t, "notification", "test", "chat")
@@ -40,33 +40,33 @@ func TestSecretsKey_SingleServerCreatesAndKeepsIt(t *testing.T) {
 
 		// The backup alone does not give another server the key.
 		other := t.TempDir()
-		keyServer(t, other)
+		startServerOnDataDir(t, other)
 		mustRun(t, "cluster", "restore", backup, "--yes")
-		require.Equal(t, failure.ExitFailed, hoist(t, "notification", "test", "chat").Code)
+		require.Equal(t, failure.ExitFailed, runHoist(t, "notification", "test", "chat").Code)
 		require.NotContains(t, log.String(), strings.TrimSpace(string(key)))
 	})
 	t.Run("restart", func(t *testing.T) {
-		require.NotContains(t, keyServer(t, dir).String(), "keep a copy")
+		require.NotContains(t, startServerOnDataDir(t, dir).String(), "keep a copy")
 		mustRun(t, "health", "--current", "--wait", "--timeout", "30s")
 		mustRun(t, "notification", "test", "chat")
 	})
 	t.Run("lost key with a stored target", func(t *testing.T) {
 		require.NoError(t, os.Remove(path))
-		require.Contains(t, keyServer(t, dir).String(), "the secrets key is missing")
+		require.Contains(t, startServerOnDataDir(t, dir).String(), "the secrets key is missing")
 		require.NoFileExists(t, path)
-		awaitOutput(t, `problem +key \w+ is not in`, "doctor")
+		waitForOutput(t, `problem +key \w+ is not in`, "doctor")
 	})
 }
 
 func TestSecretsKey_IsNotCreated(t *testing.T) {
 	for name, args := range map[string][]string{
-		"key configured":     {"--secrets-key-file", file(t, "key", strings.Repeat("ab", 32))},
+		"key configured":     {"--secrets-key-file", writeTempFile(t, "key", strings.Repeat("ab", 32))},
 		"one of three":       {"--bootstrap-expect", "3"},
 		"waiting for a join": {"--bootstrap-expect", "0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			require.NotContains(t, keyServer(t, dir, args...).String(), "secrets key")
+			require.NotContains(t, startServerOnDataDir(t, dir, args...).String(), "secrets key")
 			require.NoFileExists(t, filepath.Join(dir, "secrets.key"))
 		})
 	}
@@ -76,14 +76,14 @@ func TestSecretsKey_FailureDoesNotPreventTheStart(t *testing.T) {
 	t.Run("unwritable", func(t *testing.T) {
 		dir := t.TempDir()
 		require.NoError(t, os.Mkdir(filepath.Join(dir, "secrets.key.tmp"), 0o700)) // blocks the write, also for root
-		require.Contains(t, keyServer(t, dir).String(), "no secrets key was created")
+		require.Contains(t, startServerOnDataDir(t, dir).String(), "no secrets key was created")
 		mustRun(t, "flag", "create", "served")
-		awaitOutput(t, `no server has a secrets key`, "doctor")
+		waitForOutput(t, `no server has a secrets key`, "doctor")
 	})
 	t.Run("invalid file is not replaced", func(t *testing.T) {
 		dir := t.TempDir()
-		require.NoError(t, hoisttest.WriteUnder(dir, "secrets.key", "short"))
-		require.Contains(t, keyServer(t, dir).String(), "the secrets key cannot be read")
+		require.NoError(t, hoisttest.WriteFileInDir(dir, "secrets.key", "short"))
+		require.Contains(t, startServerOnDataDir(t, dir).String(), "the secrets key cannot be read")
 		mustRun(t, "health", "--current", "--wait", "--timeout", "30s")
 		kept, err := os.ReadFile(filepath.Join(dir, "secrets.key"))
 		require.NoError(t, err)
@@ -93,12 +93,12 @@ func TestSecretsKey_FailureDoesNotPreventTheStart(t *testing.T) {
 
 func TestSecretsKey_JoiningServerCreatesNone_Long(t *testing.T) {
 	first, second := t.TempDir(), t.TempDir()
-	keyServer(t, first, "--node-name", "first")
+	startServerOnDataDir(t, first, "--node-name", "first")
 	address := hoisttest.Getenv(t, "HOIST_ADDR")
 	gossip := regexp.MustCompile(`"gossipAddr(?:ess)?": *"([^"]+)"`).FindStringSubmatch(mustRun(t, "cluster", "status", "-o", "json"))
 	require.NotNil(t, gossip)
-	keyServer(t, second, "--node-name", "second", "--bootstrap-expect", "0", "--join", gossip[1])
-	awaitOutput(t, `second: no secrets key.*\s+fix: copy the key file of first`, "doctor", "--addr", address)
+	startServerOnDataDir(t, second, "--node-name", "second", "--bootstrap-expect", "0", "--join", gossip[1])
+	waitForOutput(t, `second: no secrets key.*\s+fix: copy the key file of first`, "doctor", "--addr", address)
 	require.NoFileExists(t, filepath.Join(second, "secrets.key"))
 }
 
@@ -107,7 +107,7 @@ func TestSecretsKey_ClusterMemberCreatesNoneAtRestart_Long(t *testing.T) {
 	servers[0].Join = nil
 	require.NoError(t, servers[0].Stop())
 	require.NoError(t, servers[0].Start())
-	awaitOutput(t, `no server has a secrets key`, "doctor")
+	waitForOutput(t, `no server has a secrets key`, "doctor")
 	found, err := filepath.Glob(filepath.Join(filepath.Dir(servers[0].Dir), "*", "*", "secrets.key"))
 	require.NoError(t, err)
 	require.Empty(t, found)

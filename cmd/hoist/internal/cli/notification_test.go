@@ -37,12 +37,12 @@ func TestRollout_NotifiesWebhooks(t *testing.T) {
 		heard <- string(body)
 	}))
 	defer receiver.Close()
-	path := file(t, "webhooks.yaml", fmt.Sprintf("releases: {url: %q, secret_file: %q}\n", receiver.URL, file(t, "secret", secret)))
-	dev(t, "--webhooks-file", path)
+	path := writeTempFile(t, "webhooks.yaml", fmt.Sprintf("releases: {url: %q, secret_file: %q}\n", receiver.URL, writeTempFile(t, "secret", secret)))
+	startDevServer(t, "--webhooks-file", path)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustFail(t, failure.ExitFailed, "/notify/0", "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
+	mustFail(t, failure.ExitFailed, "/notify/0", "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:nobody]\n"))
 
-	got := hoist(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
+	got := runHoist(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\nnotify: [webhook:releases]\n"), "--wait")
 	require.Equal(t, failure.ExitPaused, got.Code, got.Stderr)
 	require.Contains(t, <-heard, `"type":"rollout.started"`)
 	require.Contains(t, <-heard, `"reason":"hold","needsHuman":true`)
@@ -60,14 +60,14 @@ func TestRollout_NotifiesWebhooks(t *testing.T) {
 	require.Contains(t, <-heard, `"type":"rollout.aborted"`)
 
 	mustFail(t, failure.ExitFailed, "at least 16", "config", "check", "--webhooks-file",
-		file(t, "bad.yaml", fmt.Sprintf("releases: {url: %q, secret_file: %q}\n", receiver.URL, file(t, "short", "x"))))
+		writeTempFile(t, "bad.yaml", fmt.Sprintf("releases: {url: %q, secret_file: %q}\n", receiver.URL, writeTempFile(t, "short", "x"))))
 	mustFail(t, failure.ExitFailed, "webhooks_file", "config", "check", "--webhooks-file", filepath.Join(t.TempDir(), "none"))
 }
 
 // An exhausted error budget freezes the environment automatically, and the command shows the measurements.
 func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	spent := atomic.Bool{}
 	prometheus := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -80,14 +80,14 @@ func TestEnvBudget_FreezesWhenExhausted(t *testing.T) {
 	}))
 	defer prometheus.Close()
 	spent.Store(true)
-	path := file(t, "budget.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: sum(rate(e[{{window}}]))\ntotal: sum(rate(t[{{window}}]))\n")
-	mustFail(t, failure.ExitUsage, "/bad", "env", "budget", "-f", file(t, "bad.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: e\ntotal: t[{{window}}]\n"))
+	path := writeTempFile(t, "budget.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: sum(rate(e[{{window}}]))\ntotal: sum(rate(t[{{window}}]))\n")
+	mustFail(t, failure.ExitUsage, "/bad", "env", "budget", "-f", writeTempFile(t, "bad.yaml", "objective: 0.999\naddress: "+prometheus.URL+"\nbad: e\ntotal: t[{{window}}]\n"))
 	mustRun(t, "env", "budget", "-f", path)
 	require.Eventually(t, func() bool {
 		return strings.Contains(mustRun(t, "env", "budget"), "exhausted: 200.0% of the budget of 30 days")
 	}, time.Minute, 20*time.Millisecond)
 	require.Contains(t, mustRun(t, "env", "budget"), "frozen     environment automatically until the budget recovers")
-	plan := planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
+	plan := writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	mustFail(t, failure.ExitConflict, "error budget is spent", "rollout", "start", "-f", plan)
 	mustFail(t, failure.ExitConflict, "hoist env budget --remove", "rollout", "start", "-f", plan)
 	require.Contains(t, mustRun(t, "env", "budget", "--remove"), "has no error budget")
@@ -118,10 +118,10 @@ func TestRolloutStart_AllowsOnlyConfiguredSources(t *testing.T) {
 		_, _ = io.WriteString(w, "true")
 	}))
 	defer ci.Close()
-	dev(t, "--metrics-file", file(t, "metrics.yaml", "ci: {url: '"+ci.URL+"/api', bearer_token_file: "+file(t, "token", "from a file")+"}"))
+	startDevServer(t, "--metrics-file", writeTempFile(t, "metrics.yaml", "ci: {url: '"+ci.URL+"/api', bearer_token_file: "+writeTempFile(t, "token", "from a file")+"}"))
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	plan := func(url string) string {
-		return file(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: {background: {metrics: [
+		return writeTempFile(t, "plan.yaml", `{name: beta, flag: beta, target: {variant: "on"}, steps: [{setWeight: 10}, {hold: {}}], analysis: {background: {metrics: [
   {name: ci, scope: global, interval: 1s, successCondition: "result == true", web: {url: "`+url+`"}}]}}}`)
 	}
 	mustFail(t, failure.ExitFailed, "/metrics/ci: "+ci.URL+"/admin is not under any url in the servers' metrics_file", "rollout", "start", "-f", plan(ci.URL+"/admin"))

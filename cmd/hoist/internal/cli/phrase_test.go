@@ -12,26 +12,26 @@ import (
 )
 
 func TestNotFoundHint_ListsTheMissingKind(t *testing.T) {
-	dev(t)
-	plan := planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
+	startDevServer(t)
+	plan := writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
 	mustFail(t, failure.ExitNotFound, "try: hoist env list\n", "flag", "list", "-e", "missing")
 	mustFail(t, failure.ExitNotFound, "try: hoist flag list, or another environment with -e\n", "rollout", "start", "-f", plan)
 	mustFail(t, failure.ExitNotFound, "try: hoist template list\n", "template", "get", "missing")
 }
 
 func TestRolloutStart_DryRunDistinguishesSourceErrorFromMissingData(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	for body, suggestsCheck := range map[string]bool{`{"errors": [{"message": "unknown field"}]}`: false, `{}`: true} {
 		provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
 		t.Cleanup(provider.Close)
-		plan := planFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+		plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis:
   background:
     metrics:
       - {name: rate, interval: 1s, failureCondition: result > 0.05, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.rate}}
 `)
-		warnings := hoist(t, "rollout", "start", "-f", plan, "--dry-run").Stderr
+		warnings := runHoist(t, "rollout", "start", "-f", plan, "--dry-run").Stderr
 		require.Contains(t, warnings, "metric rate has no data")
 		if suggestsCheck {
 			require.Contains(t, warnings, "check the query")

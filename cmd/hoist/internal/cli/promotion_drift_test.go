@@ -8,13 +8,13 @@ import (
 
 func TestPromotionDrift_UsesLastExecutedPromotion(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
 	mustRun(t, "flag", "create", "checkout")
 	mustRun(t, "flag", "create", "search")
 	draft := mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--flag", "checkout", "-o", "json")
 	mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--flag", "search", "--execute")
-	id := memberText(t, draft, "promotion", "id")
+	id := jsonField(t, draft, "promotion", "id")
 	mustRun(t, "promotion", "validate", id)
 	mustRun(t, "promotion", "execute", id)
 

@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/transport/api/hoist/v1/hoistv1connect"
 )
 
-// realTrees returns the folder of real configurations outside the repository, and skips the test if it is missing.
-func realTrees(t *testing.T) string {
+// realConfigurationsDir returns the folder of real configurations outside the repository, and skips the test if it is missing.
+func realConfigurationsDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
 	require.NoError(t, err)
@@ -35,13 +35,13 @@ func realTrees(t *testing.T) string {
 	return dir
 }
 
-// promoter calls the API of a server without authentication, as a given user.
-type promoter struct {
+// promotionClient calls the API of a server without authentication, as a given user.
+type promotionClient struct {
 	t   *testing.T
 	url string
 }
 
-func (p promoter) call(who, method, path, body string, into any) {
+func (p promotionClient) call(who, method, path, body string, into any) {
 	p.t.Helper()
 	req, err := http.NewRequestWithContext(p.t.Context(), method, p.url+"/api/v1/config"+path, strings.NewReader(body))
 	require.NoError(p.t, err)
@@ -58,13 +58,13 @@ func (p promoter) call(who, method, path, body string, into any) {
 	}
 }
 
-type namedItems []struct {
+type diffItems []struct {
 	Key, Kind                       string
 	Value, SourceValue, TargetValue struct{ Annotations map[string]string }
 }
 
-// of returns the names of the items of one kind, as they appear in their files.
-func (n namedItems) of(kind string) []string {
+// namesOfKind returns the names of the items of one kind, as they appear in their files.
+func (n diffItems) namesOfKind(kind string) []string {
 	out := []string{}
 	for _, item := range n {
 		if (item.Kind == "segment") == (kind == "segment") {
@@ -76,14 +76,14 @@ func (n namedItems) of(kind string) []string {
 	return out
 }
 
-func (p promoter) hash(env string) string {
+func (p promotionClient) declaredHash(env string) string {
 	var e struct{ DeclaredHash string }
 	p.call("ann", "GET", "/environments/"+env, "", &e)
 	return e.DeclaredHash
 }
 
-// dropSchedules deletes the schedules of an environment, because a promotion that changes a scheduled part of a flag is rejected.
-func (p promoter) dropSchedules(env string) {
+// deleteSchedules deletes the schedules of an environment, because a promotion that changes a scheduled part of a flag is rejected.
+func (p promotionClient) deleteSchedules(env string) {
 	p.t.Helper()
 	manifests := hoistv1connect.NewManifestServiceClient(http.DefaultClient, p.url)
 	all, err := manifests.Export(p.t.Context(), &hoistv1.ExportRequest{Environment: env})
@@ -96,7 +96,7 @@ func (p promoter) dropSchedules(env string) {
 // Imports real environments branch by branch. The diffs must match the known ones, a full promotion must leave no diff, and its rollback
 // must restore the previous state.
 func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
-	trees := realTrees(t)
+	trees := realConfigurationsDir(t)
 	text, err := os.ReadFile(filepath.Join(trees, "golden-diffs.json"))
 	require.NoError(t, err)
 	var golden struct {
@@ -107,7 +107,7 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal(text, &golden))
 	require.Len(t, golden.Diffs, 16)
-	p := promoter{t, dev(t, "--insecure-no-auth")}
+	p := promotionClient{t, startDevServer(t, "--insecure-no-auth")}
 	imported := map[string]string{}
 	environment := func(tree string) string {
 		if imported[tree] == "" {
@@ -121,16 +121,16 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 		t.Run(want.Source+" to "+want.Target, func(t *testing.T) {
 			p.t = t
 			source, target := environment(want.Source), environment(want.Target)
-			var diff struct{ Added, Modified, Removed namedItems }
+			var diff struct{ Added, Modified, Removed diffItems }
 			p.call("ann", "GET", "/promotions/diff?source="+source+"&target="+target, "", &diff)
 			for kind, expected := range map[string]struct{ Added, Modified, Removed []string }{"flag": want.Flags, "segment": want.TargetGroups} {
-				require.Equal(t, expected.Added, diff.Added.of(kind), kind)
-				require.Equal(t, expected.Modified, diff.Modified.of(kind), kind)
-				require.Equal(t, expected.Removed, diff.Removed.of(kind), kind)
+				require.Equal(t, expected.Added, diff.Added.namesOfKind(kind), kind)
+				require.Equal(t, expected.Modified, diff.Modified.namesOfKind(kind), kind)
+				require.Equal(t, expected.Removed, diff.Removed.namesOfKind(kind), kind)
 			}
 			mustRun(t, "env", "policy", "-e", target, "--allow-from", source)
-			p.dropSchedules(target)
-			before := p.hash(target)
+			p.deleteSchedules(target)
+			before := p.declaredHash(target)
 			var made struct {
 				PromotionID, Status string
 				Validation          struct{ Findings []any }
@@ -147,7 +147,7 @@ func TestPromotion_BetweenRealEnvironments_Long(t *testing.T) {
 			require.Empty(t, empty.Modified)
 			require.Empty(t, empty.Removed)
 			p.call("ann", "POST", at+"/rollback", "", nil)
-			require.Equal(t, before, p.hash(target))
+			require.Equal(t, before, p.declaredHash(target))
 		})
 	}
 }

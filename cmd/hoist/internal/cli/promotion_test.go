@@ -14,24 +14,24 @@ import (
 // Promotes from dev through staging to production in five commands, one of them run by an approver.
 func TestPromotion_FromDevToProduction(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--owner", "payments")
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
-	bob := second(t, "bob", "approver")
+	bob := createToken(t, "bob", "approver")
 
 	require.Contains(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--execute"), "COMPLETED") // 1
 	waits := mustFail(t, failure.ExitPaused, "production needs 1 approval", "promotion", "create", "--from", "staging", "--to", "production", "--execute")
 	require.Contains(t, waits.Stderr, "an approver runs: hoist promotion approve ")
 	require.Contains(t, waits.Stdout, "+ flag checkout")
 	made := mustRun(t, "promotion", "create", "--from", "staging", "--to", "production", "--validate", "-o", "json") // 2
-	id := memberText(t, made, "promotion", "id")
-	require.Equal(t, "VALIDATED", memberText(t, made, "promotion", "status"))
+	id := jsonField(t, made, "promotion", "id")
+	require.Equal(t, "VALIDATED", jsonField(t, made, "promotion", "status"))
 	mustFail(t, failure.ExitDenied, "ask another approver", "promotion", "approve", id)
 	mustFail(t, failure.ExitConflict, "it has 0 of 1 approvals", "promotion", "execute", id)
 	shown := mustRun(t, "promotion", "approve", id, "--token", bob) // 3
 	require.Contains(t, shown, "+ flag checkout: new, boolean")
 	done := mustRun(t, "promotion", "execute", id, "-o", "json") // 4
-	require.Equal(t, "COMPLETED", memberText(t, done, "promotion", "status"))
+	require.Equal(t, "COMPLETED", jsonField(t, done, "promotion", "status"))
 	require.NotContains(t, done, "new, boolean", "items are returned only on request")
 	require.Contains(t, mustRun(t, "promotion", "get", id, "-o", "json"), "new, boolean")
 	require.Contains(t, mustRun(t, "flag", "list", "-e", "production"), "checkout")
@@ -40,11 +40,11 @@ func TestPromotion_FromDevToProduction(t *testing.T) {
 
 	require.Contains(t, mustRun(t, "promotion", "get", id), "rollback by")
 	require.Contains(t, mustRun(t, "promotion", "list", "--to", "production"), "ROLLED_BACK")
-	got := hoist(t, "promotion", "diff", "--from", "staging", "--to", "production")
+	got := runHoist(t, "promotion", "diff", "--from", "staging", "--to", "production")
 	require.Equal(t, failure.ExitDifferent, got.Code)
 	require.Contains(t, got.Stdout, "+ flag checkout")
-	require.Zero(t, hoist(t, "promotion", "diff", "--from", "dev", "--to", "staging").Code)
-	require.Contains(t, hoist(t, "promotion", "diff", "--from", "staging", "--to", "production", "--pattern", "nobody*").Stderr, "nothing was compared")
+	require.Zero(t, runHoist(t, "promotion", "diff", "--from", "dev", "--to", "staging").Code)
+	require.Contains(t, runHoist(t, "promotion", "diff", "--from", "staging", "--to", "production", "--pattern", "nobody*").Stderr, "nothing was compared")
 	require.Empty(t, mustRun(t, "promotion", "drift", "-e", "staging"))
 	mustRun(t, "flag", "enable", "checkout", "-e", "staging")
 	require.Contains(t, mustRun(t, "promotion", "drift", "-e", "staging"), "~ flag checkout: enabled false → true")
@@ -53,12 +53,12 @@ func TestPromotion_FromDevToProduction(t *testing.T) {
 // A write to a protected environment suggests a change request, which can be applied after approval.
 func TestChange_InProtectedEnvironment(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	got := mustFail(t, failure.ExitConflict, "production is protected", "flag", "create", "checkout", "-e", "production")
 	require.Contains(t, got.Stderr, "--change TITLE")
-	bob := second(t, "bob", "approver")
+	bob := createToken(t, "bob", "approver")
 	opened := mustRun(t, "flag", "create", "checkout", "-e", "production", "--change", "a new checkout", "-o", "json")
-	id := memberText(t, opened, "receipt", "changeId")
+	id := jsonField(t, opened, "receipt", "changeId")
 	require.NotEmpty(t, id)
 	require.Empty(t, mustRun(t, "flag", "list", "-e", "production", "-o", "name"))
 	require.Contains(t, mustRun(t, "change", "list", "--open"), "a new checkout")
@@ -82,7 +82,7 @@ func TestChange_InProtectedEnvironment(t *testing.T) {
 // An unset shell variable must not select all flags.
 func TestOptions_RejectsEmptySelection(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	for _, option := range []string{"--flag", "--config", "--pattern"} {
 		mustFail(t, failure.ExitUsage, option+" is empty", "promotion", "create", "--from", "dev", "--to", "staging", option, "")
 	}
@@ -92,43 +92,43 @@ func TestOptions_RejectsEmptySelection(t *testing.T) {
 
 // A local time that daylight saving skips means the end of the gap, for promotions too and in every API.
 func TestPromotionSchedule_UsesTimeZone(t *testing.T) {
-	url := dev(t)
+	url := startDevServer(t)
 	mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
-	id := memberText(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
+	id := jsonField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
 	got := mustRun(t, "promotion", "schedule", id, "--at", "2098-03-30T02:30", "--timezone", "Europe/Berlin", "-o", "json")
-	require.Equal(t, "2098-03-30T01:00:00Z", memberText(t, got, "promotion", "scheduledAt"))
+	require.Equal(t, "2098-03-30T01:00:00Z", jsonField(t, got, "promotion", "scheduledAt"))
 
 	body := strings.NewReader(`{"scheduledAt":"2099-03-29T02:30","timezone":"Europe/Berlin"}`)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url+"/api/v1/config/promotions/"+id+"/schedule", body)
 	require.NoError(t, err)
-	r.Header.Set("Authorization", "Bearer "+second(t, "ann", "editor"))
+	r.Header.Set("Authorization", "Bearer "+createToken(t, "ann", "editor"))
 	r.Header.Set("X-Tenant-ID", "default")
 	answer, err := http.DefaultClient.Do(r)
 	require.NoError(t, err)
 	defer func() { _ = answer.Body.Close() }()
 	text, err := io.ReadAll(answer.Body)
 	require.NoError(t, err)
-	require.Equal(t, "2099-03-29T01:00:00Z", memberText(t, string(text), "scheduledAt"))
+	require.Equal(t, "2099-03-29T01:00:00Z", jsonField(t, string(text), "scheduledAt"))
 }
 
 // Approvers must be able to see the effect of every kind of write in a change request.
 func TestChangeGet_DescribesEveryKindOfWrite(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "-e", "production", "--protected=false")
 	made := mustRun(t, "flag", "create", "pay", "--enabled", "-e", "production", "-o", "json")
 	mustRun(t, "flag", "set", "pay", "--owner", "payments", "-e", "production")
-	schedule := memberText(t, mustRun(t, "flag", "schedule", "create", "pay", "--disable", "--at", "2190-01-01T00:00:00Z", "-e", "production", "-o", "json"), "schedule", "id")
+	schedule := jsonField(t, mustRun(t, "flag", "schedule", "create", "pay", "--disable", "--at", "2190-01-01T00:00:00Z", "-e", "production", "-o", "json"), "schedule", "id")
 	mustRun(t, "env", "policy", "-e", "production", "--protected")
 	for _, c := range []struct{ shown, command string }{
 		{"~ flag pay: archived false → true", "flag archive pay"},
-		{"~ flag pay: owner payments → (none)", "flag restore pay --revision " + memberText(t, made, "receipt", "revision")},
+		{"~ flag pay: owner payments → (none)", "flag restore pay --revision " + jsonField(t, made, "receipt", "revision")},
 		{"+ schedule pay: disable from 2190-12-24T17:00:00.000Z", "flag schedule create pay --disable --at 2190-12-24T17:00:00Z"},
 		{"~ schedule pay: " + schedule + " pauses", "flag schedule pause " + schedule},
 		{"- schedule pay", "flag schedule delete " + schedule},
 	} {
 		opened := mustRun(t, append(strings.Fields(c.command), "-e", "production", "--change", "later", "-o", "json")...)
-		id := memberText(t, opened, "receipt", "changeId")
+		id := jsonField(t, opened, "receipt", "changeId")
 		require.Contains(t, mustRun(t, "change", "get", id), c.shown, c.command)
 	}
 }
@@ -145,16 +145,16 @@ func TestPromotionCreate_ExecuteWarnsFirst(t *testing.T) {
 		"a freeze":              {[]string{"env", "freeze", "-e", "staging", "--reason", "black friday"}, failure.ExitConflict, "warning freeze: staging is frozen (black friday)"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dev(t)
+			startDevServer(t)
 			mustRun(t, "env", "policy", "-e", "staging", "--approvals", "0")
 			mustRun(t, "flag", "create", "checkout", "--split", "on=50%,off=50%", "--enabled")
 			promote := []string{"promotion", "create", "--from", "dev", "--to", "staging", "--flag", "checkout", "--execute"}
-			first := hoist(t, promote...)
+			first := runHoist(t, promote...)
 			require.Zero(t, first.Code)
 			require.NotContains(t, first.Stderr, "warning")
 			mustRun(t, c.meanwhile...)
 			mustRun(t, "flag", "set", "checkout", "--description", "the new one")
-			got := hoist(t, append(promote, "-o", "json")...)
+			got := runHoist(t, append(promote, "-o", "json")...)
 			require.Equal(t, c.code, got.Code, got.Stderr)
 			require.Contains(t, got.Stderr, c.says)
 		})
@@ -163,9 +163,9 @@ func TestPromotionCreate_ExecuteWarnsFirst(t *testing.T) {
 
 func TestChangeRequestReview_ShowsReviewers(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout")
-	id := memberText(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
+	id := jsonField(t, mustRun(t, "promotion", "create", "--from", "dev", "--to", "staging", "--validate", "-o", "json"), "promotion", "id")
 	mustRun(t, "change", "request-review", id, "--reviewer", "bob", "--reviewer", "release, EU")
 	for _, noun := range []string{"change", "promotion"} {
 		require.Contains(t, mustRun(t, noun, "get", id), "review requested from bob, release, EU")

@@ -8,43 +8,43 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-const customers = `{name: Customers, owner: sales, by: account_id, include: ["1", "2", "]"], exclude: ["9"],
+const customersSegment = `{name: Customers, owner: sales, by: account_id, include: ["1", "2", "]"], exclude: ["9"],
   rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}`
 
 func TestSegmentSet_KeepsAttributeAndNamesRemovals(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	definition, keys := hoisttest.File(t, "segment.yaml", customers), hoisttest.File(t, "june.txt", "1\n3\n")
+	startDevServer(t)
+	definition, keys := hoisttest.WriteTempFile(t, "segment.yaml", customersSegment), hoisttest.WriteTempFile(t, "june.txt", "1\n3\n")
 	mustRun(t, "segment", "set", "customers", "-f", definition)
 
-	got := hoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only")
+	got := runHoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only")
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "removed: segment customers loses 2 of its 3 included keys")
 	require.NotContains(t, got.Stderr, "exclusion")
-	stored := hoist(t, "segment", "get", "customers", "-o", "json").Stdout
+	stored := runHoist(t, "segment", "get", "customers", "-o", "json").Stdout
 	for _, kept := range []string{`"Customers"`, `"sales"`, `"account_id"`, `"9"`, `"team"`, `"3"`} {
 		require.Contains(t, stored, kept)
 	}
 	require.NotContains(t, stored, `"]"`)
-	require.Contains(t, hoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only", "--by", "x").Stderr, "--members-only")
-	require.NotZero(t, hoist(t, "segment", "set", "absent", "--keys-from", keys, "--members-only").Code)
+	require.Contains(t, runHoist(t, "segment", "set", "customers", "--keys-from", keys, "--members-only", "--by", "x").Stderr, "--members-only")
+	require.NotZero(t, runHoist(t, "segment", "set", "absent", "--keys-from", keys, "--members-only").Code)
 
-	got = hoist(t, "segment", "set", "customers", "--keys-from", keys)
+	got = runHoist(t, "segment", "set", "customers", "--keys-from", keys)
 	require.Contains(t, got.Stderr, "removed: segment customers loses 1 of its 1 exclusion; 1 of its 1 rule\n")
-	require.Contains(t, hoist(t, "segment", "get", "customers", "-o", "json").Stdout, `"account_id"`)
+	require.Contains(t, runHoist(t, "segment", "get", "customers", "-o", "json").Stdout, `"account_id"`)
 
-	got = hoist(t, "segment", "set", "customers", "-f", hoisttest.File(t, "bare.yaml", `include: ["3", "1"]`))
+	got = runHoist(t, "segment", "set", "customers", "-f", hoisttest.WriteTempFile(t, "bare.yaml", `include: ["3", "1"]`))
 	require.Contains(t, got.Stderr, `loses its owner "sales"; its attribute "account_id", so its keys are compared with targetingKey`)
 	require.NotContains(t, got.Stderr, "included key")
-	require.NotContains(t, hoist(t, "segment", "remove", "customers", "1").Stderr, "removed:")
+	require.NotContains(t, runHoist(t, "segment", "remove", "customers", "1").Stderr, "removed:")
 }
 
-func TestReplacingWrites_NameWhatTheyRemove(t *testing.T) {
+func TestReplacingWrites_ListRemovedParts(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	const bare = `key: pool, type: number, variants: [{key: small, value: 10}], default: small`
-	full := hoisttest.File(t, "full.yaml", `flags: [{`+bare+`, owner: db, schema: {maximum: 100}, rules: [{id: staff, then: small}]}]`)
-	files, definition := hoisttest.File(t, "bare.yaml", `flags: [{`+bare+`}]`), hoisttest.File(t, "flag.yaml", `{`+bare+`}`)
+	full := hoisttest.WriteTempFile(t, "full.yaml", `flags: [{`+bare+`, owner: db, schema: {maximum: 100}, rules: [{id: staff, then: small}]}]`)
+	files, definition := hoisttest.WriteTempFile(t, "bare.yaml", `flags: [{`+bare+`}]`), hoisttest.WriteTempFile(t, "flag.yaml", `{`+bare+`}`)
 	const want = `flag pool loses its owner "db"; its schema, so its values are not validated; rule staff`
 	for _, args := range [][]string{
 		{"flag", "set", "pool", "-f", definition, "--dry-run"},
@@ -52,8 +52,8 @@ func TestReplacingWrites_NameWhatTheyRemove(t *testing.T) {
 		{"flag", "set", "pool", "-f", definition},
 		{"apply", "-f", files},
 	} {
-		require.NotContains(t, hoist(t, "apply", "-f", full).Stderr, "removed:")
-		got := hoist(t, args...)
+		require.NotContains(t, runHoist(t, "apply", "-f", full).Stderr, "removed:")
+		got := runHoist(t, args...)
 		require.Zero(t, got.Code, got.Stderr)
 		require.Contains(t, got.Stderr, "warning: removed: "+want, args)
 	}

@@ -12,8 +12,8 @@ import (
 
 const tenPercentPlan = "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"
 
-// usersServedOn returns how many of 40 users get the variant on of the flag beta.
-func usersServedOn(t *testing.T) (count int) {
+// countUsersServedOn returns how many of 40 users get the variant on of the flag beta.
+func countUsersServedOn(t *testing.T) (count int) {
 	t.Helper()
 	for i := range 40 {
 		if strings.Contains(mustRun(t, "eval", "beta", "-c", fmt.Sprint("targetingKey=user-", i)), "true   on") {
@@ -26,9 +26,9 @@ func usersServedOn(t *testing.T) (count int) {
 // The default of the disabled flag is the candidate, so enabling it in a separate write would serve the candidate to all users.
 func TestRolloutStart_Enable(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "on")
-	start := []string{"rollout", "start", "-f", planFile(t, tenPercentPlan)}
+	start := []string{"rollout", "start", "-f", writePlanFile(t, tenPercentPlan)}
 	mustFail(t, failure.ExitFailed, "the flag is disabled", start...)
 	start = append(start, "--enable")
 
@@ -37,20 +37,20 @@ func TestRolloutStart_Enable(t *testing.T) {
 	mustRun(t, "env", "unfreeze")
 	mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
 	mustFail(t, failure.ExitFailed, "killed", start...)
-	require.Zero(t, usersServedOn(t))
+	require.Zero(t, countUsersServedOn(t))
 	mustRun(t, "flag", "unkill", "beta")
-	require.Zero(t, usersServedOn(t), "a rejected start does not enable the flag")
+	require.Zero(t, countUsersServedOn(t), "a rejected start does not enable the flag")
 
-	got := hoist(t, start...)
+	got := runHoist(t, start...)
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stderr, "from 0 % to 10 %")
-	require.Less(t, usersServedOn(t), 20)
+	require.Less(t, countUsersServedOn(t), 20)
 	mustRun(t, "rollout", "abort", strings.Fields(got.Stdout)[1])
-	require.Zero(t, usersServedOn(t))
+	require.Zero(t, countUsersServedOn(t))
 	require.Regexp(t, `"enabled":\s*true[^$]*"default":\s*{\s*"variant":\s*"off"`, mustRun(t, "flag", "get", "beta", "-o", "json"))
 
 	mustRun(t, "flag", "disable", "beta")
-	mustRun(t, "template", "put", "slow", "--default", "-f", file(t, "slow.yaml", tenPercentPlan))
+	mustRun(t, "template", "put", "slow", "--default", "-f", writeTempFile(t, "slow.yaml", tenPercentPlan))
 	start = []string{"rollout", "start", "--flag", "beta", "--enable", "--variant"}
 	mustFail(t, failure.ExitFailed, "it is the off variant", append(start, "off")...)
 	mustFail(t, failure.ExitFailed, "controls the default", append(start, "on", "--controls", "rule:staff")...)
@@ -61,35 +61,35 @@ func TestRolloutStart_EnableWithOneApproval(t *testing.T) {
 	for _, policy := range []string{"direct", "templates", "approval"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
-			url, requests := errorRates(t)
-			dev(t, "--metrics-file", file(t, "metrics.yaml", "rates: {url: '"+url+"'}"))
+			url, requests := startErrorRateSource(t)
+			startDevServer(t, "--metrics-file", writeTempFile(t, "metrics.yaml", "rates: {url: '"+url+"'}"))
 			mustRun(t, "flag", "create", "beta", "--default", "on")
 			byAddress := strings.Replace(templatePlanText(url), "setWeight: 50", "setWeight: 10", 1)
-			mustRun(t, "template", "put", "address", "-f", file(t, "plan.yaml", byAddress))
-			mustRun(t, "template", "put", "named", "--default", "-f", file(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
+			mustRun(t, "template", "put", "address", "-f", writeTempFile(t, "plan.yaml", byAddress))
+			mustRun(t, "template", "put", "named", "--default", "-f", writeTempFile(t, "plan.yaml", strings.Replace(byAddress, `url: "`+url, `source: rates, path: "`, 1)))
 			mustRun(t, "env", "policy", "--protected", "--approvals", "1", "--rollouts", policy)
 			start := []string{"rollout", "start", "--flag", "beta", "--variant", "on", "--enable"}
 
-			require.Contains(t, hoist(t, append(start, "--dry-run", "--change", "test", "--template", "address")...).Stderr, "no query was run")
+			require.Contains(t, runHoist(t, append(start, "--dry-run", "--change", "test", "--template", "address")...).Stderr, "no query was run")
 			require.Zero(t, requests.Load())
 			mustRun(t, append(start, "--dry-run", "--change", "test")...)
 			require.Equal(t, policy == "direct", requests.Load() == 1, "a named source is queried unless the plan needs approval")
 
-			id := openRequest(t, start...)
+			id := openChangeRequest(t, start...)
 			require.Contains(t, mustRun(t, "change", "get", id), "from 0 % to 10 %")
-			mustRun(t, "change", "approve", id, "--token", second(t, "bob", "approver"))
-			require.Zero(t, usersServedOn(t))
+			mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
+			require.Zero(t, countUsersServedOn(t))
 
 			mustRun(t, "flag", "kill", "beta", "--reason", "incident 8")
 			mustFail(t, failure.ExitFailed, "killed", "change", "apply", id)
-			unkill := openRequest(t, "flag", "unkill", "beta")
-			mustRun(t, "change", "approve", unkill, "--token", second(t, "eve", "approver"))
+			unkill := openChangeRequest(t, "flag", "unkill", "beta")
+			mustRun(t, "change", "approve", unkill, "--token", createToken(t, "eve", "approver"))
 			mustRun(t, "change", "apply", unkill)
-			require.Zero(t, usersServedOn(t))
+			require.Zero(t, countUsersServedOn(t))
 
 			mustRun(t, "change", "apply", id)
 			require.Contains(t, mustRun(t, "flag", "list"), "off + rollout/")
-			require.Less(t, usersServedOn(t), 20)
+			require.Less(t, countUsersServedOn(t), 20)
 		})
 	}
 }

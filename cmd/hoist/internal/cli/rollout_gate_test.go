@@ -13,7 +13,7 @@ import (
 )
 
 func TestRollout_WaitsAtGates(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	var healthy atomic.Bool
 	payments := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !healthy.Load() {
@@ -23,7 +23,7 @@ func TestRollout_WaitsAtGates(t *testing.T) {
 	}))
 	defer payments.Close()
 	mustRun(t, "flag", "create", "button", "--type", "string", "--variant", "red=red", "--variant", "blue=blue", "--default", "red", "--enabled")
-	mustRun(t, "rollout", "start", "-f", file(t, "plan.yaml", `{name: p, flag: button, target: {variant: blue}, analysis: none,
+	mustRun(t, "rollout", "start", "-f", writeTempFile(t, "plan.yaml", `{name: p, flag: button, target: {variant: blue}, analysis: none,
   steps: [{gates: [{name: payments, web: {url: "`+payments.URL+`"}, interval: 1s}, {name: rules, policy: {}}]}]}`))
 	id := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	require.Eventually(t, func() bool { return strings.Contains(mustRun(t, "rollout", "status", id), "paused(gate)") }, time.Minute, 50*time.Millisecond)

@@ -21,15 +21,15 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-// processTest runs three server processes with live rollouts. The metric is 0.4 for flags whose key starts with "bad", and 0 otherwise.
-type processTest struct {
-	t        *testing.T
-	children []*processes.Server
-	ids      map[string]string // rollout id by flag
+// rolloutCluster runs three server processes with live rollouts. The metric is 0.4 for flags whose key starts with "bad", and 0 otherwise.
+type rolloutCluster struct {
+	t          *testing.T
+	servers    []*processes.Server
+	rolloutIDs map[string]string // rollout id by flag
 }
 
-func newProcessTest(t *testing.T, hold string, flags ...string) *processTest {
-	x := &processTest{t: t, children: startThreeServers(t), ids: map[string]string{}}
+func startRolloutCluster(t *testing.T, hold string, flags ...string) *rolloutCluster {
+	x := &rolloutCluster{t: t, servers: startThreeServers(t), rolloutIDs: map[string]string{}}
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/bad") {
 			fmt.Fprint(w, "0.4")
@@ -39,7 +39,7 @@ func newProcessTest(t *testing.T, hold string, flags ...string) *processTest {
 	}))
 	t.Cleanup(provider.Close)
 	for _, flag := range flags {
-		x.queryAny(func(ctx context.Context, n *remote.Node) error {
+		x.queryAnyServer(func(ctx context.Context, n *remote.Node) error {
 			_, err := n.Flags.Put(ctx, &hoistv1.PutFlagRequest{Environment: remote.DefaultEnvironment, Flag: &hoistv1.Flag{Key: flag, Type: "boolean", Enabled: true,
 				Off: "off", Variants: []*hoistv1.Variant{{Key: "on", Value: structpb.NewBoolValue(true)}, {Key: "off", Value: structpb.NewBoolValue(false)}},
 				Default: &hoistv1.Serve{Variant: "off"}}})
@@ -52,22 +52,22 @@ steps: [{setWeight: 10}, {hold: %s}, {setWeight: 50}, {hold: %[2]s}, {setWeight:
 analysis: {background: {startingStep: 1, metrics: [{name: errors, interval: 1s, failureLimit: 2, consecutiveErrorLimit: -1, failureCondition: result > 0.05,
   web: {url: "%s/%[1]s/{{args.cohort}}"}}]}}
 `, flag, hold, provider.URL)
-		x.queryAny(func(ctx context.Context, n *remote.Node) error {
+		x.queryAnyServer(func(ctx context.Context, n *remote.Node) error {
 			started, err := n.Rollouts.Start(ctx, &hoistv1.StartRolloutRequest{Environment: remote.DefaultEnvironment, Plan: plan,
 				Write: &hoistv1.WriteOptions{RequestId: "start-" + flag}}) // makes a retry after a late response idempotent
-			x.ids[flag] = started.GetRollout().GetId()
+			x.rolloutIDs[flag] = started.GetRollout().GetId()
 			return err
 		})
 	}
 	return x
 }
 
-// queryAny tries the servers in turn until one responds.
-func (x *processTest) queryAny(question func(ctx context.Context, n *remote.Node) error) {
+// queryAnyServer tries the servers in turn until one responds.
+func (x *rolloutCluster) queryAnyServer(question func(ctx context.Context, n *remote.Node) error) {
 	x.t.Helper()
 	var last error
 	require.Eventually(x.t, func() bool {
-		for _, c := range x.children {
+		for _, c := range x.servers {
 			ctx, cancel := context.WithTimeout(x.t.Context(), 3*time.Second)
 			last = question(ctx, c.Node)
 			cancel()
@@ -79,18 +79,18 @@ func (x *processTest) queryAny(question func(ctx context.Context, n *remote.Node
 	}, time.Minute, 50*time.Millisecond, "%v", last)
 }
 
-func (x *processTest) leader() (leader *processes.Server) {
+func (x *rolloutCluster) waitForLeader() (leader *processes.Server) {
 	x.t.Helper()
 	require.Eventually(x.t, func() bool {
-		leader = processes.LeaderOf(x.t.Context(), x.children)
+		leader = processes.LeaderOf(x.t.Context(), x.servers)
 		return leader != nil
 	}, time.Minute, 50*time.Millisecond)
 	return leader
 }
 
-// live counts the rollouts that have not ended.
-func (x *processTest) live() (n int) {
-	x.queryAny(func(ctx context.Context, one *remote.Node) error {
+// countActiveRollouts counts the rollouts that have not ended.
+func (x *rolloutCluster) countActiveRollouts() (n int) {
+	x.queryAnyServer(func(ctx context.Context, one *remote.Node) error {
 		all, err := one.Rollouts.List(ctx, &hoistv1.ListRolloutsRequest{Environment: remote.DefaultEnvironment, Live: true})
 		n = len(all.GetRollouts())
 		return err
@@ -98,16 +98,16 @@ func (x *processTest) live() (n int) {
 	return n
 }
 
-// verify checks on every server that the events match a fault-free run: each weight is set once, and no hold is shortened.
-func (x *processTest) verify(hold time.Duration) {
+// requireFaultFreeHistory checks on every server that the events match a fault-free run: each weight is set once, and no hold is shortened.
+func (x *rolloutCluster) requireFaultFreeHistory(hold time.Duration) {
 	x.t.Helper()
-	require.NoError(x.t, processes.AwaitCurrent(x.t.Context(), x.children))
-	for flag, id := range x.ids {
+	require.NoError(x.t, processes.AwaitCurrent(x.t.Context(), x.servers))
+	for flag, id := range x.rolloutIDs {
 		want := []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}
 		if strings.HasPrefix(flag, "bad") {
 			want = []string{"step", "holding", "rolled_back"}
 		}
-		for _, c := range x.children {
+		for _, c := range x.servers {
 			got, err := c.Node.Rollouts.Get(x.t.Context(), &hoistv1.GetRolloutRequest{Environment: remote.DefaultEnvironment, Id: id})
 			require.NoError(x.t, err)
 			var kinds []string
@@ -137,22 +137,22 @@ func (x *processTest) verify(hold time.Duration) {
 
 // Kills the leader's process at ten random points during the rollouts.
 func TestRollout_SurvivesLeaderKills_Long(t *testing.T) {
-	x := newProcessTest(t, "4s", "good-1", "good-2", "good-3", "bad-1", "bad-2")
+	x := startRolloutCluster(t, "4s", "good-1", "good-2", "good-3", "bad-1", "bad-2")
 	chance := rand.New(rand.NewPCG(7, 0))
 	for range 10 {
 		time.Sleep(time.Duration(chance.IntN(1500)) * time.Millisecond) // a random point, on purpose
-		victim := x.leader()
+		victim := x.waitForLeader()
 		require.NoError(t, victim.Kill())
 		require.NoError(t, victim.Start())
 	}
-	require.Eventually(t, func() bool { return x.live() == 0 }, 2*time.Minute, 200*time.Millisecond)
-	x.verify(4 * time.Second)
+	require.Eventually(t, func() bool { return x.countActiveRollouts() == 0 }, 2*time.Minute, 200*time.Millisecond)
+	x.requireFaultFreeHistory(4 * time.Second)
 }
 
 // A leader that is suspended through an election cannot advance a rollout when it resumes, because its term has ended.
 func TestRollout_SuspendedLeaderMakesNoTransition_Long(t *testing.T) {
-	x := newProcessTest(t, "3s", "good-1", "bad-1")
-	old := x.leader()
+	x := startRolloutCluster(t, "3s", "good-1", "bad-1")
+	old := x.waitForLeader()
 	require.NoError(t, old.Process().Signal(syscall.SIGSTOP))
 	awake := false
 	defer func() {
@@ -160,22 +160,22 @@ func TestRollout_SuspendedLeaderMakesNoTransition_Long(t *testing.T) {
 			require.NoError(t, old.Process().Signal(syscall.SIGCONT))
 		}
 	}()
-	others := &processTest{t: t, ids: x.ids}
-	for _, c := range x.children {
+	others := &rolloutCluster{t: t, rolloutIDs: x.rolloutIDs}
+	for _, c := range x.servers {
 		if c != old {
-			others.children = append(others.children, c)
+			others.servers = append(others.servers, c)
 		}
 	}
-	require.NotEqual(t, old.Name, others.leader().Name)
-	require.Eventually(t, func() bool { return others.live() < 2 }, time.Minute, 100*time.Millisecond, "another leader continues")
+	require.NotEqual(t, old.Name, others.waitForLeader().Name)
+	require.Eventually(t, func() bool { return others.countActiveRollouts() < 2 }, time.Minute, 100*time.Millisecond, "another leader continues")
 	require.NoError(t, old.Process().Signal(syscall.SIGCONT))
 	awake = true
 	require.Eventually(t, func() bool { // a server that was suspended this long may exit, and is then restarted as a supervisor would
 		if old.Alive() != nil && old.Start() != nil {
 			return false
 		}
-		return processes.AwaitCurrent(t.Context(), x.children) == nil
+		return processes.AwaitCurrent(t.Context(), x.servers) == nil
 	}, time.Minute, 200*time.Millisecond)
-	require.Eventually(t, func() bool { return x.live() == 0 }, 2*time.Minute, 200*time.Millisecond)
-	x.verify(3 * time.Second)
+	require.Eventually(t, func() bool { return x.countActiveRollouts() == 0 }, 2*time.Minute, 200*time.Millisecond)
+	x.requireFaultFreeHistory(3 * time.Second)
 }

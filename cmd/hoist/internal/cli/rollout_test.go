@@ -29,11 +29,11 @@ type rolloutSummary struct {
 
 // Exit codes for pipelines: completed 0, rolled back 6, paused 10, timed out 7, frozen 5, invalid plan 2.
 func TestRolloutStart_ExitCodes(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	quick := planFile(t, "steps: [{setWeight: 10}, {hold: 1s}]\nanalysis: none\n")
-	manual := planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
-	slow := planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
+	quick := writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1s}]\nanalysis: none\n")
+	manual := writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
+	slow := writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n")
 
 	require.Contains(t, mustRun(t, "rollout", "start", "-f", quick, "--dry-run"), "is valid for the flag")
 	got := mustFail(t, failure.ExitPaused, "needs an operator: hold", "rollout", "start", "-f", manual, "--wait")
@@ -47,8 +47,8 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	mustFail(t, failure.ExitRolledBack, "was aborted: test", "rollout", "status", r.Rollout, "--wait")
 	mustFail(t, failure.ExitConflict, "retry", "rollout", "promote", r.Rollout)
 	mustRun(t, "rollout", "retry", r.Rollout)
-	hoisttest.Eventually(t, "the time is over after the first answer", func() bool {
-		got = hoist(t, "rollout", "status", r.Rollout, "--wait", "--wait-through-pause", "--timeout", "300ms")
+	hoisttest.WaitFor(t, "the time is over after the first answer", func() bool {
+		got = runHoist(t, "rollout", "status", r.Rollout, "--wait", "--wait-through-pause", "--timeout", "300ms")
 		return got.Stdout != ""
 	})
 	require.Equal(t, failure.ExitTimeout, got.Code)
@@ -58,7 +58,7 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 	mustFail(t, failure.ExitConflict, "incident 7", "rollout", "promote", r.Rollout)
 	require.Contains(t, mustRun(t, "flag", "kill", "--all-rollouts", "--reason", "incident 7"), "1 rollout(s) of dev ended")
 	mustRun(t, "env", "unfreeze")
-	mustFail(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 200}]\n"))
+	mustFail(t, failure.ExitUsage, "/steps/0/setWeight", "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 200}]\n"))
 
 	out := mustRun(t, "rollout", "start", "-f", slow, "-o", "json")
 	require.Regexp(t, `"phase": "(progressing|holding)"`, out, "it is shown as it is by now")
@@ -76,32 +76,32 @@ func TestRolloutStart_ExitCodes(t *testing.T) {
 // status shows every condition that a rollout waits for, and resume prints the remaining ones.
 func TestRolloutStatus_ShowsAllWaits(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
+	mustRun(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: 1h}]\nanalysis: none\n"))
 	id := strings.Fields(mustRun(t, "rollout", "list", "--live", "-o", "name"))[0]
-	hoisttest.Eventually(t, "the hold has begun", func() bool { return strings.Contains(mustRun(t, "rollout", "status", id), "holding at 10%") })
+	hoisttest.WaitFor(t, "the hold has begun", func() bool { return strings.Contains(mustRun(t, "rollout", "status", id), "holding at 10%") })
 	mustRun(t, "rollout", "pause", id, "--reason", "the database is being moved")
 	mustRun(t, "flag", "disable", "beta")
 	told := mustRun(t, "rollout", "status", id)
 	require.Regexp(t, `paused\(manual\) at 10%\n  Paused by \w+: “the database is being moved” No user can get[^\n]+\n  paused by \w+ since [^\n]+: the database is being moved\n  no users can see the candidate since [^\n]+: the flag is disabled\n`, told)
-	got := hoist(t, "rollout", "resume", id)
+	got := runHoist(t, "rollout", "resume", id)
 	require.Zero(t, got.Code)
 	require.Contains(t, got.Stderr, "still: no users can see the candidate")
-	require.Contains(t, hoist(t, "rollout", "resume", id).Stderr, "automatically when users can be served the candidate")
+	require.Contains(t, runHoist(t, "rollout", "resume", id).Stderr, "automatically when users can be served the candidate")
 	mustRun(t, "flag", "enable", "beta")
 	require.Contains(t, mustRun(t, "rollout", "status", id), "holding at 10%")
 }
 
 // A failing canary is rolled back, and explain shows the metric, the values and the rule.
 func TestRolloutExplain_ShowsMetricValuesAndRule(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, `{"errors": 0.31, "cohort": %q}`, r.URL.Path)
 	}))
 	defer provider.Close()
-	plan := planFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis:
   background:
     metrics:
@@ -121,12 +121,12 @@ analysis:
 
 // Every verdict is recomputed from the records, and another plan is evaluated on the same measurements.
 func TestRolloutReplay_RecomputesVerdicts(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, `{"errors": 0.31}`) }))
 	defer provider.Close()
 	plan := func(limit string) string {
-		return planFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+		return writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondition: result > `+limit+`, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
 `)
 	}
@@ -138,13 +138,13 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureCondit
 	require.Contains(t, told, "the hash chain is intact")
 	require.NotContains(t, told, "doubt")
 	require.Contains(t, mustRun(t, "rollout", "replay", r.Rollout, "--policy", plan("0.5")), "with the other plan: nothing by rule D7")
-	mustFail(t, failure.ExitFailed, "the plan has 1 steps", "rollout", "replay", r.Rollout, "--policy", planFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
+	mustFail(t, failure.ExitFailed, "the plan has 1 steps", "rollout", "replay", r.Rollout, "--policy", writePlanFile(t, "steps: [{approval: {}}]\nanalysis: none\n"))
 	mustFail(t, failure.ExitNotFound, "no such rollout", "rollout", "replay", "none")
 }
 
 // A server with a data directory retains every raw provider response, and explain --all recomputes the verdicts from them.
 func TestRolloutExplain_AllShowsEveryResponse(t *testing.T) {
-	dev(t, "--data-dir", t.TempDir())
+	startDevServer(t, "--data-dir", t.TempDir())
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	asked := 0
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -152,7 +152,7 @@ func TestRolloutExplain_AllShowsEveryResponse(t *testing.T) {
 		fmt.Fprintf(w, `{"errors": %g, "answer": %d}`, []float64{0.01, 0.02, 0.31}[min(asked-1, 2)], asked)
 	}))
 	defer provider.Close()
-	plan := planFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
+	plan := writePlanFile(t, `steps: [{setWeight: 10}, {hold: 1h}]
 analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit: 1, failureCondition: result > 0.05, web: {url: "`+provider.URL+`/{{args.cohort}}", jsonPath: $.errors}}]}}
 `)
 	got := mustFail(t, failure.ExitRolledBack, "error-rate", "rollout", "start", "-f", plan, "--wait")
@@ -171,15 +171,15 @@ analysis: {background: {metrics: [{name: error-rate, interval: 1s, failureLimit:
 // A server without a data directory has no rollout log.
 func TestRolloutExplain_AllRequiresDataDirectory(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "rollout", "start", "-f", planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n"))
+	mustRun(t, "rollout", "start", "-f", writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n"))
 	id := strings.Fields(mustRun(t, "rollout", "list", "-o", "name"))[0]
 	mustFail(t, failure.ExitFailed, "no data directory", "rollout", "explain", id, "--all")
 }
 
 func TestRollout_OverREST(t *testing.T) {
-	base := dev(t)
+	base := startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	call := func(method, path, body string, headers ...string) (int, map[string]any, http.Header) {
 		request, err := http.NewRequestWithContext(t.Context(), method, base+path, strings.NewReader(body))

@@ -12,7 +12,7 @@ import (
 
 func TestRoute_Lifecycle(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	create := []string{"route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to"}
 	mustFail(t, failure.ExitUsage, `invalid --to "off"`, append(create, "off")...)
@@ -42,14 +42,14 @@ func TestRoute_Lifecycle(t *testing.T) {
 // requireOutput runs a command that must succeed and print text.
 func requireOutput(t *testing.T, text string, args ...string) {
 	t.Helper()
-	got := hoist(t, args...)
+	got := runHoist(t, args...)
 	require.Zero(t, got.Code, got.Stderr)
 	require.Contains(t, got.Stdout+got.Stderr, text)
 }
 
 func TestRouteStatus_SuggestsEdgeWithoutProxies(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	mustRun(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "off=v1,on=v2")
 	status := mustRun(t, "route", "status", "shop")
@@ -60,7 +60,7 @@ func TestRouteStatus_SuggestsEdgeWithoutProxies(t *testing.T) {
 
 func TestRouteStatus_ShowsStickinessInStandardTerms(t *testing.T) {
 	t.Parallel()
-	url := dev(t, "--insecure-no-auth")
+	url := startDevServer(t, "--insecure-no-auth")
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	mustRun(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "off=v1,on=v2")
 	for stored, shown := range map[string]string{"people": "users", "sessions": "sessions", "share": "none", "": "unknown"} {
@@ -79,10 +79,10 @@ func TestRouteStatus_ShowsStickinessInStandardTerms(t *testing.T) {
 // The manual recommends this step before a rollout. A hint to serve the new version to all users would undo it.
 func TestRouteSetSplit_StableOnlyPrintsNoHint(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	mustRun(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "off=v1,on=v2")
-	require.NotContains(t, hoist(t, "route", "set-split", "shop", "v1=100%").Stderr, "--default on")
+	require.NotContains(t, runHoist(t, "route", "set-split", "shop", "v1=100%").Stderr, "--default on")
 	mustRun(t, "flag", "kill", "checkout")
 	requireOutput(t, "while the flag is killed", "route", "set-split", "shop", "v2=100%")
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-const teamFiles = `segments:
+const teamManifest = `segments:
   - {key: vip, owner: payments, include: [ann]}
 flags:
   - {key: fee, type: boolean, owner: payments, default: "on"}
@@ -26,7 +26,7 @@ const otherTeamFlag = `  - key: rank
 
 func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	output := func(args ...string) string {
 		t.Helper()
@@ -37,7 +37,7 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	token := func(owner, role, scope string) string {
 		return strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", role, "--owner", owner, "--scope", scope))
 	}
-	all := hoisttest.File(t, "all.yaml", teamFiles+otherTeamFlag)
+	all := hoisttest.WriteTempFile(t, "all.yaml", teamManifest+otherTeamFlag)
 	mustRun(t, "apply", "-f", all)
 	applied := hoisttest.JSONField(t, mustRun(t, "flag", "get", "rank", "-o", "json"), "state", "revision")
 	payments, search := token("pat", "editor", "owner:payments"), token("sam", "approver", "owner:search")
@@ -47,15 +47,15 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	mustRun(t, "flag", "enable", "rank")
 	mustRun(t, "flag", "disable", "rank")
 
-	withToken(t, payments)
+	useToken(t, payments)
 	mustRun(t, "apply", "-f", all) // rank was edited since, but matches the files again
 	mustFail(t, failure.ExitDenied, `flag "rank" (owner search) is outside your scope (owner:payments)`, "flag", "enable", "rank")
 	mustFail(t, failure.ExitDenied, "give it a key or an owner in your scope", "flag", "create", "extra")
 	mustRun(t, "flag", "create", "extra", "--owner", "payments")
-	stolen := hoisttest.File(t, "stolen.yaml", teamFiles+strings.Replace(otherTeamFlag, "search", "payments", 1))
+	stolen := hoisttest.WriteTempFile(t, "stolen.yaml", teamManifest+strings.Replace(otherTeamFlag, "search", "payments", 1))
 	require.Contains(t, hoisttest.Run(t, "diff", "-f", stolen).Stderr, "you could not apply these changes")
 	mustFail(t, failure.ExitDenied, "outside your scope", "apply", "-f", stolen)
-	require.Contains(t, output("apply", "-f", hoisttest.File(t, "own.yaml", teamFiles), "--prune", "--yes"), "outside your scope: flag rank")
+	require.Contains(t, output("apply", "-f", hoisttest.WriteTempFile(t, "own.yaml", teamManifest), "--prune", "--yes"), "outside your scope: flag rank")
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-o", "name"))
 
 	const warning = "other teams: segment vip is used by search (rank)"
@@ -64,34 +64,34 @@ func TestScope_TwoTeamsShareAnEnvironment(t *testing.T) {
 	require.Contains(t, output("segment", "set", "vip", "--include", "cy"), warning, "it keeps the owner")
 	require.Regexp(t, `key: vip,?\s+owner: payments`, mustRun(t, "export"))
 
-	withToken(t, root)
+	useToken(t, root)
 	mustRun(t, "flag", "enable", "rank")
-	withToken(t, payments)
+	useToken(t, payments)
 	require.Contains(t, output("env", "revert", "--at", applied, "--yes"), "flag rank is not reverted")
 	require.Contains(t, mustRun(t, "segment", "get", "vip", "-o", "json"), "ann")
 	require.Contains(t, mustRun(t, "flag", "get", "rank", "-o", "yaml"), "enabled: true")
 
-	withToken(t, root)
+	useToken(t, root)
 	mustRun(t, "env", "policy", "--team-approval", "--approvers", "pay", "--approver-scope", "pay=owner:payments,pay=key:pay.*")
 	require.Contains(t, mustRun(t, "env", "policy"), "pay (owner:payments key:pay.*)")
 	mustFail(t, failure.ExitUsage, "expected GROUP=key:PATTERN", "env", "policy", "--approver-scope", "owner:payments")
-	withToken(t, payments)
+	useToken(t, payments)
 	require.Contains(t, hoisttest.Run(t, "segment", "add", "vip", "di").Stderr, "requires the approval of that team")
 	require.Regexp(t, `try: .*--change TITLE.*hoist flag kill`, hoisttest.Run(t, "segment", "add", "vip", "di").Stderr)
 	id := hoisttest.JSONField(t, mustRun(t, "segment", "add", "vip", "di", "--change", "add di", "-o", "json"), "receipt", "changeId")
 	review := output("change", "get", id)
 	require.Contains(t, review, warning)
 	require.Contains(t, review, "so its team must approve")
-	withToken(t, search)
+	useToken(t, search)
 	mustRun(t, "change", "approve", id)
-	withToken(t, payments)
+	useToken(t, payments)
 	mustRun(t, "change", "apply", id)
 	require.Contains(t, mustRun(t, "segment", "get", "vip", "-o", "json"), `"di"`)
 }
 
 func TestEnvPolicy_EmptyOptionResetsField(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "--approvers", "pay", "--approver-scope", "pay=owner:payments", "--guard-template", "strict")
 	require.Regexp(t, `(?s)owner:payments.*strict|strict.*owner:payments`, mustRun(t, "env", "policy"))
 	mustRun(t, "env", "policy", "--approver-scope", "", "--guard-template", "")
@@ -101,8 +101,8 @@ func TestEnvPolicy_EmptyOptionResetsField(t *testing.T) {
 
 func TestScope_WarnsAboutTermsThatMatchNothing(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	mustRun(t, "apply", "-f", hoisttest.File(t, "all.yaml", teamFiles+otherTeamFlag))
+	startDevServer(t)
+	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "all.yaml", teamManifest+otherTeamFlag))
 	mustRun(t, "env", "create", "empty")
 	stderr := func(args ...string) string {
 		t.Helper()
@@ -125,26 +125,26 @@ func TestScope_WarnsAboutTermsThatMatchNothing(t *testing.T) {
 
 func TestScope_OwnerlessFlagAndLapsedApproval(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	token := func(owner, role, scope string) string {
 		return strings.TrimSpace(mustRun(t, "token", "create", "--kind", "admin", "--role", role, "--owner", owner, "--scope", scope))
 	}
-	mustRun(t, "apply", "-f", hoisttest.File(t, "all.yaml", teamFiles+strings.Replace(otherTeamFlag, "    owner: search\n", "", 1)))
+	mustRun(t, "apply", "-f", hoisttest.WriteTempFile(t, "all.yaml", teamManifest+strings.Replace(otherTeamFlag, "    owner: search\n", "", 1)))
 	require.Regexp(t, `OWNER\n.* payments\n`, mustRun(t, "flag", "get", "fee"))
 	require.Regexp(t, `OWNER\n.* payments\n`, mustRun(t, "segment", "get", "vip"))
 	pat, pam, sam := token("pat", "editor", "owner:payments"), token("pam", "approver", "owner:payments"), token("sam", "approver", "key:rank")
 	mustRun(t, "env", "policy", "--team-approval", "--approvals", "1")
-	withToken(t, pat)
+	useToken(t, pat)
 	id := hoisttest.JSONField(t, mustRun(t, "segment", "add", "vip", "di", "--change", "add di", "-o", "json"), "receipt", "changeId")
-	withToken(t, pam)
+	useToken(t, pam)
 	mustRun(t, "change", "approve", id)
 	require.Contains(t, mustRun(t, "change", "get", id), "give that flag an owner and ask that team, or ask an approver whose scope matches its key, such as key:rank")
-	withToken(t, sam)
+	useToken(t, sam)
 	mustRun(t, "change", "approve", id)
 	require.NotContains(t, mustRun(t, "change", "get", id), "no longer")
 
-	withToken(t, root)
+	useToken(t, root)
 	mustRun(t, "member", "offboard", "sam")
 	review := mustRun(t, "change", "get", id)
 	require.Regexp(t, `1 of 1 approvals: pam[^;]*; sam.*\(no longer counts\)`, review)

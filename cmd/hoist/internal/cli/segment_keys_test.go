@@ -27,7 +27,7 @@ func segmentLists(t *testing.T, key string) (include, exclude []string) {
 
 func setStdin(t *testing.T, text string) {
 	t.Helper()
-	input, err := os.Open(file(t, "stdin", text))
+	input, err := os.Open(writeTempFile(t, "stdin", text))
 	require.NoError(t, err)
 	previous := os.Stdin
 	os.Stdin = input
@@ -35,13 +35,13 @@ func setStdin(t *testing.T, text string) {
 }
 
 func TestSegmentKeys_FromFilesAndStandardInput(t *testing.T) {
-	dev(t)
-	customers := file(t, "customers.csv", "\ufeffName;ID\r\n\"Bond; J\";007\r\nAnn;008\r\n")
+	startDevServer(t)
+	customers := writeTempFile(t, "customers.csv", "\ufeffName;ID\r\n\"Bond; J\";007\r\nAnn;008\r\n")
 	setStdin(t, "id\n013\n")
 	mustRun(t, "segment", "set", "beta", "--keys-from", customers, "--column", "id", "--include", "001", "--exclude-from", "-")
 	setStdin(t, "\ufeff009\r\n010\r\n")
 	mustRun(t, "segment", "add", "beta", "002", "-")
-	mustRun(t, "segment", "remove", "beta", "--keys-from", file(t, "gone.txt", "008\r\n010\r\n"))
+	mustRun(t, "segment", "remove", "beta", "--keys-from", writeTempFile(t, "gone.txt", "008\r\n010\r\n"))
 
 	setStdin(t, "")
 	for words, args := range map[string][]string{
@@ -63,7 +63,7 @@ func TestSegmentKeys_FromFilesAndStandardInput(t *testing.T) {
 
 func TestSegmentKeys_LargeFileInProtectedEnvironment(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "segment", "set", "customers", "--include", "first")
 	mustRun(t, "env", "policy", "--protected", "--approvals", "1")
 	var keys strings.Builder
@@ -71,10 +71,10 @@ func TestSegmentKeys_LargeFileInProtectedEnvironment(t *testing.T) {
 	for i := range manyKeys {
 		fmt.Fprintf(&keys, "%07d\n", i)
 	}
-	args := []string{"segment", "add", "customers", "--keys-from", file(t, "keys.txt", keys.String())}
-	require.Contains(t, hoist(t, append(args, "--dry-run")...).Stderr, "sending 50000 keys in one write (timeout 16s)")
-	id := openRequest(t, args...)
-	require.Contains(t, mustRun(t, "change", "approve", id, "--token", second(t, "bob", "approver")), "and 49980 more")
+	args := []string{"segment", "add", "customers", "--keys-from", writeTempFile(t, "keys.txt", keys.String())}
+	require.Contains(t, runHoist(t, append(args, "--dry-run")...).Stderr, "sending 50000 keys in one write (timeout 16s)")
+	id := openChangeRequest(t, args...)
+	require.Contains(t, mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver")), "and 49980 more")
 	mustRun(t, "change", "apply", id)
 	include, _ := segmentLists(t, "customers")
 	require.Equal(t, manyKeys+1, len(include))
@@ -82,10 +82,10 @@ func TestSegmentKeys_LargeFileInProtectedEnvironment(t *testing.T) {
 }
 
 func TestWrites_WarnOfKeysThatCannotMatch(t *testing.T) {
-	url := dev(t)
+	url := startDevServer(t)
 	warns := func(words string, args ...string) {
 		t.Helper()
-		got := hoist(t, append([]string{"segment"}, args...)...)
+		got := runHoist(t, append([]string{"segment"}, args...)...)
 		require.Zero(t, got.Code, got.Stderr)
 		require.Contains(t, got.Stderr, words)
 	}
@@ -93,7 +93,7 @@ func TestWrites_WarnOfKeysThatCannotMatch(t *testing.T) {
 	warns(`warning: "a,b" is one key`, "set", "beta", "--include", "a,b")
 	warns(`warning: /exclude/0: "user-7\r"`, "set", "beta", "--exclude", "user-7\r")
 	warns(`warning: /add/1: "\ufeffuser-8"`, "add", "beta", "user-1", "\ufeffuser-8")
-	require.Equal(t, "No user is affected.\n", hoist(t, "segment", "remove", "beta", "\ufeffuser-8").Stderr)
+	require.Equal(t, "No user is affected.\n", runHoist(t, "segment", "remove", "beta", "\ufeffuser-8").Stderr)
 
 	for _, c := range []struct{ method, path, body, field string }{
 		{http.MethodPost, "segments", `{"key":"rest","include":["a "]}`, "/include/0"},
@@ -114,14 +114,14 @@ func TestWrites_WarnOfKeysThatCannotMatch(t *testing.T) {
 
 func TestSegmentKeys_ReportsLikelyMistakes(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	first, second := file(t, "a.txt", "001\n002\n"), file(t, "b.txt", "1\n002\n")
-	mustRun(t, "segment", "set", "-f", file(t, "beta.yaml", "{key: beta, rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}"), "beta")
+	startDevServer(t)
+	first, second := writeTempFile(t, "a.txt", "001\n002\n"), writeTempFile(t, "b.txt", "1\n002\n")
+	mustRun(t, "segment", "set", "-f", writeTempFile(t, "beta.yaml", "{key: beta, rules: [{if: [{attribute: plan, operator: in, values: [team]}]}]}"), "beta")
 	for _, option := range []string{"--keys-from", "--exclude-from"} {
-		require.Equal(t, failure.ExitUsage, hoist(t, "segment", "set", "beta", option, first, option, second).Code)
+		require.Equal(t, failure.ExitUsage, runHoist(t, "segment", "set", "beta", option, first, option, second).Code)
 	}
-	require.Contains(t, hoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "1 of its 1 rule")
-	require.Contains(t, hoist(t, "segment", "remove", "beta", "--keys-from", second).Stderr, `1 of the keys to remove are not in the include list, such as "1"`)
-	require.NotContains(t, hoist(t, "segment", "remove", "beta", "001").Stderr, "warning")
-	require.Contains(t, hoist(t, "segment", "add", "beta", first).Stderr, "is used as a key")
+	require.Contains(t, runHoist(t, "segment", "set", "beta", "--keys-from", first).Stderr, "1 of its 1 rule")
+	require.Contains(t, runHoist(t, "segment", "remove", "beta", "--keys-from", second).Stderr, `1 of the keys to remove are not in the include list, such as "1"`)
+	require.NotContains(t, runHoist(t, "segment", "remove", "beta", "001").Stderr, "warning")
+	require.Contains(t, runHoist(t, "segment", "add", "beta", first).Stderr, "is used as a key")
 }

@@ -10,13 +10,13 @@ import (
 
 func TestSegmentGet_WarnsOfRuleThatMatchesAllUsers(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	rejected := hoist(t, "segment", "set", "beta", "-f", hoisttest.File(t, "null.yaml", "rules: [null]"))
+	startDevServer(t)
+	rejected := runHoist(t, "segment", "set", "beta", "-f", hoisttest.WriteTempFile(t, "null.yaml", "rules: [null]"))
 	require.NotZero(t, rejected.Code)
 	require.Contains(t, rejected.Stderr, "/rules/0: list item is null")
 
-	mustRun(t, "segment", "set", "beta", "-f", hoisttest.File(t, "empty.yaml", "rules: [{}]"))
-	got := hoist(t, "segment", "get", "beta")
+	mustRun(t, "segment", "set", "beta", "-f", hoisttest.WriteTempFile(t, "empty.yaml", "rules: [{}]"))
+	got := runHoist(t, "segment", "get", "beta")
 	require.Zero(t, got.Code)
 	require.Contains(t, got.Stderr, "warning: /rules/0: the rule has no clauses")
 }

@@ -20,7 +20,7 @@ func startThreeServers(t *testing.T, configure ...func(*processes.Server)) []*pr
 	if testing.Short() {
 		t.Skip("starts three processes")
 	}
-	isolate(t)
+	isolateConfig(t)
 	children, err := processes.New(t.TempDir(), processes.ClusterSize)
 	require.NoError(t, err)
 	for _, c := range children {
@@ -42,7 +42,7 @@ func startThreeServers(t *testing.T, configure ...func(*processes.Server)) []*pr
 
 func TestCluster_AcceptsWritesAnywhereAndSurvivesOneFailure_Long(t *testing.T) {
 	children := startThreeServers(t)
-	require.Equal(t, "node-1\nnode-2\nnode-3\n", sortedLines(mustRun(t, "cluster", "members", "-o", "name")))
+	require.Equal(t, "node-1\nnode-2\nnode-3\n", sortedUniqueLines(mustRun(t, "cluster", "members", "-o", "name")))
 	require.Contains(t, mustRun(t, "cluster", "status"), "quorum     2 of 3 voters; can lose 1 more server")
 
 	for _, c := range children {
@@ -79,7 +79,7 @@ func TestCluster_AcceptsWritesAnywhereAndSurvivesOneFailure_Long(t *testing.T) {
 	mustRun(t, "flag", "get", "made-without-leader", "--addr", children[1].HTTP)
 }
 
-func sortedLines(text string) string {
+func sortedUniqueLines(text string) string {
 	lines := map[string]bool{}
 	for line := range strings.Lines(text) {
 		lines[line] = true

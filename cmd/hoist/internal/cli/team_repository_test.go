@@ -15,11 +15,11 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// dependentFlag uses the segment and the flag in teamFiles.
+// dependentFlag uses the segment and the flag in teamManifest.
 const dependentFlag = "flags:\n" + otherTeamFlag + "    enabled: true\n    prerequisites: [{flag: fee, variants: [\"on\"]}]\n"
 
-// manualBlock returns the first code block after a heading of the manual.
-func manualBlock(t *testing.T, page, heading string) string {
+// manualCodeBlock returns the first code block after a heading of the manual.
+func manualCodeBlock(t *testing.T, page, heading string) string {
 	text, err := os.ReadFile("../../../../docs/" + page)
 	require.NoError(t, err)
 	return string(regexp.MustCompile("(?s)## " + heading + "\n.*?```\\w+\n(.*?)```").FindSubmatch(text)[1])
@@ -35,7 +35,7 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 	var workflow struct {
 		Jobs map[string]struct{ Steps []struct{ Run string } }
 	}
-	require.NoError(t, yaml.Unmarshal([]byte(manualBlock(t, "guides/flags-as-code.md", "CI pipelines")), &workflow))
+	require.NoError(t, yaml.Unmarshal([]byte(manualCodeBlock(t, "guides/flags-as-code.md", "CI pipelines")), &workflow))
 	self, err := os.Executable()
 	require.NoError(t, err)
 	bin, repository := t.TempDir(), t.TempDir()
@@ -55,17 +55,17 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 		return string(out)
 	}
 
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "production", "--protected=false")
-	mustRun(t, "apply", file(t, "payments.yaml", teamFiles), "-e", "production")
-	withToken(t, strings.TrimSpace(mustRun(t, strings.Fields(manualBlock(t, "operations/teams.md", "A team's own repository"))[1:]...)))
+	mustRun(t, "apply", writeTempFile(t, "payments.yaml", teamManifest), "-e", "production")
+	useToken(t, strings.TrimSpace(mustRun(t, strings.Fields(manualCodeBlock(t, "operations/teams.md", "A team's own repository"))[1:]...)))
 
-	require.NoError(t, writeUnder(repository, "flags/search.yaml", strings.Replace(dependentFlag, "[vip]", "[vpi]", 1)))
+	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", strings.Replace(dependentFlag, "[vip]", "[vpi]", 1)))
 	require.Contains(t, runJob("review", failure.ExitFailed), `segment "vpi" does not exist`)
-	require.NoError(t, writeUnder(repository, "flags/search.yaml", strings.Replace(dependentFlag, `["on"]`, `["yes"]`, 1)))
+	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", strings.Replace(dependentFlag, `["on"]`, `["yes"]`, 1)))
 	require.Contains(t, runJob("review", failure.ExitFailed), `has no variant "yes"`)
 
-	require.NoError(t, writeUnder(repository, "flags/search.yaml", dependentFlag))
+	require.NoError(t, writeFileInDir(repository, "flags/search.yaml", dependentFlag))
 	require.Contains(t, runJob("review", 0), "rank")
 	runJob("apply", 0)
 	require.Equal(t, "fee\nrank\n", mustRun(t, "flag", "list", "-e", "production", "-o", "name"))
@@ -77,12 +77,12 @@ func TestManual_PipelineWorksInTeamRepository_Long(t *testing.T) {
 
 func TestValidate_AllowsExternalReferences(t *testing.T) {
 	t.Parallel()
-	path := file(t, "search.yaml", dependentFlag)
+	path := writeTempFile(t, "search.yaml", dependentFlag)
 	mustFail(t, failure.ExitFailed, "--allow-external", "validate", path)
 	require.Regexp(t, `(?s):2:5: warning reference.external: flag rank: flag fee .*segment vip .*1 flag\(s\) and 0 segment`, mustRun(t, "validate", path, "--allow-external"))
 
 	for _, own := range []string{"segments: [{key: VIP}]", "  - {key: fee, type: string, variants: {low: a}, default: low}"} {
-		got := hoist(t, "validate", file(t, "search.yaml", dependentFlag+own), "--allow-external")
+		got := runHoist(t, "validate", writeTempFile(t, "search.yaml", dependentFlag+own), "--allow-external")
 		require.Equal(t, failure.ExitFailed, got.Code)
 		require.Contains(t, got.Stdout, "error reference.")
 	}
@@ -90,10 +90,10 @@ func TestValidate_AllowsExternalReferences(t *testing.T) {
 
 func TestDev_CreatesPlaceholdersForExternalReferences(t *testing.T) {
 	t.Parallel()
-	isolate(t)
-	path := file(t, "search.yaml", dependentFlag)
+	isolateConfig(t)
+	path := writeTempFile(t, "search.yaml", dependentFlag)
 	mustFail(t, failure.ExitFailed, "--allow-external", "dev", path, "--http", "127.0.0.1:0")
-	dev(t, path, "--allow-external")
+	startDevServer(t, path, "--allow-external")
 	require.Contains(t, mustRun(t, "eval", "rank", "-c", "targetingKey=ann"), "false")
 	mustRun(t, "segment", "add", "vip", "ann")
 	require.Contains(t, mustRun(t, "eval", "rank", "-c", "targetingKey=ann"), "true")
@@ -101,12 +101,12 @@ func TestDev_CreatesPlaceholdersForExternalReferences(t *testing.T) {
 
 func TestSegmentDelete_WarnsAboutTemplates(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	got := hoist(t, "apply", file(t, "flags.yaml", `segments: [{key: staff}]
+	startDevServer(t)
+	got := runHoist(t, "apply", writeTempFile(t, "flags.yaml", `segments: [{key: staff}]
 templates:
   - key: standard
     plan: {strategy: rings, rings: [{name: staff, segments: [staff]}], steps: [{setRing: staff}, {hold: 1h}, {setWeight: 100}, {hold: 1h}], analysis: none}`))
 	require.Zero(t, got.Code, got.Stderr)
 	require.NotContains(t, got.Stderr, "segment.unused")
-	require.Contains(t, hoist(t, "segment", "delete", "staff").Stderr, "template standard names segment staff")
+	require.Contains(t, runHoist(t, "segment", "delete", "staff").Stderr, "template standard names segment staff")
 }

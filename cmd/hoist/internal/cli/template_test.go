@@ -14,8 +14,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// errorRates serves an error rate of 0.01 at /shop and 0.2 at /failing, no value at /empty and 404 elsewhere, and counts the requests.
-func errorRates(t *testing.T) (url string, requests *atomic.Int32) {
+// startErrorRateSource serves an error rate of 0.01 at /shop and 0.2 at /failing, no value at /empty and 404 elsewhere, and counts the requests.
+func startErrorRateSource(t *testing.T) (url string, requests *atomic.Int32) {
 	requests = &atomic.Int32{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		requests.Add(1)
@@ -37,23 +37,23 @@ func templatePlanText(url string) string {
 
 func TestRolloutStart_FromTemplate(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	url, requests := errorRates(t)
+	startDevServer(t)
+	url, requests := startErrorRateSource(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
 	start := []string{"rollout", "start", "--flag", "beta", "--variant", "on"}
 	mustFail(t, failure.ExitNotFound, "dev has no default template", start...)
-	mustRun(t, "template", "put", "standard", "-f", hoisttest.File(t, "plan.yaml", templatePlanText(url)), "--description", "usual")
+	mustRun(t, "template", "put", "standard", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)), "--description", "usual")
 	mustFail(t, failure.ExitNotFound, "name one of: standard", append(start, "--template", "standrad")...)
 	mustRun(t, "template", "put", "standard", "--default")
 	require.Regexp(t, `standard +yes +errors +usual +setWeight 50%`, mustRun(t, "template", "list"))
-	require.Contains(t, hoist(t, append(start, "--arg", "sevrice=x")...).Stderr, `no argument "sevrice"; its analysis.args has: service`)
+	require.Contains(t, runHoist(t, append(start, "--arg", "sevrice=x")...).Stderr, `no argument "sevrice"; its analysis.args has: service`)
 	mustFail(t, failure.ExitUsage, "cannot be combined with a plan file", append(start, "-f", "plan.yaml")...)
 	require.Zero(t, requests.Load())
 
 	require.Regexp(t, `metric errors +Successful +0.01 +`+url+`/shop\?v=on`, mustRun(t, append(start, "--dry-run")...))
 	require.EqualValues(t, 1, requests.Load())
 	for service, warning := range map[string]string{"failing": "does not pass now: its value is 0.2", "empty": "has no data", "absent": "cannot be measured"} {
-		require.Contains(t, hoist(t, append(start, "--dry-run", "--arg", "service="+service)...).Stderr, "warning: metric errors "+warning)
+		require.Contains(t, runHoist(t, append(start, "--dry-run", "--arg", "service="+service)...).Stderr, "warning: metric errors "+warning)
 	}
 	require.Empty(t, mustRun(t, "rollout", "list", "-o", "name"))
 
@@ -64,22 +64,22 @@ func TestRolloutStart_FromTemplate(t *testing.T) {
 
 func TestRolloutStart_PolicyTemplates(t *testing.T) {
 	t.Parallel()
-	approver := protectedDev(t)
-	url, requests := errorRates(t)
+	approver := startProtectedDevServer(t)
+	url, requests := startErrorRateSource(t)
 	mustRun(t, "env", "policy", "--rollouts", "templates")
-	id := openRequest(t, "template", "put", "standard", "--default", "-f", hoisttest.File(t, "plan.yaml", templatePlanText(url)))
+	id := openChangeRequest(t, "template", "put", "standard", "--default", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
 	require.Contains(t, mustRun(t, "change", "approve", id, "--token", approver), "result > 0.05")
 	mustRun(t, "change", "apply", id)
 
 	start := []string{"rollout", "start", "--flag", "beta", "--variant", "on"}
 	other := append(start, "--arg", "service=failing", "--dry-run")
 	mustFail(t, failure.ExitConflict, "only from a template", other...)
-	require.Contains(t, hoist(t, append(other, "--change", "another service")...).Stderr, "no query was run")
-	viewer := second(t, "vera", "viewer")
-	require.NotZero(t, hoist(t, append(start, "--dry-run", "--token", viewer)...).Code)
+	require.Contains(t, runHoist(t, append(other, "--change", "another service")...).Stderr, "no query was run")
+	viewer := createToken(t, "vera", "viewer")
+	require.NotZero(t, runHoist(t, append(start, "--dry-run", "--token", viewer)...).Code)
 	require.Zero(t, requests.Load(), "a dry run sends only what the caller could start")
 
-	id = openRequest(t, append(start, "--arg", "service=empty", "--by", "account")...)
+	id = openChangeRequest(t, append(start, "--arg", "service=empty", "--by", "account")...)
 	shown := mustRun(t, "change", "get", id)
 	require.Contains(t, shown, `arguments {"service":"empty"}`)
 	require.Contains(t, shown, "buckets by account")
@@ -88,15 +88,15 @@ func TestRolloutStart_PolicyTemplates(t *testing.T) {
 
 func TestRolloutStart_Config(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	url, _ := errorRates(t)
+	startDevServer(t)
+	url, _ := startErrorRateSource(t)
 	mustRun(t, "flag", "create", "limit", "--kind", "config", "--type", "string", "--value", "10", "--tag", "search")
-	mustRun(t, "template", "put", "standard", "--default", "-f", hoisttest.File(t, "plan.yaml", templatePlanText(url)))
+	mustRun(t, "template", "put", "standard", "--default", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
 	start := []string{"rollout", "start", "--flag", "limit", "--value", "30"}
 	failed := mustFail(t, failure.ExitRolledBack, "errors", append(start, "--arg", "service=failing", "--wait", "--wait-through-pause")...)
 	require.Equal(t, "30", hoisttest.JSONField(t, failed.Stdout, "value"))
 
-	started := hoist(t, start...)
+	started := runHoist(t, start...)
 	require.Contains(t, started.Stderr, "without targetingKey in their context get the new value only at the completion")
 	require.Contains(t, mustRun(t, "eval", "limit"), "stable")
 	require.Contains(t, mustRun(t, "flag", "kill", "limit"), "rollout of config limit in dev aborted")
@@ -111,17 +111,17 @@ func TestRolloutStart_Config(t *testing.T) {
 
 func TestApply_Templates(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	const flags = "flags: [{key: beta, type: boolean, default: \"off\"}]\n"
 	plan := templatePlanText("http://127.0.0.1:1")
 	template := func(key, fields string) string { return "  - key: " + key + "\n" + fields + "    plan: " + plan + "\n" }
-	file := func(text string) string { return hoisttest.File(t, "flags.yaml", text) }
+	file := func(text string) string { return hoisttest.WriteTempFile(t, "flags.yaml", text) }
 	mustRun(t, "template", "put", "manual", "--default", "-f", file(plan))
 	mustRun(t, "apply", file(flags), "--prune")
 	require.Equal(t, "manual\n", mustRun(t, "template", "list", "-o", "name"), "files without a templates list prune none")
 
 	standard := "templates:\n" + template("standard", "    default: true\n")
-	require.Contains(t, hoist(t, "apply", file(standard), "--prune").Stderr, "would delete every flag")
+	require.Contains(t, runHoist(t, "apply", file(standard), "--prune").Stderr, "would delete every flag")
 	diff := mustFail(t, failure.ExitDifferent, "2 difference(s)", "diff", file(flags+standard), "--prune")
 	require.Equal(t, "No user is affected.\n- template manual\n+ template standard: replaces manual as the default\n", diff.Stdout)
 	mustRun(t, "apply", file(flags+standard), "--prune")
@@ -138,7 +138,7 @@ func TestApply_Templates(t *testing.T) {
 		strings.Replace(standard, "{steps:", "{flag: beta, steps:", 1):    "/plan/flag: each rollout sets this field",
 		strings.Replace(standard, "rollbackWindow:", "rollbackWindo:", 1): "/plan/rollbackWindo: no such field",
 	} {
-		got := hoist(t, "validate", file(text))
+		got := runHoist(t, "validate", file(text))
 		require.NotZero(t, got.Code)
 		require.Contains(t, got.Stdout, finding)
 	}
@@ -148,16 +148,16 @@ func TestApply_Templates(t *testing.T) {
 
 func TestTemplate_RespectsMetricsFile(t *testing.T) {
 	t.Parallel()
-	dev(t, "--metrics-file", hoisttest.File(t, "metrics.yaml", `allowed: {url: "http://127.0.0.1:1"}`))
-	url, requests := errorRates(t)
+	startDevServer(t, "--metrics-file", hoisttest.WriteTempFile(t, "metrics.yaml", `allowed: {url: "http://127.0.0.1:1"}`))
+	url, requests := startErrorRateSource(t)
 	plan := strings.NewReplacer("{{args.service}}?v={{args.cohort}}", "shop", "interval:", "scope: global, interval:").Replace(templatePlanText(url))
-	require.Contains(t, hoist(t, "template", "put", "other", "-f", hoisttest.File(t, "plan.yaml", plan)).Stderr, "/plan/metrics/errors")
-	require.Contains(t, hoist(t, "apply", hoisttest.File(t, "flags.yaml", "templates: [{key: other, plan: "+plan+"}]")).Stderr, "/templates/other/plan/metrics/errors")
+	require.Contains(t, runHoist(t, "template", "put", "other", "-f", hoisttest.WriteTempFile(t, "plan.yaml", plan)).Stderr, "/plan/metrics/errors")
+	require.Contains(t, runHoist(t, "apply", hoisttest.WriteTempFile(t, "flags.yaml", "templates: [{key: other, plan: "+plan+"}]")).Stderr, "/templates/other/plan/metrics/errors")
 	require.Empty(t, mustRun(t, "template", "list", "-o", "name"))
 
 	// An address with arguments is checked when it is queried.
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	mustRun(t, "template", "put", "other", "--default", "-f", hoisttest.File(t, "plan.yaml", templatePlanText(url)))
-	require.Contains(t, hoist(t, "rollout", "start", "--flag", "beta", "--variant", "on", "--dry-run").Stderr, "metrics_file")
+	mustRun(t, "template", "put", "other", "--default", "-f", hoisttest.WriteTempFile(t, "plan.yaml", templatePlanText(url)))
+	require.Contains(t, runHoist(t, "rollout", "start", "--flag", "beta", "--variant", "on", "--dry-run").Stderr, "metrics_file")
 	require.Zero(t, requests.Load())
 }

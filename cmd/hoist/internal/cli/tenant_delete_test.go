@@ -9,14 +9,14 @@ import (
 )
 
 func TestTenantDelete_RequiresNameConfirmation(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "tenant", "create", "acme")
 	mustRun(t, "flag", "create", "checkout", "--tenant", "acme")
 	mustRun(t, "tenant", "delete", "acme", "--dry-run")
-	typeInput(t, "yes\n")
+	typeOnStdin(t, "yes\n")
 	mustFail(t, failure.ExitFailed, "its name was not confirmed", "tenant", "delete", "acme")
 	mustFail(t, failure.ExitConflict, "it cannot be deleted", "tenant", "delete", "default")
-	typeInput(t, "acme\n")
+	typeOnStdin(t, "acme\n")
 	mustRun(t, "tenant", "delete", "acme")
 	require.NotContains(t, mustRun(t, "tenant", "list"), "acme")
 	mustFail(t, failure.ExitNotFound, `tenant "acme" not found`, "tenant", "delete", "acme", "--yes")

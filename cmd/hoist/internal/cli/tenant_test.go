@@ -14,7 +14,7 @@ import (
 // Two tenants with their own users and the same flag keys do not affect each other.
 func TestTenants_AreIsolated(t *testing.T) {
 	t.Parallel()
-	dev(t, filepath.Join("..", "..", "..", "..", "examples", "shop"))
+	startDevServer(t, filepath.Join("..", "..", "..", "..", "examples", "shop"))
 	mustRun(t, "tenant", "create", "acme", "--name", "Acme Inc.")
 	mustFail(t, failure.ExitConflict, "another name", "tenant", "create", "acme", "--name", "Other")
 	mustFail(t, failure.ExitFailed, "invalid key", "tenant", "create", "not a key")
@@ -50,16 +50,16 @@ func TestTenants_AreIsolated(t *testing.T) {
 // The audit log has one hash chain for all tenants, so only an export of all tenants can be verified.
 func TestAuditVerify_ExportOfAllTenants(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "tenant", "create", "acme")
 	mustRun(t, "flag", "create", "a", "--tenant", "acme")
 	mustRun(t, "flag", "create", "b")
 	ann := strings.TrimSpace(mustRun(t, "token", "create", "--tenant", "acme", "--kind", "adm", "--role", "admin", "--owner", "ann"))
-	mustFail(t, failure.ExitFailed, "--tenant '*'", "audit", "verify", "--file", file(t, "some.jsonl", mustRun(t, "audit", "export", "--tenant", "acme")))
+	mustFail(t, failure.ExitFailed, "--tenant '*'", "audit", "verify", "--file", writeTempFile(t, "some.jsonl", mustRun(t, "audit", "export", "--tenant", "acme")))
 	all := mustRun(t, "audit", "export", "--tenant", "*")
 	require.Contains(t, all, "flag/a")
 	require.Contains(t, all, "flag/b")
-	require.Contains(t, mustRun(t, "audit", "verify", "--file", file(t, "all.jsonl", all)), "complete and unaltered")
+	require.Contains(t, mustRun(t, "audit", "verify", "--file", writeTempFile(t, "all.jsonl", all)), "complete and unaltered")
 	hoisttest.Setenv(t, "HOIST_TOKEN", ann)
 	mustFail(t, failure.ExitNotFound, "no tenant", "audit", "export", "--tenant", "*")
 }

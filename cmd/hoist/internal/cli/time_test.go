@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTimes_DenoteTheScheduledInstant(t *testing.T) {
+func TestTimeOutput_MatchesScheduledInstant(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	printed := regexp.MustCompile(`2040-\S+ \S+`)
 	requireInstant := func(want, text string) {
 		t.Helper()
@@ -31,7 +31,7 @@ func TestTimes_DenoteTheScheduledInstant(t *testing.T) {
 
 	mustRun(t, "flag", "create", "b", "--change", "add b")
 	id = strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
-	mustRun(t, "change", "approve", id, "--token", second(t, "bob", "approver"))
+	mustRun(t, "change", "approve", id, "--token", createToken(t, "bob", "approver"))
 	mustRun(t, "change", "schedule", id, "--at", "2040-07-01T06:00", "--timezone", "America/New_York")
 	require.Contains(t, mustRun(t, "change", "get", id), "scheduled for 2040-07-01 06:00:00-04:00 America/New_York\n")
 

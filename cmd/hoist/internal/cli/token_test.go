@@ -16,7 +16,7 @@ import (
 
 func TestToken_CreateListRevoke(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	root := hoisttest.Getenv(t, "HOIST_TOKEN")
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	editor := strings.TrimSpace(mustRun(t, "token", "create", "--kind", "adm", "--role", "editor", "--owner", "ann", "-e", "dev", "--name", "laptop"))
@@ -27,7 +27,7 @@ func TestToken_CreateListRevoke(t *testing.T) {
 	require.Equal(t, "ann", shown.Token["owner"])
 	require.Equal(t, []any{"dev"}, shown.Token["environments"])
 
-	withToken(t, editor)
+	useToken(t, editor)
 	mustRun(t, "flag", "disable", "checkout")
 	mustFail(t, failure.ExitDenied, "needs operator", "flag", "kill", "checkout")
 	mustFail(t, failure.ExitDenied, "not for \"production\"", "flag", "create", "x", "-e", "production")
@@ -36,20 +36,20 @@ func TestToken_CreateListRevoke(t *testing.T) {
 	mustFail(t, failure.ExitNotFound, "no tenant", "flag", "list", "--tenant", "acme")
 	require.Equal(t, "dev\n", mustRun(t, "env", "list", "-o", "name"), "others are not its business")
 
-	withToken(t, root)
+	useToken(t, root)
 	require.Contains(t, mustRun(t, "token", "revoke", editor, "--reason", "lost"), "revoked at revision")
 	require.Contains(t, mustRun(t, "token", "list", "--all"), "lost")
 	require.NotContains(t, mustRun(t, "token", "list"), "laptop")
-	withToken(t, editor)
+	useToken(t, editor)
 	mustFail(t, failure.ExitDenied, "was revoked", "flag", "list")
-	withToken(t, "hst_adm_typo")
+	useToken(t, "hst_adm_typo")
 	mustFail(t, failure.ExitDenied, "was truncated", "flag", "list")
 }
 
 func TestTokenBootstrap_WorksOnce(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	withToken(t, "")
+	startDevServer(t)
+	useToken(t, "")
 	mustFail(t, failure.ExitConflict, "hoist token create", "token", "bootstrap")
 	hoisttest.Setenv(t, "XDG_CONFIG_HOME", t.TempDir())
 	mustFail(t, failure.ExitDenied, "hoist token bootstrap", "flag", "list")
@@ -57,8 +57,8 @@ func TestTokenBootstrap_WorksOnce(t *testing.T) {
 
 func TestDev_SavesTokenForOtherCommands(t *testing.T) {
 	t.Parallel()
-	url := dev(t)
-	withToken(t, "")
+	url := startDevServer(t)
+	useToken(t, "")
 	mustRun(t, "flag", "list")
 	path := remote.SavedTokenPath(hoisttest.Variables(t), url)
 	info, err := os.Stat(path)
@@ -72,13 +72,13 @@ func TestDev_KeepsTokensWithDataDir(t *testing.T) {
 	data := t.TempDir()
 	var first string
 	t.Run("first start", func(t *testing.T) {
-		dev(t, "--data-dir", data)
+		startDevServer(t, "--data-dir", data)
 		first = hoisttest.Getenv(t, "HOIST_TOKEN")
 		mustRun(t, "flag", "create", "kept")
 	})
 	require.Empty(t, remote.SavedToken(hoisttest.Variables(t), "127.0.0.1:7700"))
 	t.Run("second start", func(t *testing.T) {
-		dev(t, "--data-dir", data)
+		startDevServer(t, "--data-dir", data)
 		require.Equal(t, first, hoisttest.Getenv(t, "HOIST_TOKEN"))
 		mustRun(t, "flag", "get", "kept")
 	})
@@ -86,7 +86,7 @@ func TestDev_KeepsTokensWithDataDir(t *testing.T) {
 
 func TestInsecureNoAuth_RequiresNoToken(t *testing.T) {
 	t.Parallel()
-	dev(t, "--insecure-no-auth")
+	startDevServer(t, "--insecure-no-auth")
 	mustRun(t, "flag", "create", "checkout")
 	mustRun(t, "token", "create", "--kind", "adm", "--role", "admin", "--everywhere", "--owner", "ann") // recovery after losing the first token
 	mustFail(t, failure.ExitConflict, "hoist token create", "token", "bootstrap")
@@ -94,9 +94,9 @@ func TestInsecureNoAuth_RequiresNoToken(t *testing.T) {
 
 func TestBreakGlassToken_RequiresReason(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
-	withToken(t, strings.TrimSpace(mustRun(t, "token", "create", "--kind", "brk", "--owner", "ann")))
+	useToken(t, strings.TrimSpace(mustRun(t, "token", "create", "--kind", "brk", "--owner", "ann")))
 	mustRun(t, "flag", "get", "checkout")
 	mustFail(t, failure.ExitFailed, "reason", "flag", "kill", "checkout")
 	mustRun(t, "flag", "kill", "checkout", "--reason", "payment errors")

@@ -11,13 +11,13 @@ import (
 
 func TestUI_PrintsSignInURL(t *testing.T) {
 	t.Parallel()
-	url := dev(t)
+	url := startDevServer(t)
 	require.Regexp(t, "^"+url+"/ui/#code=\\w+\n$", mustRun(t, "ui", "--print"))
 	mustFail(t, failure.ExitDenied, "token", "ui", "--print", "--token", "hst_adm_wrong")
 }
 
 func TestUI_TimesOutOnUnresponsiveServer(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	silent, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections but never responds
 	require.NoError(t, err)
 	defer func() { require.NoError(t, silent.Close()) }()

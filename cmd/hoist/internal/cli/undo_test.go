@@ -11,7 +11,7 @@ import (
 
 func TestFlagKill_SeveralFlagsAtomically(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	for _, key := range []string{"a", "b", "c"} {
 		mustRun(t, "flag", "create", key, "--enabled", "--tag", map[bool]string{true: "cart", false: "other"}[key != "c"])
 	}
@@ -43,7 +43,7 @@ func TestFlagKill_SeveralFlagsAtomically(t *testing.T) {
 // Member edits are deltas, so a change request must keep all of them and show them to the approver.
 func TestEditChange_AccumulatesMemberEdits(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "-e", "production", "--approvals", "0")
 	mustRun(t, "segment", "create", "beta", "--include", "bob", "-e", "production", "--change", "members")
 	id := strings.TrimSpace(mustRun(t, "change", "list", "-o", "name"))
@@ -62,7 +62,7 @@ func TestEditChange_AccumulatesMemberEdits(t *testing.T) {
 // An open change request accepts successive writes, and each edit builds on the previous one.
 func TestEditChange_AccumulatesWrites(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "-e", "production", "--approvals", "0")
 	for _, key := range []string{"a", "b", "c"} {
 		mustRun(t, "flag", "create", key, "--enabled", "-e", "production", "--change", key)
@@ -84,7 +84,7 @@ func TestEditChange_AccumulatesWrites(t *testing.T) {
 
 func TestFlagUndo_RevertsLastChange(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "a", "--enabled")
 	mustFail(t, failure.ExitFailed, "its creation", "flag", "undo", "a")
 	mustRun(t, "flag", "set", "a", "--owner", "ann")
@@ -115,7 +115,7 @@ func TestFlagUndo_RevertsLastChange(t *testing.T) {
 // A caller who cannot read an environment learns nothing about its change requests, even by ID.
 func TestChange_HiddenFromOtherEnvironments(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "env", "policy", "-e", "production", "--approvals", "0")
 	mustRun(t, "flag", "create", "a", "-e", "production", "--description", "secret plan", "--change", "a")
 	mustRun(t, "change", "apply", strings.TrimSpace(mustRun(t, "change", "list", "-o", "name")))
@@ -124,8 +124,8 @@ func TestChange_HiddenFromOtherEnvironments(t *testing.T) {
 	mustRun(t, "env", "policy", "-e", "production", "--protected=false")
 	mustRun(t, "flag", "set", "a", "--owner", "bob", "-e", "production") // makes the request's base revision outdated
 	mustRun(t, "flag", "create", "b")
-	withToken(t, strings.TrimSpace(mustRun(t, "token", "create", "--kind", "adm", "--role", "editor", "-e", "dev", "--owner", "eve")))
-	got := hoist(t, "flag", "enable", "b", "--edit-change", id)
+	useToken(t, strings.TrimSpace(mustRun(t, "token", "create", "--kind", "adm", "--role", "editor", "-e", "dev", "--owner", "eve")))
+	got := runHoist(t, "flag", "enable", "b", "--edit-change", id)
 	require.NotZero(t, got.Code)
 	require.NotContains(t, got.Stdout+got.Stderr, "secret plan")
 }
@@ -133,7 +133,7 @@ func TestChange_HiddenFromOtherEnvironments(t *testing.T) {
 // If the last change was not an edit, undo must not revert the edit before it.
 func TestFlagUndo_RevertsOnlyTheLastChange(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "a", "--enabled")
 	mustRun(t, "flag", "set", "a", "--owner", "ann")
 	mustRun(t, "flag", "schedule", "create", "a", "--disable", "--at", "2099-01-01T00:00:00Z")

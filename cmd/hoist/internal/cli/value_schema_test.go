@@ -12,7 +12,7 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-const schemaFlags = `flags:
+const flagsWithSchemaYAML = `flags:
   - key: limits
     type: object
     default: small
@@ -34,14 +34,14 @@ const schemaFlags = `flags:
 
 func TestValueSchema_FromFilesToManifest(t *testing.T) {
 	t.Parallel()
-	dev(t)
-	valid := hoisttest.File(t, "flags.yaml", schemaFlags)
-	tight := hoisttest.File(t, "tight.yaml", strings.ReplaceAll(schemaFlags, "maximum: 5", "maximum: 4"))
+	startDevServer(t)
+	valid := hoisttest.WriteTempFile(t, "flags.yaml", flagsWithSchemaYAML)
+	tight := hoisttest.WriteTempFile(t, "tight.yaml", strings.ReplaceAll(flagsWithSchemaYAML, "maximum: 5", "maximum: 4"))
 	offline := mustFail(t, failure.ExitFailed, "2 error(s)", "validate", "-f", tight).Stdout
 	require.Regexp(t, `tight.yaml:9:\d\d: .*variant "patient" at /retries: must be at most 4, got 5\n.*tight.yaml:17:`, offline)
 
 	mustRun(t, "apply", "-f", valid)
-	mustRun(t, "diff", "-f", hoisttest.File(t, "exported.yaml", mustRun(t, "export")))
+	mustRun(t, "diff", "-f", hoisttest.WriteTempFile(t, "exported.yaml", mustRun(t, "export")))
 	mustRun(t, "diff", "-f", valid)
 	diff := hoisttest.Run(t, "diff", "-f", tight)
 	require.Contains(t, diff.Stdout, "schema/properties/retries/maximum 5 → 4")
@@ -61,9 +61,9 @@ func TestValueSchema_FromFilesToManifest(t *testing.T) {
 
 func TestApply_CloudBeesKeepsSchemasAndOwners(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	native := func(value, owner, schema string) string {
-		return hoisttest.File(t, "flags.yaml", "segments: [{key: vip"+owner+", rules: [{if: [{attribute: plan, operator: in, values: [pro]}]}]}]\n"+
+		return hoisttest.WriteTempFile(t, "flags.yaml", "segments: [{key: vip"+owner+", rules: [{if: [{attribute: plan, operator: in, values: [pro]}]}]}]\n"+
 			"flags: [{key: color, type: string, enabled: true, default: "+value+", variants: [{key: "+value+", value: "+value+"}]"+owner+schema+"}]")
 	}
 	tree := func(value string) string {

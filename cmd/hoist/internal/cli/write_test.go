@@ -11,11 +11,11 @@ import (
 // If a write of many flags is rejected because of one, the error names that flag and suggests the list command.
 func TestWrite_ErrorNamesTheObject(t *testing.T) {
 	t.Parallel()
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "beta", "--default", "off", "--enabled")
-	plan := planFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
+	plan := writePlanFile(t, "steps: [{setWeight: 10}, {hold: {}}]\nanalysis: none\n")
 	mustRun(t, "rollout", "start", "-f", plan)
-	empty := file(t, "none.yaml", "flags: []\n")
+	empty := writeTempFile(t, "none.yaml", "flags: []\n")
 	mustFail(t, failure.ExitConflict, `flag "beta" in default/dev: rollout/`, "apply", "-f", empty, "--prune")
 
 	mustFail(t, failure.ExitNotFound, "try: hoist flag list", "rollout", "start", "-f", plan, "-e", "staging")

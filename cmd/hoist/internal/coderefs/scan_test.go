@@ -13,8 +13,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// writeTree creates files in a temporary directory and makes it the working directory.
-func writeTree(t *testing.T, files map[string]string) {
+// chdirToTempTree creates files in a temporary directory and makes it the working directory.
+func chdirToTempTree(t *testing.T, files map[string]string) {
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Chdir(t.TempDir())
@@ -24,7 +24,7 @@ func writeTree(t *testing.T, files map[string]string) {
 	}
 }
 
-func locations(t *testing.T, key string, dirs []string, excludes ...string) (found []string) {
+func scanForLocations(t *testing.T, key string, dirs []string, excludes ...string) (found []string) {
 	t.Helper()
 	result, err := Scan(t.Context(), dirs, Options{Keys: []string{key}, Excludes: excludes})
 	require.NoError(t, err)
@@ -37,7 +37,7 @@ func locations(t *testing.T, key string, dirs []string, excludes ...string) (fou
 func TestScan_MatchesKeysAndTheirNames(t *testing.T) {
 	const certain, possible, none = "certain", "possible", ""
 	long := strings.Repeat("k", 128)
-	writeTree(t, nil)
+	chdirToTempTree(t, nil)
 	for _, c := range []struct{ key, text, want string }{
 		{"new-checkout", `flags.Bool("new-checkout", false) && on("new-checkout")`, certain},
 		{"new-checkout", "flag: new-checkout", certain},
@@ -85,7 +85,7 @@ func TestScan_MatchesKeysAndTheirNames(t *testing.T) {
 }
 
 func TestScan_ListsUsesOfConstants(t *testing.T) {
-	writeTree(t, nil)
+	chdirToTempTree(t, nil)
 	for declaration, use := range map[string]string{
 		`public const string FastPay = "pm-1";`:                  "IsEnabled(Keys.FastPay)",
 		"static final String FAST_PAY =\n\t\"pm-1\";":            "on(FAST_PAY)",
@@ -101,19 +101,19 @@ func TestScan_ListsUsesOfConstants(t *testing.T) {
 	} {
 		require.NoError(t, os.WriteFile("a", []byte("Pay()\n"+use), 0o600))
 		require.NoError(t, os.WriteFile("b", []byte(declaration), 0o600))
-		found := locations(t, "pm-1", []string{"."})
+		found := scanForLocations(t, "pm-1", []string{"."})
 		require.Contains(t, found, "a:2", declaration)
 		require.NotContains(t, found, "a:1", declaration)
 	}
 	for _, text := range []string{`{key: "pm-1"}`, `isOn = client.bool("pm-1")`, `if isOn == "pm-1"`} {
 		require.NoError(t, os.WriteFile("a", []byte("x.key x.isOn"), 0o600))
 		require.NoError(t, os.WriteFile("b", []byte(text), 0o600))
-		require.Equal(t, []string{"b:1"}, locations(t, "pm-1", []string{"."}), text)
+		require.Equal(t, []string{"b:1"}, scanForLocations(t, "pm-1", []string{"."}), text)
 	}
 }
 
 func TestScan_FindsAliases(t *testing.T) {
-	writeTree(t, map[string]string{"a": "user.canDarkMode()\nNIGHT"})
+	chdirToTempTree(t, map[string]string{"a": "user.canDarkMode()\nNIGHT"})
 	scan := func(aliases ...string) (*Result, error) {
 		return Scan(t.Context(), []string{"."}, Options{Keys: []string{"dark-mode", "other"}, Aliases: aliases})
 	}
@@ -131,7 +131,7 @@ func TestScan_ReportsUnsearchedPaths(t *testing.T) {
 		t.Skip("git is not installed")
 	}
 	const pointer = "version https://git-lfs.github.com/spec/v1\n"
-	writeTree(t, map[string]string{"app/a.go": "", "app/sparse.go": "", "app/big.json": pointer, "app/logo.png": pointer, "shared/b.go": "",
+	chdirToTempTree(t, map[string]string{"app/a.go": "", "app/sparse.go": "", "app/big.json": pointer, "app/logo.png": pointer, "shared/b.go": "",
 		"app/.gitignore": "ignored/", "app/ignored/c.go": "a-flag"})
 	require.NoError(t, os.Symlink("../shared", "app/outside"))
 	require.NoError(t, os.Symlink("a.go", "app/inside"))
@@ -149,7 +149,7 @@ func TestScan_ReportsUnsearchedPaths(t *testing.T) {
 	require.ElementsMatch(t, []Unsearched{{"app/big.json", absentLFSFile}, {"app/lib", emptySubmodule}, {"app/sparse.go", absentFile},
 		{"app/outside", outsideLink}}, unsearched([]string{"app"}))
 	require.Empty(t, unsearched([]string{"app", "shared"}, "lib/", "sparse.go", "*.json"))
-	require.Equal(t, []string{"app/ignored/c.go:1"}, locations(t, "a-flag", []string{"app"}))
+	require.Equal(t, []string{"app/ignored/c.go:1"}, scanForLocations(t, "a-flag", []string{"app"}))
 }
 
 func TestScan_CountsLinesInEveryEncoding(t *testing.T) {
@@ -158,9 +158,9 @@ func TestScan_CountsLinesInEveryEncoding(t *testing.T) {
 	require.NoError(t, err)
 	bigEndian, err := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String(text)
 	require.NoError(t, err)
-	writeTree(t, map[string]string{"binary": "\x00\x01" + text, "no-bom": littleEndian[2:], "bom": "\ufeff" + text, "cr": "\r\r'theme'", "crlf": text, "empty": "",
+	chdirToTempTree(t, map[string]string{"binary": "\x00\x01" + text, "no-bom": littleEndian[2:], "bom": "\ufeff" + text, "cr": "\r\r'theme'", "crlf": text, "empty": "",
 		"latin1": "\xe9\n\n'theme'", "minified": "\n\n" + strings.Repeat("x,", 1<<17) + "'theme'", "utf16be": bigEndian, "utf16le": littleEndian})
-	require.Equal(t, []string{"bom:3", "cr:3", "crlf:3", "latin1:3", "minified:3", "no-bom:3", "utf16be:3", "utf16le:3"}, locations(t, "theme", []string{"."}))
+	require.Equal(t, []string{"bom:3", "cr:3", "crlf:3", "latin1:3", "minified:3", "no-bom:3", "utf16be:3", "utf16le:3"}, scanForLocations(t, "theme", []string{"."}))
 }
 
 func TestScan_IgnoresWhatGitIgnores(t *testing.T) {
@@ -171,27 +171,27 @@ func TestScan_IgnoresWhatGitIgnores(t *testing.T) {
 	for _, name := range strings.Fields("a.go a.log keep.log top app/top app/app.log app/b.log app/local.go app/build/x app/p/gen/x app/p/x local.go") {
 		files[name] = "a-flag"
 	}
-	writeTree(t, files)
+	chdirToTempTree(t, files)
 	require.NoError(t, exec.Command("git", "init").Run())
 	for _, dir := range []string{".", "app"} {
 		listed, err := exec.Command("git", "grep", "--untracked", "--line-number", "a-flag", dir).Output()
 		require.NoError(t, err)
-		require.ElementsMatch(t, strings.Fields(strings.ReplaceAll(string(listed), ":a-flag", "")), locations(t, "a-flag", []string{dir}))
+		require.ElementsMatch(t, strings.Fields(strings.ReplaceAll(string(listed), ":a-flag", "")), scanForLocations(t, "a-flag", []string{dir}))
 	}
 }
 
 func TestScan_HandlesExcludesLinksAndOverlaps(t *testing.T) {
-	writeTree(t, map[string]string{"app/a.go": "a-flag", "app/a.md": "a-flag", "app/flags/dev.yaml": "a-flag"})
+	chdirToTempTree(t, map[string]string{"app/a.go": "a-flag", "app/a.md": "a-flag", "app/flags/dev.yaml": "a-flag"})
 	require.NoError(t, os.Symlink("..", "app/loop"))
 	require.NoError(t, os.Symlink("app", "current"))
-	require.Equal(t, []string{"current/a.go:1"}, locations(t, "a-flag", []string{"current", "app"}, "*.md", "/flags/"))
+	require.Equal(t, []string{"current/a.go:1"}, scanForLocations(t, "a-flag", []string{"current", "app"}, "*.md", "/flags/"))
 	result, err := Scan(t.Context(), []string{"app"}, Options{})
 	require.NoError(t, err)
 	require.Equal(t, []Unsearched{{filepath.Join("app", "loop"), outsideLink}}, result.Unsearched)
 }
 
 func TestScan_RejectsBadInput(t *testing.T) {
-	writeTree(t, map[string]string{"a.go": ""})
+	chdirToTempTree(t, map[string]string{"a.go": ""})
 	_, err := Scan(t.Context(), []string{"missing"}, Options{})
 	require.ErrorContains(t, err, "cannot read missing")
 	_, err = Scan(t.Context(), []string{"a.go"}, Options{})
@@ -208,7 +208,7 @@ func TestScan_SearchesTrackedFilesThatMatchGitignore(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("git is not installed")
 	}
-	writeTree(t, map[string]string{"app/.gitignore": "build/", "app/build/gén.py": "a-flag", "app/build/gone.py": "a-flag", "app/build/untracked.py": "a-flag"})
+	chdirToTempTree(t, map[string]string{"app/.gitignore": "build/", "app/build/gén.py": "a-flag", "app/build/gone.py": "a-flag", "app/build/untracked.py": "a-flag"})
 	warnings := func() string {
 		result, err := Scan(t.Context(), []string{"app"}, Options{})
 		require.NoError(t, err)
@@ -220,8 +220,8 @@ func TestScan_SearchesTrackedFilesThatMatchGitignore(t *testing.T) {
 	require.NoError(t, exec.Command("git", "-C", "app", "add", "--force", "build/gén.py", "build/gone.py").Run())
 	require.NoError(t, os.Remove("app/build/gone.py"))
 	for _, dir := range []string{".", "app"} {
-		require.Equal(t, []string{"app/build/gén.py:1"}, locations(t, "a-flag", []string{dir}), dir)
-		require.Empty(t, locations(t, "a-flag", []string{dir}, "build/"), dir)
+		require.Equal(t, []string{"app/build/gén.py:1"}, scanForLocations(t, "a-flag", []string{dir}), dir)
+		require.Empty(t, scanForLocations(t, "a-flag", []string{dir}, "build/"), dir)
 	}
 	require.Empty(t, warnings())
 

@@ -11,7 +11,7 @@ import (
 	hoistv1 "github.com/hoistflags/hoist/transport/api/hoist/v1"
 )
 
-func TestSend_AsksBeforeRemovingFlagInUse(t *testing.T) {
+func TestSend_PromptsBeforeRemovingFlagInUse(t *testing.T) {
 	const inUse = "in use: flag a"
 	for _, c := range []struct {
 		warning, reply string
@@ -39,7 +39,7 @@ func TestSend_AsksBeforeRemovingFlagInUse(t *testing.T) {
 	}
 }
 
-func TestSend_AsksIfUsageCheckTimesOut(t *testing.T) {
+func TestSend_PromptsIfUsageCheckTimesOut(t *testing.T) {
 	var stderr strings.Builder
 	_, err := Send(t.Context(), &App{Stderr: &stderr, Timeout: time.Nanosecond}, &Writing{terminal: strings.NewReader("n\n")},
 		func(ctx context.Context, o *hoistv1.WriteOptions) (*hoistv1.FlagReceipt, error) {

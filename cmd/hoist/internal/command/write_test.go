@@ -23,7 +23,7 @@ func TestAwait_ConfirmsWriteOnEachMember(t *testing.T) {
 	require.ErrorContains(t, a.awaitMember(t.Context(), nil, dead, receipt), "it does not respond")
 }
 
-func serverError(t *testing.T, code string) error {
+func errorWithHoistCode(t *testing.T, code string) error {
 	t.Helper()
 	err := connect.NewError(connect.CodeUnavailable, io.ErrUnexpectedEOF)
 	detail, wrong := connect.NewErrorDetail(&hoistv1.ErrorInfo{Code: code})
@@ -56,7 +56,7 @@ func TestSend_Retries(t *testing.T) {
 					if code == "" {
 						return &hoistv1.FlagReceipt{}, nil
 					}
-					return nil, serverError(t, code)
+					return nil, errorWithHoistCode(t, code)
 				})
 				require.Equal(t, c.code, client.Info(err).GetCode())
 				require.Equal(t, c.code == "", err == nil)

@@ -4,9 +4,9 @@ import "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 
 // Short names for the shared test helpers.
 var (
-	isolate = hoisttest.Isolate
-	dev     = hoisttest.Dev
+	isolate = hoisttest.IsolateConfig
+	dev     = hoisttest.StartDevServer
 	mustRun = hoisttest.MustRun
 )
 
-const shop = hoisttest.Shop
+const shop = hoisttest.ShopExampleDir

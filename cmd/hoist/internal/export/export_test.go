@@ -24,8 +24,8 @@ import (
 )
 
 var (
-	dev  = model.Scope{Tenant: "default", Environment: "dev"}
-	noon = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
+	devScope = model.Scope{Tenant: "default", Environment: "dev"}
+	noon     = time.Date(2026, 5, 4, 12, 0, 0, 0, time.UTC)
 )
 
 // uploadFunc is a Destination.
@@ -41,7 +41,7 @@ func testConfig(t *testing.T, to Destination) Config {
 	return Config{Destination: to, Every: time.Minute, BufferDir: t.TempDir(), BufferBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler)}
 }
 
-func start(t *testing.T, cfg Config) *Exporter {
+func startExporter(t *testing.T, cfg Config) *Exporter {
 	cfg.Registry = prometheus.NewRegistry()
 	e, err := Start(cfg)
 	require.NoError(t, err)
@@ -61,12 +61,12 @@ func metricSum(t *testing.T, e *Exporter, name string) (sum float64) {
 	return sum
 }
 
-func purchase(id string) *collector.Events {
+func purchaseEvent(id string) *collector.Events {
 	return &collector.Events{Outcomes: []collector.Outcome{{Event: "purchase", ID: id, Value: 2.5, At: noon, Units: map[string]string{"targetingKey": "ann"}}}}
 }
 
-// readExport returns the content of each partition.
-func readExport(t *testing.T, dir string) map[string]string {
+// readPartitions returns the content of each partition.
+func readPartitions(t *testing.T, dir string) map[string]string {
 	paths, err := filepath.Glob(filepath.Join(dir, "*", "*", "*", "*"))
 	require.NoError(t, err)
 	partitions := map[string]string{}
@@ -86,7 +86,7 @@ func readExport(t *testing.T, dir string) map[string]string {
 }
 
 func exportedIDs(t *testing.T, dir string) (ids []string) {
-	for line := range strings.Lines(readExport(t, dir)["outcomes/date=2026-05-04/hour=12"]) {
+	for line := range strings.Lines(readPartitions(t, dir)["outcomes/date=2026-05-04/hour=12"]) {
 		var row struct{ ID string }
 		require.NoError(t, json.Unmarshal([]byte(line), &row))
 		ids = append(ids, row.ID)
@@ -96,18 +96,18 @@ func exportedIDs(t *testing.T, dir string) (ids []string) {
 
 func TestExporter_PartitionsByUTCHourOfReceipt(t *testing.T) {
 	dir := t.TempDir()
-	e := start(t, testConfig(t, Folder(dir)))
+	e := startExporter(t, testConfig(t, Folder(dir)))
 	exposure := collector.Exposure{Flag: "button", Variant: "blue", Label: "experiment/colour", At: noon, Units: map[string]string{"account": "a\n\"<ü>"}}
-	require.True(t, e.Append(dev, noon, &collector.Events{Exposures: []collector.Exposure{exposure}}))
-	require.True(t, e.Append(dev, noon.Add(time.Hour-time.Millisecond), purchase("1")))
-	require.True(t, e.Append(dev, noon.Add(12*time.Hour).In(time.FixedZone("", 19800)), purchase("2")))
+	require.True(t, e.Append(devScope, noon, &collector.Events{Exposures: []collector.Exposure{exposure}}))
+	require.True(t, e.Append(devScope, noon.Add(time.Hour-time.Millisecond), purchaseEvent("1")))
+	require.True(t, e.Append(devScope, noon.Add(12*time.Hour).In(time.FixedZone("", 19800)), purchaseEvent("2")))
 	require.NoError(t, e.Close())
 	const row = `{"time":"2026-05-04T12:00:00.000Z","received_at":"%s","tenant":"default","environment":"dev",%s}` + "\n"
 	require.Equal(t, map[string]string{
 		"exposures/date=2026-05-04/hour=12": fmt.Sprintf(row, "2026-05-04T12:00:00.000Z", `"experiment":"colour","flag":"button","variant":"blue","units":{"account":"a\n\"<ü>"}`),
 		"outcomes/date=2026-05-04/hour=12":  fmt.Sprintf(row, "2026-05-04T12:59:59.999Z", `"event":"purchase","id":"1","value":2.5,"units":{"targetingKey":"ann"}`),
 		"outcomes/date=2026-05-05/hour=00":  fmt.Sprintf(row, "2026-05-05T00:00:00.000Z", `"event":"purchase","id":"2","value":2.5,"units":{"targetingKey":"ann"}`),
-	}, readExport(t, dir))
+	}, readPartitions(t, dir))
 	require.Equal(t, 3.0, metricSum(t, e, "hoist_export_events_total"))
 	require.Zero(t, metricSum(t, e, "hoist_export_buffer_bytes"))
 }
@@ -115,17 +115,17 @@ func TestExporter_PartitionsByUTCHourOfReceipt(t *testing.T) {
 func TestExporter_RetryAfterLostResponseReplacesObject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, attempts := t.TempDir(), 0
-		e := start(t, testConfig(t, uploadFunc(func(ctx context.Context, name string, content []byte) error {
+		e := startExporter(t, testConfig(t, uploadFunc(func(ctx context.Context, name string, content []byte) error {
 			err := Folder(dir).Upload(ctx, name, content)
 			if attempts++; attempts == 1 {
 				return errors.New("connection reset")
 			}
 			return err
 		})))
-		e.Append(dev, noon, purchase("1"))
+		e.Append(devScope, noon, purchaseEvent("1"))
 		time.Sleep(90 * time.Second)
 		require.Contains(t, e.Problem(), "uploads fail")
-		e.Append(dev, noon, purchase("2"))
+		e.Append(devScope, noon, purchaseEvent("2"))
 		time.Sleep(time.Minute)
 		require.Empty(t, e.Problem())
 		require.ElementsMatch(t, []string{"1", "2"}, exportedIDs(t, dir))
@@ -141,12 +141,12 @@ func TestExporter_HangingDestinationDropsOnlyWhatExceedsBuffer(t *testing.T) {
 			return ctx.Err()
 		}))
 		cfg.BufferBytes = 2000
-		e := start(t, cfg)
-		e.Append(dev, noon, purchase("first"))
+		e := startExporter(t, cfg)
+		e.Append(devScope, noon, purchaseEvent("first"))
 		time.Sleep(90 * time.Second) // the upload is in progress
 		began, buffered := time.Now(), []string{"first"}
 		for i := range 50 {
-			if e.Append(dev, noon, purchase(fmt.Sprint(i))) {
+			if e.Append(devScope, noon, purchaseEvent(fmt.Sprint(i))) {
 				buffered = append(buffered, fmt.Sprint(i))
 			}
 		}
@@ -165,10 +165,10 @@ func TestExporter_HangingDestinationDropsOnlyWhatExceedsBuffer(t *testing.T) {
 		require.NoError(t, os.WriteFile(files[0], append(content, "\x00\x00\n{\"time\":"...), 0o600))
 		dir := t.TempDir()
 		cfg.Destination = Folder(dir)
-		e = start(t, cfg)
-		require.False(t, e.Append(dev, noon, purchase("too much")))
+		e = startExporter(t, cfg)
+		require.False(t, e.Append(devScope, noon, purchaseEvent("too much")))
 		time.Sleep(90 * time.Second)
-		require.True(t, e.Append(dev, noon, purchase("last")))
+		require.True(t, e.Append(devScope, noon, purchaseEvent("last")))
 		require.NoError(t, e.Close())
 		require.ElementsMatch(t, append(buffered, "last"), exportedIDs(t, dir))
 		require.Equal(t, 3.0, metricSum(t, e, "hoist_export_dropped_events_total"))
@@ -178,8 +178,8 @@ func TestExporter_HangingDestinationDropsOnlyWhatExceedsBuffer(t *testing.T) {
 func TestExporter_LeavesDiskSpaceForRaft(t *testing.T) {
 	cfg := testConfig(t, Folder(t.TempDir()))
 	cfg.DiskSpare = func() int64 { return 1 << 20 }
-	e := start(t, cfg)
-	require.False(t, e.Append(dev, noon, purchase("1")))
+	e := startExporter(t, cfg)
+	require.False(t, e.Append(devScope, noon, purchaseEvent("1")))
 	require.Equal(t, 1.0, metricSum(t, e, "hoist_export_dropped_events_total"))
 	require.NoError(t, e.Close())
 }

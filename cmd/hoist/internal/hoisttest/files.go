@@ -8,16 +8,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// PlanFile writes a plan for the flag beta.
-func PlanFile(t *testing.T, body string) string {
+// WritePlanFile writes a plan for the flag beta.
+func WritePlanFile(t *testing.T, body string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "plan.yaml")
 	require.NoError(t, os.WriteFile(path, []byte("kind: RolloutPlan\nname: beta\nflag: beta\ntarget: {variant: \"on\"}\n"+body), 0o600))
 	return path
 }
 
-// WriteUnder writes a file below dir and creates its parent folders.
-func WriteUnder(dir, name, text string) error {
+// WriteFileInDir writes a file below dir and creates its parent folders.
+func WriteFileInDir(dir, name, text string) error {
 	path := filepath.Join(dir, name)
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err

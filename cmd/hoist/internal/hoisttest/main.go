@@ -39,7 +39,7 @@ func Main(m *testing.M, run func(ctx context.Context, args []string, vars input.
 	os.Exit(m.Run())
 }
 
-// Program runs one command line in this process, with the variables of the test, and returns its exit code.
-func Program(ctx context.Context, t *testing.T, args []string, stdout, stderr io.Writer) int {
+// RunProgram runs one command line in this process, with the variables of the test, and returns its exit code.
+func RunProgram(ctx context.Context, t *testing.T, args []string, stdout, stderr io.Writer) int {
 	return program(ctx, args, Variables(t), stdout, stderr)
 }

@@ -19,15 +19,15 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-// RunEdge runs `hoist edge` in this process until stop is called.
-func RunEdge(t *testing.T, args ...string) (url string, stderr *Buffer, stop func()) {
+// StartEdge runs `hoist edge` in this process until stop is called.
+func StartEdge(t *testing.T, args ...string) (url string, stderr *SyncBuffer, stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	out, stdout := io.Pipe()
-	stderr = &Buffer{}
+	stderr = &SyncBuffer{}
 	done := make(chan int, 1)
 	go func() {
-		done <- Program(ctx, t, append([]string{"edge", "--http", "127.0.0.1:0"}, args...), stdout, stderr)
+		done <- RunProgram(ctx, t, append([]string{"edge", "--http", "127.0.0.1:0"}, args...), stdout, stderr)
 		_ = stdout.Close() // a pipe's Close cannot fail
 	}()
 	lines := bufio.NewScanner(out)
@@ -44,24 +44,24 @@ func RunEdge(t *testing.T, args ...string) (url string, stderr *Buffer, stop fun
 	return lines.Text(), stderr, stop
 }
 
-// Eventually polls for up to a minute until ok returns true.
-func Eventually(t *testing.T, what string, ok func() bool) {
+// WaitFor polls for up to a minute until ok returns true.
+func WaitFor(t *testing.T, what string, ok func() bool) {
 	t.Helper()
 	require.Eventually(t, ok, time.Minute, 20*time.Millisecond, what)
 }
 
-// Shop is the folder of example flags, relative to the packages below internal.
-const Shop = "../../../../examples/shop"
+// ShopExampleDir is the folder of example flags, relative to the packages below internal.
+const ShopExampleDir = "../../../../examples/shop"
 
-// Watching runs a command until the test ends, and returns a function that reads its next line of output.
-func Watching(t *testing.T, args ...string) func() string {
+// StartStreamingCommand runs a command until the test ends, and returns a function that reads its next line of output.
+func StartStreamingCommand(t *testing.T, args ...string) func() string {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	out, stdout := io.Pipe()
-	var stderr Buffer
+	var stderr SyncBuffer
 	done := make(chan int, 1)
 	go func() {
-		done <- Program(ctx, t, args, stdout, &stderr)
+		done <- RunProgram(ctx, t, args, stdout, &stderr)
 		_ = stdout.Close() // a pipe's Close cannot fail
 	}()
 	lines := bufio.NewScanner(out)
@@ -106,7 +106,7 @@ type Result struct {
 func Run(t *testing.T, args ...string) Result {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	code := Program(t.Context(), t, args, &stdout, &stderr)
+	code := RunProgram(t.Context(), t, args, &stdout, &stderr)
 	return Result{code, stdout.String(), stderr.String()}
 }
 
@@ -131,7 +131,7 @@ func MustFail(t *testing.T, code int, words string, args ...string) Result {
 // standard error. The timeout also limits the write itself, which a busy machine can exceed. The command must never succeed.
 func MustTimeOut(t *testing.T, words []string, args ...string) (got Result) {
 	t.Helper()
-	Eventually(t, "a timeout with "+strings.Join(words, " and "), func() bool {
+	WaitFor(t, "a timeout with "+strings.Join(words, " and "), func() bool {
 		got = Run(t, append(slices.Clone(args), "--timeout", "400ms")...)
 		require.NotZero(t, got.Code, "hoist %s: %s", strings.Join(args, " "), got.Stderr)
 		return got.Code == failure.ExitTimeout && !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(got.Stderr, word) })
@@ -139,8 +139,8 @@ func MustTimeOut(t *testing.T, words []string, args ...string) (got Result) {
 	return got
 }
 
-// Isolate shields a test from the user's hoist configuration and environment variables.
-func Isolate(t *testing.T) {
+// IsolateConfig shields a test from the user's hoist configuration and environment variables.
+func IsolateConfig(t *testing.T) {
 	t.Helper()
 	Setenv(t, "XDG_CONFIG_HOME", t.TempDir())
 	for _, name := range []string{"HOIST_ADDR", "HOIST_ENV", "HOIST_TENANT", "HOIST_TOKEN", "HOIST_CA_FILE", "HOIST_CERT_FILE", "HOIST_KEY_FILE"} {
@@ -148,16 +148,16 @@ func Isolate(t *testing.T) {
 	}
 }
 
-// Dev runs `hoist dev` in this process until the test ends, and directs the test's later commands to it.
-func Dev(t *testing.T, args ...string) (url string) {
+// StartDevServer runs `hoist dev` in this process until the test ends, and directs the test's later commands to it.
+func StartDevServer(t *testing.T, args ...string) (url string) {
 	t.Helper()
-	Isolate(t)
+	IsolateConfig(t)
 	ctx, stop := context.WithCancel(context.Background())
 	out, stdout := io.Pipe()
-	var stderr Buffer
+	var stderr SyncBuffer
 	done := make(chan int, 1)
 	go func() {
-		done <- Program(ctx, t, append([]string{"dev", "--http", "127.0.0.1:0"}, args...), stdout, &stderr)
+		done <- RunProgram(ctx, t, append([]string{"dev", "--http", "127.0.0.1:0"}, args...), stdout, &stderr)
 		_ = stdout.Close() // a pipe's Close cannot fail
 	}()
 	lines := bufio.NewScanner(out)
@@ -177,55 +177,55 @@ func Dev(t *testing.T, args ...string) (url string) {
 	return url
 }
 
-// Buffer is a buffer that one goroutine may read while another writes.
-type Buffer struct {
+// SyncBuffer is a buffer that one goroutine may read while another writes.
+type SyncBuffer struct {
 	mu     sync.Mutex
 	buffer bytes.Buffer
 }
 
-func (s *Buffer) Write(p []byte) (int, error) {
+func (s *SyncBuffer) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.buffer.Write(p)
 }
 
-func (s *Buffer) String() string {
+func (s *SyncBuffer) String() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.buffer.String()
 }
 
-// File writes text to a new temporary file and returns its path.
-func File(t *testing.T, name, text string) string {
+// WriteTempFile writes text to a new temporary file and returns its path.
+func WriteTempFile(t *testing.T, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }
 
-// Certified runs `hoist certificate create` and returns a function that maps a file name to its path.
-func Certified(t *testing.T, args ...string) (in func(name string) string) {
+// CreateCertificates runs `hoist certificate create` and returns a function that maps a file name to its path.
+func CreateCertificates(t *testing.T, args ...string) (in func(name string) string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "certificates")
 	MustRun(t, append([]string{"certificate", "create", "--dir", dir}, args...)...)
 	return func(name string) string { return filepath.Join(dir, name) }
 }
 
-// RunServer runs a single-server cluster until the test ends, and directs the test's later commands to it.
-func RunServer(t *testing.T, args ...string) (url string, log *Buffer) {
+// StartServer runs a single-server cluster until the test ends, and directs the test's later commands to it.
+func StartServer(t *testing.T, args ...string) (url string, log *SyncBuffer) {
 	t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
-	log = &Buffer{}
+	log = &SyncBuffer{}
 	done := make(chan int, 1)
 	go func() {
-		done <- Program(ctx, t, append([]string{"server", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0",
+		done <- RunProgram(ctx, t, append([]string{"server", "--http", "127.0.0.1:0", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0",
 			"--bootstrap-expect", "1", "--data-dir", t.TempDir()}, args...), io.Discard, log)
 	}()
 	t.Cleanup(func() {
 		stop()
 		require.Zero(t, <-done, "hoist server: %s", log)
 	})
-	address := AwaitAddress(t, log)
+	address := WaitForAddress(t, log)
 	url = "http://" + address
 	if slices.Contains(args, "--tls-cert-file") {
 		url = "https://" + address
@@ -234,8 +234,8 @@ func RunServer(t *testing.T, args ...string) (url string, log *Buffer) {
 	return url, log
 }
 
-// AwaitAddress waits until a server or edge logs that it is serving, and returns the address of its API.
-func AwaitAddress(t *testing.T, log *Buffer) (address string) {
+// WaitForAddress waits until a server or edge logs that it is serving, and returns the address of its API.
+func WaitForAddress(t *testing.T, log *SyncBuffer) (address string) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		for line := range strings.Lines(log.String()) {
@@ -249,5 +249,5 @@ func AwaitAddress(t *testing.T, log *Buffer) (address string) {
 	return address
 }
 
-// WithToken runs the rest of the test with another token.
-func WithToken(t *testing.T, token string) { t.Helper(); Setenv(t, "HOIST_TOKEN", token) }
+// UseToken runs the rest of the test with another token.
+func UseToken(t *testing.T, token string) { t.Helper(); Setenv(t, "HOIST_TOKEN", token) }

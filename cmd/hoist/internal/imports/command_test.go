@@ -20,98 +20,98 @@ import (
 
 func TestMain(m *testing.M) { Main(m, program.Run) }
 
-const flags, answers = "../../../../examples/import/flagd.json", "../../../../examples/import/answers.jsonl"
+const flagdExampleFile, recordedResultsFile = "../../../../examples/import/flagd.json", "../../../../examples/import/answers.jsonl"
 
-func fromFlagd(args ...string) []string {
+func flagdImportArgs(args ...string) []string {
 	return append([]string{"import", "--from", "flagd"}, args...)
 }
 
-// editedExample returns a copy of the example with one replacement.
-func editedExample(t *testing.T, old, new string) string {
-	data, err := os.ReadFile(flags)
+// writeEditedExample returns a copy of the example with one replacement.
+func writeEditedExample(t *testing.T, old, new string) string {
+	data, err := os.ReadFile(flagdExampleFile)
 	require.NoError(t, err)
-	return File(t, "flags.json", strings.ReplaceAll(string(data), old, new))
+	return WriteTempFile(t, "flags.json", strings.ReplaceAll(string(data), old, new))
 }
 
 func TestImport_ScopedEditor(t *testing.T) {
-	Dev(t)
+	StartDevServer(t)
 	MustRun(t, "flag", "create", "theirs", "--owner", "ads")
-	WithToken(t, strings.TrimSpace(MustRun(t, "token", "create", "--kind", "admin", "--role", "editor", "--scope", "owner:search")))
-	MustFail(t, failure.ExitDenied, "outside your scope", fromFlagd(flags)...)
-	MustRun(t, fromFlagd(flags, "--owner", "search")...)
-	again := Run(t, fromFlagd(flags, "--prune")...)
+	UseToken(t, strings.TrimSpace(MustRun(t, "token", "create", "--kind", "admin", "--role", "editor", "--scope", "owner:search")))
+	MustFail(t, failure.ExitDenied, "outside your scope", flagdImportArgs(flagdExampleFile)...)
+	MustRun(t, flagdImportArgs(flagdExampleFile, "--owner", "search")...)
+	again := Run(t, flagdImportArgs(flagdExampleFile, "--prune")...)
 	require.Contains(t, again.Stdout, ": no change", "the owners are kept")
 	require.Contains(t, again.Stderr, "outside your scope: flag theirs")
 }
 
 func TestImport_FullMigration(t *testing.T) {
-	Dev(t)
-	require.Contains(t, MustRun(t, fromFlagd(flags, "--dry-run")...), "2 exact, 0 different, 0 left out")
-	require.Contains(t, MustRun(t, fromFlagd(flags, "--compare", answers)...), "8 result(s) compared, 0 disagree")
-	require.Contains(t, Run(t, fromFlagd("--compare", answers)...).Stdout, "FLAG_NOT_FOUND", "nothing is written yet")
+	StartDevServer(t)
+	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--dry-run")...), "2 exact, 0 different, 0 left out")
+	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile, "--compare", recordedResultsFile)...), "8 result(s) compared, 0 disagree")
+	require.Contains(t, Run(t, flagdImportArgs("--compare", recordedResultsFile)...).Stdout, "FLAG_NOT_FOUND", "nothing is written yet")
 
-	MustRun(t, fromFlagd(flags)...)
-	MustRun(t, fromFlagd("--compare", answers)...)
-	require.Contains(t, MustRun(t, fromFlagd(flags)...), ": no change")
+	MustRun(t, flagdImportArgs(flagdExampleFile)...)
+	MustRun(t, flagdImportArgs("--compare", recordedResultsFile)...)
+	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile)...), ": no change")
 	require.Contains(t, MustRun(t, "eval", "express-shipping", "-c", "version=v3", "--explain"), `version semver-gte ["2.1.0"] (as tagged-version, scalar): match`)
 
-	require.Contains(t, MustRun(t, fromFlagd(editedExample(t, "2.1.0", "1.0.0"))...), "updated flag express-shipping")
-	got := Run(t, fromFlagd("--compare", answers)...)
+	require.Contains(t, MustRun(t, flagdImportArgs(writeEditedExample(t, "2.1.0", "1.0.0"))...), "updated flag express-shipping")
+	got := Run(t, flagdImportArgs("--compare", recordedResultsFile)...)
 	require.Equal(t, failure.ExitDifferent, got.Code)
 	require.Contains(t, got.Stdout, "line 7: express-shipping was false (off) and is true (on): rule rule-1")
 
 	MustRun(t, "flag", "set", "search-ranking", "--split", "learned=50%,classic=50%")
 	explained := func() string { return MustRun(t, "eval", "search-ranking", "-c", "targetingKey=k", "--explain") }
 	require.Contains(t, explained(), `(salt "search-ranking{key}", hash flagd-v2)`, "an edit keeps the profile")
-	require.Regexp(t, "warning: .*search-ranking", Run(t, fromFlagd(flags)...).Stderr)
+	require.Regexp(t, "warning: .*search-ranking", Run(t, flagdImportArgs(flagdExampleFile)...).Stderr)
 
 	require.Contains(t, MustRun(t, "import", "--rehash", "search-ranking", "--dry-run"), "37.5 %")
 	require.Contains(t, explained(), "hash flagd-v2")
 	MustRun(t, "import", "--rehash", "search-ranking")
 	require.NotContains(t, explained(), "hash flagd-v2")
-	require.Contains(t, MustRun(t, fromFlagd(flags)...), ": no change", "an import does not undo it")
+	require.Contains(t, MustRun(t, flagdImportArgs(flagdExampleFile)...), ": no change", "an import does not undo it")
 
 	MustRun(t, "flag", "kill", "express-shipping")
-	require.Contains(t, Run(t, fromFlagd(editedExample(t, "search-ranking", "other"))...).Stderr, "flag search-ranking came from flagd and is not in this import")
+	require.Contains(t, Run(t, flagdImportArgs(writeEditedExample(t, "search-ranking", "other"))...).Stderr, "flag search-ranking came from flagd and is not in this import")
 	require.Contains(t, MustRun(t, "eval", "express-shipping", "-c", "version=v3"), "DISABLED", "the kill stays")
 }
 
 func TestImport_LosesNothingWithoutExplicitOption(t *testing.T) {
-	Dev(t)
-	partly := editedExample(t, "sem_ver", "substr")
-	require.Contains(t, MustFail(t, failure.ExitFailed, "nothing was written", fromFlagd(partly)...).Stdout, "operator substr")
-	MustFail(t, failure.ExitFailed, "nothing was written", fromFlagd(partly, "--skip-invalid", "--prune")...)
+	StartDevServer(t)
+	partly := writeEditedExample(t, "sem_ver", "substr")
+	require.Contains(t, MustFail(t, failure.ExitFailed, "nothing was written", flagdImportArgs(partly)...).Stdout, "operator substr")
+	MustFail(t, failure.ExitFailed, "nothing was written", flagdImportArgs(partly, "--skip-invalid", "--prune")...)
 	require.NotContains(t, MustRun(t, "flag", "list"), "search-ranking")
-	require.True(t, json.Valid([]byte(MustRun(t, fromFlagd(partly, "--skip-invalid", "-o", "json")...))))
+	require.True(t, json.Valid([]byte(MustRun(t, flagdImportArgs(partly, "--skip-invalid", "-o", "json")...))))
 
-	other := File(t, "flags.toml", "\ufeff[search-ranking]\r\nvariations = {a = 'x'}\r\ndefaultRule = {variation = 'a'}\r\n")
+	other := WriteTempFile(t, "flags.toml", "\ufeff[search-ranking]\r\nvariations = {a = 'x'}\r\ndefaultRule = {variation = 'a'}\r\n")
 	MustFail(t, failure.ExitConflict, "not imported from goff: flag search-ranking", "import", "--from", "goff", other)
 	MustRun(t, "import", "--from", "goff", other, "--force")
 	MustFail(t, failure.ExitNotFound, `"nope"`, "import", "--rehash", "nope")
-	MustFail(t, failure.ExitFailed, "try: --from flagd", "import", "--from", "unleash", flags)
-	MustFail(t, failure.ExitUsage, "launchdarkly", "import", flags)
-	MustFail(t, failure.ExitUsage, "--prune", fromFlagd("--compare", answers, "--prune")...)
-	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object", fromFlagd("--compare", File(t, "c", "\n{"))...)
-	MustFail(t, failure.ExitFailed, "old result is missing", fromFlagd("--compare", File(t, "c", "{}"))...)
-	MustFail(t, failure.ExitFailed, "nothing to compare", fromFlagd("--compare", File(t, "c", ""))...)
+	MustFail(t, failure.ExitFailed, "try: --from flagd", "import", "--from", "unleash", flagdExampleFile)
+	MustFail(t, failure.ExitUsage, "launchdarkly", "import", flagdExampleFile)
+	MustFail(t, failure.ExitUsage, "--prune", flagdImportArgs("--compare", recordedResultsFile, "--prune")...)
+	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object", flagdImportArgs("--compare", WriteTempFile(t, "c", "\n{"))...)
+	MustFail(t, failure.ExitFailed, "old result is missing", flagdImportArgs("--compare", WriteTempFile(t, "c", "{}"))...)
+	MustFail(t, failure.ExitFailed, "nothing to compare", flagdImportArgs("--compare", WriteTempFile(t, "c", ""))...)
 }
 
 func TestImport_ServerAcceptsEveryImportersOutput(t *testing.T) {
-	Dev(t)
+	StartDevServer(t)
 	for system, file := range map[string]string{"launchdarkly": "", "unleash": "", "flagd": "-v2", "growthbook": "-v1", "flagsmith": ""} {
 		data, err := os.ReadFile("../../../../fsm/manifest/importer/testdata/recorded/" + system + file + ".jsonl")
 		require.NoError(t, err)
 		var head struct{ Document json.RawMessage }
 		require.NoError(t, json.NewDecoder(bytes.NewReader(data)).Decode(&head))
 		MustRun(t, "tenant", "create", system)
-		args := []string{"import", "--from", system, File(t, "flags", string(head.Document)), "--tenant", system}
+		args := []string{"import", "--from", system, WriteTempFile(t, "flags", string(head.Document)), "--tenant", system}
 		MustRun(t, args...)
 		require.Contains(t, MustRun(t, args...), ": no change")
 	}
 }
 
-func TestImport_QueriesOldSystemOverHTTP(t *testing.T) {
-	address := Dev(t)
+func TestImport_QueriesSourceSystemOverHTTP(t *testing.T) {
+	address := StartDevServer(t)
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the token went to another server") }))
 	defer other.Close()
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -123,24 +123,24 @@ func TestImport_QueriesOldSystemOverHTTP(t *testing.T) {
 		case r.URL.Path == "/elsewhere":
 			http.Redirect(w, r, other.URL, http.StatusFound)
 		default:
-			http.ServeFile(w, r, flags)
+			http.ServeFile(w, r, flagdExampleFile)
 		}
 	}))
 	defer old.Close()
-	require.NotContains(t, MustFail(t, failure.ExitFailed, "HOIST_IMPORT_TOKEN", fromFlagd(old.URL+"/secret")...).Stderr, "secret")
+	require.NotContains(t, MustFail(t, failure.ExitFailed, "HOIST_IMPORT_TOKEN", flagdImportArgs(old.URL+"/secret")...).Stderr, "secret")
 	Setenv(t, "HOIST_IMPORT_TOKEN", "key")
-	MustFail(t, failure.ExitFailed, "302", fromFlagd(old.URL+"/elsewhere")...)
-	MustRun(t, fromFlagd(old.URL+"/moved", "--prune")...)
+	MustFail(t, failure.ExitFailed, "302", flagdImportArgs(old.URL+"/elsewhere")...)
+	MustRun(t, flagdImportArgs(old.URL+"/moved", "--prune")...)
 
 	// This server supports OFREP too, so it acts as the old system.
 	Setenv(t, "HOIST_IMPORT_TOKEN", "Bearer "+strings.TrimSpace(MustRun(t, "token", "create", "--kind", "server")))
-	contexts := File(t, "contexts", `{"targetingKey": "k", "version": "2.0.0"}`)
-	got := Run(t, fromFlagd(editedExample(t, "2.1.0", "1.0.0"), "--compare", contexts, "--ofrep", address)...)
+	contexts := WriteTempFile(t, "contexts", `{"targetingKey": "k", "version": "2.0.0"}`)
+	got := Run(t, flagdImportArgs(writeEditedExample(t, "2.1.0", "1.0.0"), "--compare", contexts, "--ofrep", address)...)
 	require.Contains(t, got.Stdout, "2 result(s) compared, 1 disagree", got.Stderr)
 }
 
 func TestImport_ReportsSyntaxErrorsInTheFilesFormat(t *testing.T) {
-	Isolate(t)
+	IsolateConfig(t)
 	for text, message := range map[string]string{
 		"{\n\"flags\": {\n\"a\": {} \"b\": {}}}": "line 3: this is not JSON: invalid character",
 		"{\n\t\"flags\": {":                      "line 2: this is not JSON: the file is truncated",
@@ -148,12 +148,12 @@ func TestImport_ReportsSyntaxErrorsInTheFilesFormat(t *testing.T) {
 		"flags: [a":                              "this is not YAML",
 		"{flags: [a":                             "this is not YAML",
 	} {
-		MustFail(t, failure.ExitFailed, message, fromFlagd(File(t, "export", text), "--dry-run")...)
+		MustFail(t, failure.ExitFailed, message, flagdImportArgs(WriteTempFile(t, "export", text), "--dry-run")...)
 	}
 }
 
 func TestImport_ReadsAllFlagsmithPages(t *testing.T) {
-	Isolate(t)
+	IsolateConfig(t)
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the token went to another server") }))
 	defer other.Close()
 	next := map[string]string{"ann": "/document?page_id=bob", "bob": "/document?page_id=eve", "loop": "?page_id=loop", "away": other.URL}
@@ -166,7 +166,7 @@ func TestImport_ReadsAllFlagsmithPages(t *testing.T) {
 			"identity_overrides": [{"identifier": %q, "identity_features": [{"feature": {"name": "f"}, "enabled": true}]}]}`, page)
 	}))
 	defer old.Close()
-	lines := File(t, "lines", `{"flag": "f", "context": {"identifier": "ann"}, "value": true}
+	lines := WriteTempFile(t, "lines", `{"flag": "f", "context": {"identifier": "ann"}, "value": true}
 		{"flag": "f", "context": {"identifier": "eve"}, "value": true}`)
 	from := func(page string) []string {
 		return []string{"import", "--from", "flagsmith", old.URL + "/document?page_id=" + page, "--compare", lines}
@@ -177,31 +177,31 @@ func TestImport_ReadsAllFlagsmithPages(t *testing.T) {
 }
 
 func TestImport_DistinguishesWrongFileFromWrongSystem(t *testing.T) {
-	Isolate(t)
+	IsolateConfig(t)
 	for _, system := range []string{"goff", "launchdarkly", "flagsmith"} {
-		MustFail(t, failure.ExitFailed, "try: --from flagd", "import", "--from", system, flags)
+		MustFail(t, failure.ExitFailed, "try: --from flagd", "import", "--from", system, flagdExampleFile)
 	}
-	MustFail(t, failure.ExitFailed, "/api/client/features", "import", "--from", "unleash", File(t, "f", `{"toggles": [{"name": "f"}]}`))
-	MustFail(t, failure.ExitFailed, "/api/v1/environment-document/", "import", "--from", "flagsmith", File(t, "f", `[{"name": "f"}]`))
-	MustFail(t, failure.ExitFailed, "/api/features/", "import", "--from", "growthbook", File(t, "f", `{"features": [{"id": "f"}]}`))
+	MustFail(t, failure.ExitFailed, "/api/client/features", "import", "--from", "unleash", WriteTempFile(t, "f", `{"toggles": [{"name": "f"}]}`))
+	MustFail(t, failure.ExitFailed, "/api/v1/environment-document/", "import", "--from", "flagsmith", WriteTempFile(t, "f", `[{"name": "f"}]`))
+	MustFail(t, failure.ExitFailed, "/api/features/", "import", "--from", "growthbook", WriteTempFile(t, "f", `{"features": [{"id": "f"}]}`))
 }
 
 func TestImport_PrintsSharedNotesOnce(t *testing.T) {
-	Dev(t)
-	got := Run(t, "import", "--from", "launchdarkly", File(t, "f", `flags:
+	StartDevServer(t)
+	got := Run(t, "import", "--from", "launchdarkly", WriteTempFile(t, "f", `flags:
   a: &flag {variations: [true], fallthrough: {variation: 0}, clientSideAvailability: {usingMobileKey: true}}
   b: *flag`))
 	require.Contains(t, got.Stdout, "2 exact")
 	require.Equal(t, 1, strings.Count(got.Stderr, "clientVisible"))
-	got = Run(t, "import", "--from", "growthbook", File(t, "f", `{features: {f: {defaultValue: 1}}, experiments: [{key: banner}]}`))
+	got = Run(t, "import", "--from", "growthbook", WriteTempFile(t, "f", `{features: {f: {defaultValue: 1}}, experiments: [{key: banner}]}`))
 	require.Contains(t, got.Stderr, "Visual and redirect experiments")
 }
 
 // OpenFeature providers report a variant even if the system has no variant names: LaunchDarkly's reports the index.
 func TestCompare_ChecksVariantsOnlyIfNamesWereImported(t *testing.T) {
-	Isolate(t)
+	IsolateConfig(t)
 	compare := func(system, document, line string) []string {
-		return []string{"import", "--from", system, File(t, "flags", document), "--compare", File(t, "lines", line)}
+		return []string{"import", "--from", system, WriteTempFile(t, "flags", document), "--compare", WriteTempFile(t, "lines", line)}
 	}
 	MustRun(t, compare("launchdarkly", `flags: {f: {on: true, variations: [red], fallthrough: {variation: 0}}}`,
 		`{"flag": "f", "context": {"key": "k"}, "value": "red", "variant": "0"}`)...)
@@ -212,27 +212,27 @@ func TestCompare_ChecksVariantsOnlyIfNamesWereImported(t *testing.T) {
 }
 
 func TestCompare_AcceptsResultsAsServicesLogThem(t *testing.T) {
-	Isolate(t)
-	document := File(t, "flags", `features: [{name: new cart, enabled: true, variants: [{name: blue, weight: 1}]}]`)
-	require.Contains(t, MustRun(t, "import", "--from", "unleash", document, "--compare", File(t, "lines", `{"flag": "new cart", "value": true}
+	IsolateConfig(t)
+	document := WriteTempFile(t, "flags", `features: [{name: new cart, enabled: true, variants: [{name: blue, weight: 1}]}]`)
+	require.Contains(t, MustRun(t, "import", "--from", "unleash", document, "--compare", WriteTempFile(t, "lines", `{"flag": "new cart", "value": true}
 		{"flag": "new cart", "context": null, "value": true}
 		{"flag": "new cart.variant", "context": {}, "value": "blue"}`)), "3 result(s) compared, 0 disagree")
 }
 
 func TestCompare_AcceptsArraysAndIndentedJSON(t *testing.T) {
-	Isolate(t)
+	IsolateConfig(t)
 	const right, wrong = `{"flag": "express-shipping", "context": {}, "value": false}`, "{\"flag\": \"express-shipping\",\n\"value\": true\n}"
 	for _, text := range []string{"[\n" + right + ",\n" + wrong + ",\n" + right + "\n]\n", "\n" + right + "\n" + wrong + right} {
-		got := Run(t, fromFlagd(flags, "--compare", File(t, "answers", text))...)
+		got := Run(t, flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "answers", text))...)
 		require.Contains(t, got.Stdout, "line 3: express-shipping was true", got.Stderr)
 		require.Contains(t, got.Stdout, "3 result(s) compared, 1 disagree")
 	}
-	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object", fromFlagd(flags, "--compare", File(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
+	MustFail(t, failure.ExitFailed, "c:2: expected a JSON object", flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "c", right+"\n{\"flag\": \n"+right+"\n"+right))...)
 }
 
 // production is protected by default, which the migration guides must account for.
 func TestImport_GuideOfEachSystemWorksAsWritten(t *testing.T) {
-	Dev(t)
+	StartDevServer(t)
 	for system, document := range map[string]string{
 		"launchdarkly": `flagValues: {f: 1}`,
 		"unleash":      `features: [{name: f}]`,
@@ -247,7 +247,7 @@ func TestImport_GuideOfEachSystemWorksAsWritten(t *testing.T) {
 		require.NotEmpty(t, commands, system)
 		for _, c := range commands {
 			options := regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(c[1], -1)
-			MustRun(t, append([]string{"import", "--from", system, File(t, "flags", document)}, options...)...)
+			MustRun(t, append([]string{"import", "--from", system, WriteTempFile(t, "flags", document)}, options...)...)
 		}
 	}
 	MustFail(t, failure.ExitUsage, "hoist apply DIR --format cloudbees", "import", "--from", "cloudbees", ".")
@@ -255,8 +255,8 @@ func TestImport_GuideOfEachSystemWorksAsWritten(t *testing.T) {
 
 // On a type mismatch, both the old SDK and hoist's return the default in the code.
 func TestCompare_TypeMismatchIsNoDisagreement(t *testing.T) {
-	Isolate(t)
-	got := Run(t, fromFlagd(flags, "--compare", File(t, "answers", `{"flag": "express-shipping", "value": "none", "default": "none"}
+	IsolateConfig(t)
+	got := Run(t, flagdImportArgs(flagdExampleFile, "--compare", WriteTempFile(t, "answers", `{"flag": "express-shipping", "value": "none", "default": "none"}
 		{"flag": "express-shipping", "value": false, "default": "none"}
 		{"flag": "express-shipping", "value": "some", "default": "none"}
 		{"flag": "express-shipping", "value": true, "default": true}`))...)
@@ -264,13 +264,13 @@ func TestCompare_TypeMismatchIsNoDisagreement(t *testing.T) {
 }
 
 func TestImport_KeepsSchema(t *testing.T) {
-	Dev(t)
+	StartDevServer(t)
 	source := func(value string) string {
-		return File(t, "flags.json", `{"flags":{"pool":{"state":"ENABLED","defaultVariant":"a","variants":{"a":`+value+`}}}}`)
+		return WriteTempFile(t, "flags.json", `{"flags":{"pool":{"state":"ENABLED","defaultVariant":"a","variants":{"a":`+value+`}}}}`)
 	}
-	MustRun(t, fromFlagd(source("5"))...)
+	MustRun(t, flagdImportArgs(source("5"))...)
 	MustRun(t, "flag", "set", "pool", "--schema", `{"maximum":10}`)
-	require.Contains(t, MustRun(t, fromFlagd(source("5"))...), "0 change(s)")
-	MustRun(t, fromFlagd(source("6"))...)
-	MustFail(t, failure.ExitFailed, "must be at most 10, got 11", fromFlagd(source("11"))...)
+	require.Contains(t, MustRun(t, flagdImportArgs(source("5"))...), "0 change(s)")
+	MustRun(t, flagdImportArgs(source("6"))...)
+	MustFail(t, failure.ExitFailed, "must be at most 10, got 11", flagdImportArgs(source("11"))...)
 }

@@ -17,18 +17,18 @@ import (
 	. "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-const agrees = `{"flag": "express-shipping", "context": {"version": "3.0.0"}, "value": true}` + "\n"
+const matchingResultLine = `{"flag": "express-shipping", "context": {"version": "3.0.0"}, "value": true}` + "\n"
 
-// startListener runs a comparison until interrupt is called, which returns the exit code and output.
-func startListener(t *testing.T, args ...string) (url string, interrupt func() (int, string)) {
+// startCompareListener runs a comparison until interrupt is called, which returns the exit code and output.
+func startCompareListener(t *testing.T, args ...string) (url string, interrupt func() (int, string)) {
 	ctx, stop := context.WithCancel(t.Context())
-	var stdout, stderr Buffer
+	var stdout, stderr SyncBuffer
 	done := make(chan int, 1)
 	go func() {
-		done <- Program(ctx, t, fromFlagd(append(args, "--listen", "127.0.0.1:0")...), &stdout, &stderr)
+		done <- RunProgram(ctx, t, flagdImportArgs(append(args, "--listen", "127.0.0.1:0")...), &stdout, &stderr)
 	}()
 	address := regexp.MustCompile(`http://\S+/answers`)
-	Eventually(t, "it listens", func() bool { return address.MatchString(stderr.String()) })
+	WaitFor(t, "it listens", func() bool { return address.MatchString(stderr.String()) })
 	return address.FindString(stderr.String()), func() (int, string) {
 		stop()
 		code := <-done
@@ -36,8 +36,8 @@ func startListener(t *testing.T, args ...string) (url string, interrupt func() (
 	}
 }
 
-// post returns the status and body of the response, or the error.
-func post(t *testing.T, url, batch string, header http.Header) string {
+// postBatch returns the status and body of the response, or the error.
+func postBatch(t *testing.T, url, batch string, header http.Header) string {
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, strings.NewReader(batch))
 	if err != nil {
 		return err.Error()
@@ -56,66 +56,66 @@ func post(t *testing.T, url, batch string, header http.Header) string {
 }
 
 func TestListen_ComparesWithCurrentState(t *testing.T) {
-	Dev(t)
-	MustRun(t, fromFlagd(flags)...)
-	url, interrupt := startListener(t)
+	StartDevServer(t)
+	MustRun(t, flagdImportArgs(flagdExampleFile)...)
+	url, interrupt := startCompareListener(t)
 	var services sync.WaitGroup
 	for range 8 {
-		services.Go(func() { post(t, url, agrees+agrees, nil) })
+		services.Go(func() { postBatch(t, url, matchingResultLine+matchingResultLine, nil) })
 	}
 	services.Wait()
 	MustRun(t, "flag", "kill", "express-shipping")
-	require.Equal(t, "204 No Content: ", post(t, url, agrees, nil))
+	require.Equal(t, "204 No Content: ", postBatch(t, url, matchingResultLine, nil))
 	code, out := interrupt()
 	require.Equal(t, failure.ExitDifferent, code)
 	require.Regexp(t, `^express-shipping was true and is .*DISABLED, for \{.*"version":"3.0.0".*\n17 result\(s\) compared, 1 disagree\n$`, out)
 }
 
 func TestCompare_RecordsNoExposures(t *testing.T) {
-	host := strings.TrimPrefix(Dev(t), "http://")
-	MustRun(t, fromFlagd(flags)...)
-	var calls Buffer
+	host := strings.TrimPrefix(StartDevServer(t), "http://")
+	MustRun(t, flagdImportArgs(flagdExampleFile)...)
+	var calls SyncBuffer
 	proxy := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.Out.URL.Scheme, r.Out.URL.Host = "http", host
 		io.WriteString(&calls, r.In.URL.Path+"\n")
 	}})
 	defer proxy.Close()
 	Setenv(t, "HOIST_ADDR", proxy.URL)
-	MustRun(t, fromFlagd("--compare", answers)...)
+	MustRun(t, flagdImportArgs("--compare", recordedResultsFile)...)
 	require.Contains(t, calls.String(), "/Explain\n")
 	require.NotContains(t, calls.String(), "/Evaluate\n")
 }
 
 func TestListen_ContinuesAfterBadBatchAndFails(t *testing.T) {
-	Isolate(t)
-	url, interrupt := startListener(t, flags)
-	require.Regexp(t, "^400 .*line 2: expected a JSON object", post(t, url, "\ufeff"+agrees+"[1]\r\n\r\n{}\n"+agrees, nil))
-	require.Regexp(t, "^413 .*1 MiB", post(t, url, strings.Repeat(agrees, 1<<20/len(agrees)+1), nil))
-	require.Regexp(t, "^401", post(t, url, agrees, http.Header{"Origin": {"https://shop.example"}}))
+	IsolateConfig(t)
+	url, interrupt := startCompareListener(t, flagdExampleFile)
+	require.Regexp(t, "^400 .*line 2: expected a JSON object", postBatch(t, url, "\ufeff"+matchingResultLine+"[1]\r\n\r\n{}\n"+matchingResultLine, nil))
+	require.Regexp(t, "^413 .*1 MiB", postBatch(t, url, strings.Repeat(matchingResultLine, 1<<20/len(matchingResultLine)+1), nil))
+	require.Regexp(t, "^401", postBatch(t, url, matchingResultLine, http.Header{"Origin": {"https://shop.example"}}))
 	code, out := interrupt()
 	require.Equal(t, failure.ExitFailed, code)
 	require.Equal(t, "2 result(s) compared, 0 disagree\n2 batch(es) only partly compared\n", out)
 }
 
 func TestListen_RequiresToken(t *testing.T) {
-	Isolate(t)
+	IsolateConfig(t)
 	Setenv(t, "HOIST_COMPARE_TOKEN", "")
-	MustFail(t, failure.ExitFailed, "HOIST_COMPARE_TOKEN", fromFlagd(flags, "--listen", ":99999")...) // an invalid port, so nothing can be opened
-	MustFail(t, failure.ExitUsage, "--listen", fromFlagd(flags, "--listen", "")...)
-	MustFail(t, failure.ExitUsage, "--listen", fromFlagd(flags, "--listen", "127.0.0.1:0", "--compare", answers)...)
+	MustFail(t, failure.ExitFailed, "HOIST_COMPARE_TOKEN", flagdImportArgs(flagdExampleFile, "--listen", ":99999")...) // an invalid port, so nothing can be opened
+	MustFail(t, failure.ExitUsage, "--listen", flagdImportArgs(flagdExampleFile, "--listen", "")...)
+	MustFail(t, failure.ExitUsage, "--listen", flagdImportArgs(flagdExampleFile, "--listen", "127.0.0.1:0", "--compare", recordedResultsFile)...)
 	Setenv(t, "HOIST_COMPARE_TOKEN", "secret")
-	url, interrupt := startListener(t, flags)
-	require.Regexp(t, "^401", post(t, url, agrees, http.Header{"Authorization": {"Bearer other"}}))
-	require.Regexp(t, "^204", post(t, url, agrees, http.Header{"Authorization": {"Bearer secret"}}))
+	url, interrupt := startCompareListener(t, flagdExampleFile)
+	require.Regexp(t, "^401", postBatch(t, url, matchingResultLine, http.Header{"Authorization": {"Bearer other"}}))
+	require.Regexp(t, "^204", postBatch(t, url, matchingResultLine, http.Header{"Authorization": {"Bearer secret"}}))
 	code, out := interrupt()
 	require.Zero(t, code)
 	require.Equal(t, "1 result(s) compared, 0 disagree\n", out)
 }
 
 func TestListen_KeepsFirstDisagreementsAndCountsAll(t *testing.T) {
-	Isolate(t)
-	url, interrupt := startListener(t, flags, "-o", "json")
-	post(t, url, strings.Repeat(strings.Replace(agrees, "true", "false", 1), 1200), nil)
+	IsolateConfig(t)
+	url, interrupt := startCompareListener(t, flagdExampleFile, "-o", "json")
+	postBatch(t, url, strings.Repeat(strings.Replace(matchingResultLine, "true", "false", 1), 1200), nil)
 	_, out := interrupt()
 	require.Equal(t, 1000, strings.Count(out, "3.0.0"))
 	require.Regexp(t, `"disagree": *1200`, out)

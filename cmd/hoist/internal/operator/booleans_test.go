@@ -18,15 +18,15 @@ func parseSpec(t *testing.T, spec string) *flagSet {
 	return set
 }
 
-func flagWith(fields string) string {
+func flagsYAMLWithFields(fields string) string {
 	return `flags: [{key: f, type: string, variants: [{key: a, value: x}], default: {variant: a}, ` + fields + `}]`
 }
 
-func ruleWith(clauses string) string {
+func rulesYAMLWithClauses(clauses string) string {
 	return `rules: [{id: r, then: {variant: a}, if: [` + clauses + `]}]`
 }
 
-func TestBooleanWarning_NamesThePlace(t *testing.T) {
+func TestBooleanWarning_NamesTheField(t *testing.T) {
 	const country = "the list of values for attribute country has both booleans and strings"
 	for spec, want := range map[string]string{
 		`flags: [{key: f, variants: [{key: a, value: {x: 1, y: 2}}]}]`:                         `flag f /variants/value has the key "true"`,
@@ -37,13 +37,13 @@ func TestBooleanWarning_NamesThePlace(t *testing.T) {
 		`flags: [{key: f, variants: {on: true, off: false}}]`:                                  `flag f /variants has the key "false"`,
 		`schedules: [{flag: f, value: {y: 1}}]`:                                                `schedule of flag f /value has the key "true"`,
 
-		flagWith(ruleWith(`{attribute: country, operator: in, values: [SE, NO]}`)): country,
-		flagWith(ruleWith(`{operator: any, clauses: [{attribute: country, operator: in, values: [NO]}]}`)) +
+		flagsYAMLWithFields(rulesYAMLWithClauses(`{attribute: country, operator: in, values: [SE, NO]}`)): country,
+		flagsYAMLWithFields(rulesYAMLWithClauses(`{operator: any, clauses: [{attribute: country, operator: in, values: [NO]}]}`)) +
 			`, segments: [{key: s, rules: [{if: [{attribute: country, operator: in, values: [SE]}]}]}]`: country,
 
-		flagWith(`off: a, enabled: yes`): "",
+		flagsYAMLWithFields(`off: a, enabled: yes`): "",
 		`flags: [{key: f, variants: [{key: "on", value: true}, {key: "off", value: false}]}, {key: g, variants: [{key: a, value: x}]}]`: "",
-		flagWith(ruleWith(`{attribute: beta, operator: in, values: [true]}, {attribute: beta, operator: type, values: [boolean]},
+		flagsYAMLWithFields(rulesYAMLWithClauses(`{attribute: beta, operator: in, values: [true]}, {attribute: beta, operator: type, values: [boolean]},
 			{attribute: country, operator: in, values: [SE, "NO"]}`)): "",
 	} {
 		if got := parseSpec(t, spec).Spec.booleanWarning(); want == "" {
@@ -56,13 +56,13 @@ func TestBooleanWarning_NamesThePlace(t *testing.T) {
 
 func TestContent_RejectsABooleanInAStringFieldWithAHint(t *testing.T) {
 	for _, spec := range []string{
-		flagWith(`description: No`),
-		flagWith(`off: off`),
-		flagWith(`y: 1`),
-		flagWith(`prerequisites: [{flag: g, variants: [on]}]`),
-		flagWith(ruleWith(`{attribute: n, operator: exists}`)),
-		flagWith(ruleWith(`{attribute: country, operator: starts-with, values: [N]}`)),
-		flagWith(ruleWith(`{operator: segment, values: [no]}`)),
+		flagsYAMLWithFields(`description: No`),
+		flagsYAMLWithFields(`off: off`),
+		flagsYAMLWithFields(`y: 1`),
+		flagsYAMLWithFields(`prerequisites: [{flag: g, variants: [on]}]`),
+		flagsYAMLWithFields(rulesYAMLWithClauses(`{attribute: n, operator: exists}`)),
+		flagsYAMLWithFields(rulesYAMLWithClauses(`{attribute: country, operator: starts-with, values: [N]}`)),
+		flagsYAMLWithFields(rulesYAMLWithClauses(`{operator: segment, values: [no]}`)),
 		`flags: [{key: f, type: string, variants: [{key: a, value: yes}], default: {variant: a}}]`,
 		`flags: [{key: f, type: string, variants: [{key: on, value: x}], default: {variant: on}}]`,
 		`flags: [{key: f, kind: config, type: string, value: OFF}]`,
@@ -74,7 +74,7 @@ func TestContent_RejectsABooleanInAStringFieldWithAHint(t *testing.T) {
 		_, err := parseSpec(t, spec).content()
 		assert.ErrorContains(t, err, quotingHint, spec)
 	}
-	_, err := parseSpec(t, flagWith(ruleWith(`{attribute: a, operator: matches, values: ["("]}`))).content()
+	_, err := parseSpec(t, flagsYAMLWithFields(rulesYAMLWithClauses(`{attribute: a, operator: matches, values: ["("]}`))).content()
 	require.Error(t, err)
 	require.NotContains(t, err.Error(), quotingHint)
 }

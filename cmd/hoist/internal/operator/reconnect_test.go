@@ -28,7 +28,7 @@ type expiringProxy struct {
 	expired atomic.Bool // the API server has responded with 410 Expired
 }
 
-func (k cluster) startExpiringProxy(t *testing.T) *expiringProxy {
+func (k kubeCluster) startExpiringProxy(t *testing.T) *expiringProxy {
 	admin, err := clientcmd.BuildConfigFromFlags("", k.Kubeconfig)
 	require.NoError(t, err)
 	anonymous, err := rest.TransportFor(rest.AnonymousClientConfig(admin))
@@ -63,22 +63,22 @@ func (k cluster) startExpiringProxy(t *testing.T) *expiringProxy {
 
 // startTokenRotation runs an operator in its own namespace, replaces its token file as the kubelet does, and revokes the old token. The
 // returned test continues from there. The API server accepts a revoked token for 10 more seconds, so other tests should run in between.
-func (k cluster) startTokenRotation(t *testing.T) (finish func(*testing.T)) {
+func (k kubeCluster) startTokenRotation(t *testing.T) (finish func(*testing.T)) {
 	const namespace = "--namespace=rotation"
 	k.Kubectl(t, "", "create", "namespace", "rotation")
-	k.Kubectl(t, "", "apply", namespace, "-f", root+"deploy/kubernetes/operator.yaml")
+	k.Kubectl(t, "", "apply", namespace, "-f", repositoryRoot+"deploy/kubernetes/operator.yaml")
 	k.Kubectl(t, "", "create", namespace, "secret", "generic", "binding")
 	oldToken := k.Kubectl(t, "", "create", namespace, "token", "hoist-operator", "--bound-object-kind=Secret", "--bound-object-name=binding")
-	tokenFile, proxy := hoisttest.File(t, "token", oldToken), k.startExpiringProxy(t)
-	k.runOperator(t, "1h", hoisttest.File(t, "kubeconfig", fmt.Sprintf(`clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
+	tokenFile, proxy := hoisttest.WriteTempFile(t, "token", oldToken), k.startExpiringProxy(t)
+	k.startOperatorWithKubeconfig(t, "1h", hoisttest.WriteTempFile(t, "kubeconfig", fmt.Sprintf(`clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]
 users: [{name: u, user: {tokenFile: %q}}]
 contexts: [{name: test, context: {cluster: c, user: u, namespace: rotation}}]
 current-context: test
 `, proxy.URL, tokenFile)))
 	apply := func(t *testing.T, value string) {
 		k.Kubectl(t, "apiVersion: hoistflags.github.io/v1\nkind: FlagSet\nmetadata: {name: rotation}\nspec: {environment: dev, flags: ["+
-			config("rotation", value)+"]}", "apply", namespace, "-f", "-")
-		hoisttest.Eventually(t, value+" is applied", func() bool {
+			configYAML("rotation", value)+"]}", "apply", namespace, "-f", "-")
+		hoisttest.WaitFor(t, value+" is applied", func() bool {
 			return strings.Contains(hoisttest.Run(t, "export", "-e", "dev").Stdout, value)
 		})
 	}
@@ -87,7 +87,7 @@ current-context: test
 	k.Kubectl(t, "", "delete", namespace, "secret", "binding")
 
 	return func(t *testing.T) {
-		hoisttest.Eventually(t, "the old token is rejected", func() bool {
+		hoisttest.WaitFor(t, "the old token is rejected", func() bool {
 			request, _ := http.NewRequest(http.MethodGet, proxy.URL+"/api", nil)
 			request.Header.Set("Authorization", "Bearer "+oldToken)
 			response, err := proxy.Client().Do(request)
@@ -95,7 +95,7 @@ current-context: test
 		})
 		proxy.expire.Store(true)
 		apply(t, "with-new-token")
-		hoisttest.Eventually(t, "a watch expires", proxy.expired.Load)
+		hoisttest.WaitFor(t, "a watch expires", proxy.expired.Load)
 		apply(t, "after-expired-watch")
 		k.Kubectl(t, "", "wait", namespace, "flagset/rotation", "--for=jsonpath={.status.observedGeneration}=3")
 	}

@@ -16,19 +16,19 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// emptyAPI has no FlagSets. It passes each watch to the test, which may end it.
-type emptyAPI struct {
+// emptyFlagSetAPI has no FlagSets. It passes each watch to the test, which may end it.
+type emptyFlagSetAPI struct {
 	dynamic.NamespaceableResourceInterface
 	watches chan *watch.RaceFreeFakeWatcher
 }
 
-func (a emptyAPI) Namespace(string) dynamic.ResourceInterface { return a }
+func (a emptyFlagSetAPI) Namespace(string) dynamic.ResourceInterface { return a }
 
-func (a emptyAPI) List(context.Context, metav1.ListOptions) (*unstructured.UnstructuredList, error) {
+func (a emptyFlagSetAPI) List(context.Context, metav1.ListOptions) (*unstructured.UnstructuredList, error) {
 	return &unstructured.UnstructuredList{}, nil
 }
 
-func (a emptyAPI) Watch(ctx context.Context, _ metav1.ListOptions) (watch.Interface, error) {
+func (a emptyFlagSetAPI) Watch(ctx context.Context, _ metav1.ListOptions) (watch.Interface, error) {
 	w := watch.NewRaceFreeFake()
 	context.AfterFunc(ctx, w.Stop)
 	select {
@@ -50,7 +50,7 @@ func TestRun_RestartsABrokenWatchWithBackoff(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var log strings.Builder
-				api := emptyAPI{watches: make(chan *watch.RaceFreeFakeWatcher)}
+				api := emptyFlagSetAPI{watches: make(chan *watch.RaceFreeFakeWatcher)}
 				o := &operator{store: store{api: api, timeout: time.Second}, log: slog.New(slog.NewTextHandler(&log, nil))}
 				go o.run(t.Context(), time.Hour)
 				w := <-api.watches

@@ -10,19 +10,19 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/command"
 )
 
-// completions returns what the shell would offer after these words.
-func completions(t *testing.T, words ...string) []string {
+// shellCompletions returns what the shell would offer after these words.
+func shellCompletions(t *testing.T, words ...string) []string {
 	t.Helper()
 	out, _, _ := strings.Cut(mustRun(t, append([]string{"__complete"}, words...)...), ":")
 	return strings.Fields(out)
 }
 
 func TestCompletion_OffersServerAndStaticValues(t *testing.T) {
-	url := dev(t)
+	url := startDevServer(t)
 	mustRun(t, "flag", "create", "banner", "--default", "off", "--enabled")
 	mustRun(t, "segment", "set", "staff", "--include", "user-1")
 	mustRun(t, "flag", "schedule", "create", "banner", "--enable", "--at", "2040-01-01T09:00Z")
-	plan := file(t, "plan.yaml", "{kind: RolloutPlan, name: go, flag: banner, target: {variant: \"on\"}, steps: [{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}], analysis: none}")
+	plan := writeTempFile(t, "plan.yaml", "{kind: RolloutPlan, name: go, flag: banner, target: {variant: \"on\"}, steps: [{setWeight: 10}, {hold: {}}, {setWeight: 100}, {hold: 1m}], analysis: none}")
 	mustRun(t, "rollout", "start", "-f", plan)
 	ended := strings.TrimSpace(mustRun(t, "rollout", "list", "-o", "name"))
 	mustRun(t, "rollout", "abort", ended)
@@ -53,14 +53,14 @@ func TestCompletion_OffersServerAndStaticValues(t *testing.T) {
 		"validate --format ":                  {"hoist", "cloudbees"},
 		"env freeze --whole ":                 {"tenant", "cluster"},
 	} {
-		t.Run(line, func(t *testing.T) { require.Equal(t, want, completions(t, strings.Split(line, " ")...)) })
+		t.Run(line, func(t *testing.T) { require.Equal(t, want, shellCompletions(t, strings.Split(line, " ")...)) })
 	}
 }
 
 // Renaming a command or option must also update the completion tables.
 func TestCompletion_TablesReferToExistingOptions(t *testing.T) {
 	known := map[string]bool{}
-	everyCommand(newRootCommand((&command.App{})), func(c *cobra.Command) {
+	forEachCommand(newRootCommand((&command.App{})), func(c *cobra.Command) {
 		known[c.CommandPath()] = true
 		for path := range optionValues {
 			if at, option, _ := strings.Cut(path, "--"); at == "" || strings.TrimSpace(at) == c.CommandPath() {

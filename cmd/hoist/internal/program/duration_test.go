@@ -13,7 +13,7 @@ import (
 
 func TestOptions_DurationsAcceptDaysAndWeeks(t *testing.T) {
 	checked := 0
-	everyCommand(Commands(), func(c *cobra.Command) {
+	forEachCommand(Commands(), func(c *cobra.Command) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			name := c.CommandPath() + " --" + f.Name
 			if f.Value.Type() == "duration" {

@@ -26,8 +26,8 @@ func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 	if _, err := exec.LookPath("bash"); err != nil || testing.Short() {
 		t.Skip("needs bash, and starts a process for each command")
 	}
-	for page, text := range manual(t) {
-		steps := exampleSteps(text)
+	for page, text := range readManualPages(t) {
+		steps := parseExampleSteps(text)
 		runnable := page == "README.md" || strings.HasPrefix(page, "docs/guides/")
 		if !runnable || !slices.ContainsFunc(steps, func(s exampleStep) bool { return s.printed }) {
 			continue
@@ -36,41 +36,41 @@ func TestManual_GuideExamplesRunAsPrinted_Long(t *testing.T) {
 			t.Parallel()
 			for i, result := range runExampleSteps(t, steps) {
 				step := steps[i]
-				require.True(t, step.accepts(result.code, result.output), "$ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
+				require.True(t, step.matchesResult(result.code, result.output), "$ %s\nThe page has:\n%s\nIt exited with %s and printed:\n%s",
 					step.command, step.output, result.code, result.output)
 			}
 		})
 	}
 }
 
-func TestExampleStep_AcceptsOnlyWhatThePagePrints(t *testing.T) {
-	steps := exampleSteps("```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n")
+func TestExampleStep_MatchesOnlyDocumentedOutput(t *testing.T) {
+	steps := parseExampleSteps("```console\n# needs: a proxy\n$ skipped\n```\n```console\n$ one \\\n  two\nflag a  killed at revision 4\n...\nend\n$ diff  # exits with 8\n```\n")
 	require.Len(t, steps, 2)
 	require.Equal(t, "one \\\n  two", steps[0].command)
-	require.True(t, steps[0].accepts("0", "flag a killed at revision 17\nmore\nend\n"))
-	require.False(t, steps[0].accepts("0", "flag b killed at revision 4\nend\n"))
-	require.False(t, steps[0].accepts("0", "flag a killed at revision 4\nend\nmore\n"))
-	require.False(t, steps[0].accepts("1", "flag a killed at revision 4\nend\n"))
-	require.True(t, exampleStep{output: `{"a":1,"b":2,...}`}.accepts("0", `{"a":1, "b":2, "c":3}`))
-	require.True(t, steps[1].accepts("8", "anything"))
-	require.False(t, steps[1].accepts("0", ""))
+	require.True(t, steps[0].matchesResult("0", "flag a killed at revision 17\nmore\nend\n"))
+	require.False(t, steps[0].matchesResult("0", "flag b killed at revision 4\nend\n"))
+	require.False(t, steps[0].matchesResult("0", "flag a killed at revision 4\nend\nmore\n"))
+	require.False(t, steps[0].matchesResult("1", "flag a killed at revision 4\nend\n"))
+	require.True(t, exampleStep{output: `{"a":1,"b":2,...}`}.matchesResult("0", `{"a":1, "b":2, "c":3}`))
+	require.True(t, steps[1].matchesResult("8", "anything"))
+	require.False(t, steps[1].matchesResult("0", ""))
 }
 
-func TestForeignTarget_AllowsOnlyReplacedAddresses(t *testing.T) {
+func TestFindExternalTarget_AllowsOnlyReplacedAddresses(t *testing.T) {
 	for _, command := range []string{
 		"hoist flag schedule create a --at 2030-11-27T00:00 -c release:string=2.1.0 -c email=ann@shop.example",
 		"curl -s \\\n  http://127.0.0.1:7700/api/v1/trigger",
 		`web: {url: "http://127.0.0.1:8080/health.json"}`,
 		"prometheus: {address: http://127.0.0.1:9090}",
 	} {
-		require.Empty(t, foreignTarget(command), command)
+		require.Empty(t, findExternalTarget(command), command)
 	}
 	for _, command := range []string{
 		"url: http://127.0.0.1:9091", "url: http://127.0.0.1:90900", "url: http://127.0.0.1/hook", "url: http://localhost:9090",
 		"url: https://hooks.example.com/a", "url: http://127.0.0.1:9000@example.com", "url: http://[::1]:9090", "address: prometheus:9090",
 		"address: 192.0.2.1", "curl example.com", "hoist edge", "hoist flag list --addr other", "unset HOIST_ADDR",
 	} {
-		require.NotEmpty(t, foreignTarget(command), command)
+		require.NotEmpty(t, findExternalTarget(command), command)
 	}
 }
 
@@ -81,27 +81,27 @@ type exampleStep struct {
 }
 
 var (
-	exampleBlock = regexp.MustCompile("(?ms)^<!-- setup: (.*?) -->|^```(\\w*)\n(.*?)^```")
-	fileComment  = regexp.MustCompile(`^(?:#|//) (\w[\w./-]*\.\w+)\n`) // not hidden paths, such as a CI workflow
-	promptLine   = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)\n`)
-	exitComment  = regexp.MustCompile(`# exits with (\d+).*$`)
+	exampleBlockPattern = regexp.MustCompile("(?ms)^<!-- setup: (.*?) -->|^```(\\w*)\n(.*?)^```")
+	fileCommentPattern  = regexp.MustCompile(`^(?:#|//) (\w[\w./-]*\.\w+)\n`) // not hidden paths, such as a CI workflow
+	promptLinePattern   = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)\n`)
+	exitCommentPattern  = regexp.MustCompile(`# exits with (\d+).*$`)
 
-	// variableText matches what differs between runs: revisions, times, IDs, ports and durations.
-	variableText = regexp.MustCompile(`(?i:revision):? \d+|\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:[\d.]+)?(Z|[+-]\d\d:\d\d)?)?|\d\d:\d\d:\d\d|` +
+	// variableTextPattern matches what differs between runs: revisions, times, IDs, ports and durations.
+	variableTextPattern = regexp.MustCompile(`(?i:revision):? \d+|\d{4}-\d\d-\d\d([ T]\d\d:\d\d(:[\d.]+)?(Z|[+-]\d\d:\d\d)?)?|\d\d:\d\d:\d\d|` +
 		`hst_[\w-]+|\b[0-9a-f]{8}[0-9a-f-]*\b|\b[a-z]{1,3}-?\d+\b|127\.0\.0\.1:\d+|\b(\d[\d.]* ?(ms|s|m|h)){1,3}\b`)
 )
 
-func exampleSteps(page string) (steps []exampleStep) {
-	for _, block := range exampleBlock.FindAllStringSubmatch(page, -1) {
+func parseExampleSteps(page string) (steps []exampleStep) {
+	for _, block := range exampleBlockPattern.FindAllStringSubmatch(page, -1) {
 		setup, language, body := block[1], block[2], block[3]
 		if setup != "" {
 			steps = append(steps, exampleStep{command: setup})
-		} else if name := fileComment.FindStringSubmatch(body); name != nil && language != "console" {
+		} else if name := fileCommentPattern.FindStringSubmatch(body); name != nil && language != "console" {
 			write := fmt.Sprintf("mkdir -p %s && cat > %s <<'END_OF_FILE'\n%sEND_OF_FILE", path.Dir(name[1]), name[1], body[len(name[0]):])
 			steps = append(steps, exampleStep{command: write})
 		} else if language == "console" && !strings.HasPrefix(body, "# needs: ") {
-			outputs := promptLine.Split(body, -1)
-			for i, command := range promptLine.FindAllStringSubmatch(body, -1) {
+			outputs := promptLinePattern.Split(body, -1)
+			for i, command := range promptLinePattern.FindAllStringSubmatch(body, -1) {
 				steps = append(steps, exampleStep{command[1], outputs[i+1], true})
 			}
 		}
@@ -109,9 +109,9 @@ func exampleSteps(page string) (steps []exampleStep) {
 	return steps
 }
 
-// accepts reports whether an exit code and output are those that the page shows.
-func (s exampleStep) accepts(code, output string) bool {
-	if want := exitComment.FindStringSubmatch(s.command); want != nil {
+// matchesResult reports whether an exit code and output are those that the page shows.
+func (s exampleStep) matchesResult(code, output string) bool {
+	if want := exitCommentPattern.FindStringSubmatch(s.command); want != nil {
 		if code != want[1] {
 			return false
 		}
@@ -119,7 +119,7 @@ func (s exampleStep) accepts(code, output string) bool {
 		return false
 	}
 	normalize := func(text string) string {
-		text = strings.Join(strings.Fields(variableText.ReplaceAllString(text, "_")), " ")
+		text = strings.Join(strings.Fields(variableTextPattern.ReplaceAllString(text, "_")), " ")
 		return strings.ReplaceAll(text, ", ", ",") // protojson adds spaces after commas in some builds
 	}
 	pattern := regexp.MustCompile(` ?(\\\.){3} ?`).ReplaceAllString(regexp.QuoteMeta(cmp.Or(normalize(s.output), "...")), ".*")
@@ -132,9 +132,9 @@ type exampleResult struct{ code, output string }
 func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult) {
 	t.Helper()
 	for _, step := range steps {
-		require.Empty(t, foreignTarget(step.command), "an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.command)
+		require.Empty(t, findExternalTarget(step.command), "an example may only use the test's own servers; see CONTRIBUTING.md:\n%s", step.command)
 	}
-	dev(t)
+	startDevServer(t)
 	dir := t.TempDir()
 	bin := filepath.Join(dir, "bin") // the README runs bin/hoist
 	require.NoError(t, os.Mkdir(bin, 0o755))
@@ -142,12 +142,12 @@ func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult
 	require.NoError(t, err)
 	require.NoError(t, os.Symlink(self, filepath.Join(bin, "hoist")))
 	for _, folder := range []string{"examples/shop", "examples/import", "examples/cloudbees"} {
-		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(repository+folder)))
+		require.NoError(t, os.CopyFS(filepath.Join(dir, folder), os.DirFS(repositoryRoot+folder)))
 	}
-	addresses := exampleAddresses(t, dir)
+	addresses := startExampleServers(t, dir)
 	var script strings.Builder
 	for _, step := range steps {
-		command := replacedAddress.ReplaceAllStringFunc(step.command, func(printed string) string { return addresses[printed] })
+		command := replacedAddressPattern.ReplaceAllStringFunc(step.command, func(printed string) string { return addresses[printed] })
 		script.WriteString(command + "\nprintf '\\0%s\\0' $?\n")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -169,25 +169,25 @@ func runExampleSteps(t *testing.T, steps []exampleStep) (results []exampleResult
 }
 
 var (
-	replacedAddress = regexp.MustCompile(`\b127\.0\.0\.1:(7700|8080|9000|9090)\b`)
-	replacedURL     = regexp.MustCompile(`http://` + replacedAddress.String() + `([/"'\s},]|$)`)
+	replacedAddressPattern = regexp.MustCompile(`\b127\.0\.0\.1:(7700|8080|9000|9090)\b`)
+	replacedURLPattern     = regexp.MustCompile(`http://` + replacedAddressPattern.String() + `([/"'\s},]|$)`)
 
-	// networkUse matches URLs, addresses, commands that open ports of their own, and ways to select another hoist server.
-	networkUse = regexp.MustCompile(`\w+://\S*|localhost|\b\d+(\.\d+){3}\b|\b[a-z][a-z0-9.-]*:\d{2,5}\b|` +
+	// networkUsePattern matches URLs, addresses, commands that open ports of their own, and ways to select another hoist server.
+	networkUsePattern = regexp.MustCompile(`\w+://\S*|localhost|\b\d+(\.\d+){3}\b|\b[a-z][a-z0-9.-]*:\d{2,5}\b|` +
 		`hoist (dev|server|edge|demo|bench|operator|ui|login|context)\b|--addr\b|HOIST_ADDR`)
 )
 
-// foreignTarget returns the part of a step that could reach a host or port that the test did not set up, or "" if there is none.
-func foreignTarget(command string) string {
-	if strings.Contains(command, "curl ") && !replacedURL.MatchString(command) {
+// findExternalTarget returns the part of a step that could reach a host or port that the test did not set up, or "" if there is none.
+func findExternalTarget(command string) string {
+	if strings.Contains(command, "curl ") && !replacedURLPattern.MatchString(command) {
 		return "curl"
 	}
-	return networkUse.FindString(replacedURL.ReplaceAllString(command, " "))
+	return networkUsePattern.FindString(replacedURLPattern.ReplaceAllString(command, " "))
 }
 
-// exampleAddresses maps each replacedAddress to one of the test's own servers: hoist for port 7700, and a mock for the file server on 8080,
+// startExampleServers maps each replacedAddressPattern to one of the test's own servers: hoist for port 7700, and a mock for the file server on 8080,
 // the webhook receiver on 9000 and Prometheus on 9090.
-func exampleAddresses(t *testing.T, dir string) map[string]string {
+func startExampleServers(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	mux := http.NewServeMux()
 	mux.Handle("/", http.FileServer(http.Dir(dir)))

@@ -14,17 +14,17 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func everyCommand(c *cobra.Command, visit func(*cobra.Command)) {
+func forEachCommand(c *cobra.Command, visit func(*cobra.Command)) {
 	visit(c)
 	for _, child := range c.Commands() {
 		if child.Name() != "help" {
-			everyCommand(child, visit)
+			forEachCommand(child, visit)
 		}
 	}
 }
 
 func TestHelp_EveryCommandHasSummaryAndExample(t *testing.T) {
-	everyCommand(newRootCommand((&command.App{Stdout: io.Discard, Stderr: io.Discard})), func(c *cobra.Command) {
+	forEachCommand(newRootCommand((&command.App{Stdout: io.Discard, Stderr: io.Discard})), func(c *cobra.Command) {
 		require.NotEmpty(t, c.Short, c.CommandPath())
 		require.NotEmpty(t, c.Example, c.CommandPath())
 	})
@@ -42,28 +42,28 @@ func TestHelp_GroupsCommandsByTask(t *testing.T) {
 // Every example in the help, the README and the manual must parse as a hoist command line.
 func TestExamples_AreValidCommandLines(t *testing.T) {
 	var lines []string
-	everyCommand(newRootCommand((&command.App{Stdout: io.Discard, Stderr: io.Discard})), func(c *cobra.Command) {
+	forEachCommand(newRootCommand((&command.App{Stdout: io.Discard, Stderr: io.Discard})), func(c *cobra.Command) {
 		lines = append(lines, strings.Split(c.Example, "\n")...)
 	})
-	for _, page := range manual(t) {
+	for _, page := range readManualPages(t) {
 		lines = append(lines, shellLines(page)...)
 	}
 	found := 0
 	for _, line := range lines {
-		for _, args := range hoistCalls(line) {
+		for _, args := range findHoistCalls(line) {
 			found++
-			requireParses(t, line, args)
+			requireValidCommandLine(t, line, args)
 		}
 	}
 	require.Greater(t, found, 60)
 }
 
-var fence = regexp.MustCompile("(?s)```(sh|console)\n(.*?)```")
+var shellBlockPattern = regexp.MustCompile("(?s)```(sh|console)\n(.*?)```")
 
 // shellLines returns the command lines of a page's sh and console blocks.
 func shellLines(page string) []string {
 	var lines []string
-	for _, block := range fence.FindAllStringSubmatch(page, -1) {
+	for _, block := range shellBlockPattern.FindAllStringSubmatch(page, -1) {
 		for line := range strings.SplitSeq(strings.ReplaceAll(block[2], "\\\n", " "), "\n") {
 			if typed, prompted := strings.CutPrefix(line, "$ "); prompted || block[1] == "sh" {
 				lines = append(lines, typed)
@@ -73,19 +73,19 @@ func shellLines(page string) []string {
 	return lines
 }
 
-var redirection = regexp.MustCompile(`\d?>\s*\S+`)
+var redirectionPattern = regexp.MustCompile(`\d?>\s*\S+`)
 
-// singleQuoted matches text in which brackets have no meaning to a shell, such as a query.
-var singleQuoted = regexp.MustCompile(`'[^']*'`)
+// singleQuotedPattern matches text in which brackets have no meaning to a shell, such as a query.
+var singleQuotedPattern = regexp.MustCompile(`'[^']*'`)
 
-// hoistCalls finds the calls of hoist in a line of shell; pipes and substitutions separate them.
-func hoistCalls(line string) [][]string {
+// findHoistCalls finds the calls of hoist in a line of shell; pipes and substitutions separate them.
+func findHoistCalls(line string) [][]string {
 	line, _, _ = strings.Cut(line, "  #")
-	line = singleQuoted.ReplaceAllStringFunc(line, strings.NewReplacer("(", "_", ")", "_").Replace)
-	line = redirection.ReplaceAllString(line, "")
+	line = singleQuotedPattern.ReplaceAllStringFunc(line, strings.NewReplacer("(", "_", ")", "_").Replace)
+	line = redirectionPattern.ReplaceAllString(line, "")
 	var calls [][]string
 	for _, part := range strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune("|;&()<>", r) }) {
-		words := shellWords(part)
+		words := splitShellWords(part)
 		for i, word := range words {
 			if word == "hoist" || word == "bin/hoist" {
 				calls = append(calls, words[i+1:])
@@ -99,18 +99,18 @@ func hoistCalls(line string) [][]string {
 	return calls
 }
 
-var word = regexp.MustCompile(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
+var shellWordPattern = regexp.MustCompile(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
 
-func shellWords(text string) []string {
-	words := word.FindAllString(text, -1)
+func splitShellWords(text string) []string {
+	words := shellWordPattern.FindAllString(text, -1)
 	for i := range words {
 		words[i] = strings.NewReplacer(`"`, "", `'`, "").Replace(words[i])
 	}
 	return words
 }
 
-// requireParses parses the call as cobra would, without running it.
-func requireParses(t *testing.T, line string, args []string) {
+// requireValidCommandLine parses the call as cobra would, without running it.
+func requireValidCommandLine(t *testing.T, line string, args []string) {
 	t.Helper()
 	root := newRootCommand((&command.App{Stdout: io.Discard, Stderr: io.Discard}))
 	command, rest, err := root.Find(args)
@@ -125,7 +125,7 @@ func requireParses(t *testing.T, line string, args []string) {
 }
 
 func TestUsageErrors_SuggestNextStep(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	mustFail(t, failure.ExitUsage, "try: hoist flag list", "flag", "lst")
 	mustFail(t, failure.ExitUsage, "try: hoist flag", "frag")
 	mustFail(t, failure.ExitUsage, "KEY is missing", "flag", "get")

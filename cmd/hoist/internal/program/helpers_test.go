@@ -4,10 +4,10 @@ import "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 
 // Short names for the hoisttest helpers.
 var (
-	isolate  = hoisttest.Isolate
-	dev      = hoisttest.Dev
-	mustRun  = hoisttest.MustRun
-	file     = hoisttest.File
-	hoist    = hoisttest.Run
-	mustFail = hoisttest.MustFail
+	isolateConfig  = hoisttest.IsolateConfig
+	startDevServer = hoisttest.StartDevServer
+	mustRun        = hoisttest.MustRun
+	writeTempFile  = hoisttest.WriteTempFile
+	runHoist       = hoisttest.Run
+	mustFail       = hoisttest.MustFail
 )

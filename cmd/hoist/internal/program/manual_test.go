@@ -12,19 +12,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const repository = "../../../../"
+const repositoryRoot = "../../../../"
 
-// manual returns every page of the manual by its path in the repository.
-func manual(t *testing.T) map[string]string {
+// readManualPages returns every page of the manual by its path in the repository.
+func readManualPages(t *testing.T) map[string]string {
 	t.Helper()
 	pages := map[string]string{}
 	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "examples/*.md", "sdk/spec/*.md"} {
-		paths, err := filepath.Glob(repository + pattern)
+		paths, err := filepath.Glob(repositoryRoot + pattern)
 		require.NoError(t, err)
 		for _, path := range paths {
 			data, err := os.ReadFile(path)
 			require.NoError(t, err)
-			pages[strings.TrimPrefix(filepath.ToSlash(path), repository)] = string(data)
+			pages[strings.TrimPrefix(filepath.ToSlash(path), repositoryRoot)] = string(data)
 		}
 	}
 	return pages
@@ -32,19 +32,19 @@ func manual(t *testing.T) map[string]string {
 
 // Metrics and exit codes are documented by hand, so check for missing and obsolete entries.
 func TestManual_ListsEveryMetricAndExitCode(t *testing.T) {
-	pages := manual(t)
+	pages := readManualPages(t)
 	inTables := func(page, pattern string) []string {
-		return submatches(pages[page], `(?m)^\| `+pattern+` \|`)
+		return uniqueSubmatches(pages[page], `(?m)^\| `+pattern+` \|`)
 	}
-	require.Equal(t, inSource(t, `"(hoist_[a-z_]+)",\s*(?:Help: )?"`), inTables("docs/reference/metrics.md", "`(hoist_[a-z_]+)`"))
-	require.Equal(t, inSource(t, `(?m)^\s+[eE]xit[A-Z]\w+\s+= (\d+)\b`), inTables("docs/reference/commands.md", `(\d+)`))
+	require.Equal(t, findInSourceCode(t, `"(hoist_[a-z_]+)",\s*(?:Help: )?"`), inTables("docs/reference/metrics.md", "`(hoist_[a-z_]+)`"))
+	require.Equal(t, findInSourceCode(t, `(?m)^\s+[eE]xit[A-Z]\w+\s+= (\d+)\b`), inTables("docs/reference/commands.md", `(\d+)`))
 }
 
-// inSource returns the matches of pattern in the source code.
-func inSource(t *testing.T, pattern string) []string {
+// findInSourceCode returns the matches of pattern in the source code.
+func findInSourceCode(t *testing.T, pattern string) []string {
 	t.Helper()
 	var all strings.Builder
-	require.NoError(t, filepath.WalkDir(repository, func(path string, entry fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir(repositoryRoot, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
@@ -52,11 +52,11 @@ func inSource(t *testing.T, pattern string) []string {
 		all.Write(data)
 		return err
 	}))
-	return submatches(all.String(), pattern)
+	return uniqueSubmatches(all.String(), pattern)
 }
 
-// submatches returns the distinct submatches of pattern, sorted.
-func submatches(text, pattern string) (found []string) {
+// uniqueSubmatches returns the distinct submatches of pattern, sorted.
+func uniqueSubmatches(text, pattern string) (found []string) {
 	for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(text, -1) {
 		found = append(found, match[1])
 	}
@@ -65,18 +65,18 @@ func submatches(text, pattern string) (found []string) {
 }
 
 var (
-	code    = regexp.MustCompile("(?s)```.*?```|<!-- begin.*?<!-- end|`[^`\n]*`")
-	link    = regexp.MustCompile(`\]\(([^)\s]*)\)`)
-	heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	codePattern    = regexp.MustCompile("(?s)```.*?```|<!-- begin.*?<!-- end|`[^`\n]*`")
+	linkPattern    = regexp.MustCompile(`\]\(([^)\s]*)\)`)
+	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$`)
 
-	notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	nonAnchorCharPattern = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
 func TestManual_LinksResolveAndLinesFit(t *testing.T) {
-	pages := manual(t)
+	pages := readManualPages(t)
 	for page, text := range pages {
-		text = code.ReplaceAllStringFunc(text, func(code string) string { return "X" + strings.Repeat("\n", strings.Count(code, "\n")) })
-		for _, match := range link.FindAllStringSubmatch(text, -1) {
+		text = codePattern.ReplaceAllStringFunc(text, func(code string) string { return "X" + strings.Repeat("\n", strings.Count(code, "\n")) })
+		for _, match := range linkPattern.FindAllStringSubmatch(text, -1) {
 			target, anchor, _ := strings.Cut(match[1], "#")
 			if strings.Contains(target, "://") {
 				continue
@@ -85,11 +85,11 @@ func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 			if target != "" {
 				path = filepath.ToSlash(filepath.Join(filepath.Dir(page), target))
 			}
-			if _, err := os.Stat(repository + path); err != nil || anchor != "" && !slices.Contains(anchors(pages[path]), anchor) {
+			if _, err := os.Stat(repositoryRoot + path); err != nil || anchor != "" && !slices.Contains(headingAnchors(pages[path]), anchor) {
 				t.Errorf("%s: broken link %s", page, match[1])
 			}
 		}
-		for i, line := range strings.Split(link.ReplaceAllString(text, "]"), "\n") {
+		for i, line := range strings.Split(linkPattern.ReplaceAllString(text, "]"), "\n") {
 			if len([]rune(line)) > 140 && !strings.HasPrefix(line, "|") {
 				t.Errorf("%s:%d: the line is longer than 140 characters", page, i+1)
 			}
@@ -99,9 +99,9 @@ func TestManual_LinksResolveAndLinesFit(t *testing.T) {
 
 // The architecture page refers to files, which may be moved.
 func TestManual_ReferencedFilesExist(t *testing.T) {
-	prose := featureRow.ReplaceAllString(manual(t)[architecturePage], "")
-	for _, path := range submatches(prose, "`([a-z]+/[^ `]+)`") {
-		_, err := os.Stat(repository + path)
+	prose := featureRow.ReplaceAllString(readManualPages(t)[architecturePage], "")
+	for _, path := range uniqueSubmatches(prose, "`([a-z]+/[^ `]+)`") {
+		_, err := os.Stat(repositoryRoot + path)
 		require.NoError(t, err)
 	}
 }
@@ -113,12 +113,12 @@ var featureRow = regexp.MustCompile(`(?m)^\|[^|\n]*` + strings.Repeat(`\|([^|\n]
 
 func TestManual_FeatureMapNamesExistingFiles(t *testing.T) {
 	columnFolders := []string{"fsm/", "", "transport/internal/operations/", "cmd/hoist/internal/cli/", "web/app/src/screens/"}
-	rows := featureRow.FindAllStringSubmatch(manual(t)[architecturePage], -1)
+	rows := featureRow.FindAllStringSubmatch(readManualPages(t)[architecturePage], -1)
 	require.NotEmpty(t, rows)
 	for _, row := range rows {
 		for i, folder := range columnFolders {
-			for _, prefix := range submatches(row[1+i], "`([^`]+)`") {
-				files, err := filepath.Glob(repository + folder + prefix + "*")
+			for _, prefix := range uniqueSubmatches(row[1+i], "`([^`]+)`") {
+				files, err := filepath.Glob(repositoryRoot + folder + prefix + "*")
 				require.NoError(t, err)
 				require.NotEmpty(t, files, "no file begins with %s%s", folder, prefix)
 			}
@@ -126,17 +126,17 @@ func TestManual_FeatureMapNamesExistingFiles(t *testing.T) {
 	}
 }
 
-// anchors returns the anchors that GitHub generates for the headings.
-func anchors(text string) (all []string) {
-	for _, match := range heading.FindAllStringSubmatch(text, -1) {
-		name := notInAnchor.ReplaceAllString(strings.ToLower(match[1]), "")
+// headingAnchors returns the anchors that GitHub generates for the headings.
+func headingAnchors(text string) (all []string) {
+	for _, match := range headingPattern.FindAllStringSubmatch(text, -1) {
+		name := nonAnchorCharPattern.ReplaceAllString(strings.ToLower(match[1]), "")
 		all = append(all, strings.ReplaceAll(name, " ", "-"))
 	}
 	return all
 }
 
 func TestManual_IndexListsEveryPage(t *testing.T) {
-	pages := manual(t)
+	pages := readManualPages(t)
 	for page := range pages {
 		if name, ok := strings.CutPrefix(page, "docs/"); ok && name != "README.md" {
 			require.Contains(t, pages["docs/README.md"], "]("+name+")", "add %s to docs/README.md", page)

@@ -19,9 +19,9 @@ type alertRule struct {
 	Annotations map[string]string
 }
 
-func alertRules(t *testing.T) []alertRule {
+func readAlertRules(t *testing.T) []alertRule {
 	t.Helper()
-	data, err := os.ReadFile(repository + "deploy/prometheus/alerts.yaml")
+	data, err := os.ReadFile(repositoryRoot + "deploy/prometheus/alerts.yaml")
 	require.NoError(t, err)
 	var file struct{ Groups []struct{ Rules []alertRule } }
 	require.NoError(t, yaml.Unmarshal(data, &file))
@@ -29,10 +29,10 @@ func alertRules(t *testing.T) []alertRule {
 	return file.Groups[0].Rules
 }
 
-// dashboardQueries returns the queries of all panels, with values substituted for Grafana's variables.
-func dashboardQueries(t *testing.T) (all []string) {
+// readDashboardQueries returns the queries of all panels, with values substituted for Grafana's variables.
+func readDashboardQueries(t *testing.T) (all []string) {
 	t.Helper()
-	data, err := os.ReadFile(repository + "deploy/grafana/hoist.json")
+	data, err := os.ReadFile(repositoryRoot + "deploy/grafana/hoist.json")
 	require.NoError(t, err)
 	var dashboard struct {
 		Panels      []struct{ Targets []struct{ Expr string } }
@@ -52,21 +52,21 @@ func dashboardQueries(t *testing.T) (all []string) {
 }
 
 func TestMonitoring_QueriesUseExistingMetrics(t *testing.T) {
-	exist := inSource(t, `"(hoist_[a-z_]+)",\s*(?:Help: )?"`)
-	queries := dashboardQueries(t)
-	for _, rule := range alertRules(t) {
+	exist := findInSourceCode(t, `"(hoist_[a-z_]+)",\s*(?:Help: )?"`)
+	queries := readDashboardQueries(t)
+	for _, rule := range readAlertRules(t) {
 		queries = append(queries, rule.Expr)
 	}
 	for _, query := range queries {
-		for _, name := range submatches(query, `\b(hoist_[a-z_]+)`) {
+		for _, name := range uniqueSubmatches(query, `\b(hoist_[a-z_]+)`) {
 			require.Contains(t, exist, strings.TrimSuffix(name, "_bucket"), query)
 		}
 	}
 }
 
 func TestMonitoring_EveryAlertHasRunbookSection(t *testing.T) {
-	sections := anchors(manual(t)["docs/alerts.md"])
-	for _, rule := range alertRules(t) {
+	sections := headingAnchors(readManualPages(t)["docs/alerts.md"])
+	for _, rule := range readAlertRules(t) {
 		require.Contains(t, sections, strings.ToLower(rule.Alert))
 		require.Equal(t, "https://github.com/hoistflags/hoist/blob/main/docs/alerts.md#"+strings.ToLower(rule.Alert), rule.Annotations["runbook_url"])
 	}
@@ -78,12 +78,12 @@ func TestMonitoring_PrometheusAcceptsAlertsAndDashboard_Long(t *testing.T) {
 	if err != nil {
 		t.Skip("promtool is not installed; it comes with Prometheus")
 	}
-	tests := repository + "deploy/prometheus/alerts_test.yaml"
+	tests := repositoryRoot + "deploy/prometheus/alerts_test.yaml"
 	out, err := exec.CommandContext(t.Context(), promtool, "test", "rules", tests).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	data, err := os.ReadFile(tests)
 	require.NoError(t, err)
-	for _, rule := range alertRules(t) {
+	for _, rule := range readAlertRules(t) {
 		require.Regexp(t, `alertname: `+rule.Alert+`\n +exp_alerts:`, string(data), "a test in which it fires")
 	}
 
@@ -92,7 +92,7 @@ func TestMonitoring_PrometheusAcceptsAlertsAndDashboard_Long(t *testing.T) {
 		Expr   string `yaml:"expr"`
 	}
 	var rules []recorded
-	for _, query := range dashboardQueries(t) {
+	for _, query := range readDashboardQueries(t) {
 		rules = append(rules, recorded{"query", query})
 	}
 	file, err := yaml.Marshal(map[string]any{"groups": []map[string]any{{"name": "dashboard", "rules": rules}}})

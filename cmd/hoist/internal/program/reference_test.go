@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "regenerate the generated parts of docs/reference")
+var updateReference = flag.Bool("update", false, "regenerate the generated parts of docs/reference")
 
 // The reference is generated from the help, the OpenAPI document and the JSON Schemas.
 func TestManual_GeneratedReferenceIsCurrent(t *testing.T) {
@@ -28,19 +28,19 @@ func TestManual_GeneratedReferenceIsCurrent(t *testing.T) {
 		c, _, err := root.Find([]string{name})
 		require.NoError(t, err)
 		c.Flags().SortFlags = false // definition order keeps related options together
-		parts["settings.md "+name] = optionTable(options(c), false)
+		parts["settings.md "+name] = optionTable(visibleOptions(c), false)
 	}
 	described := map[string]bool{} // templates in flag files use the types of plans
 	parts["fields.md plan"] = fieldReference(t, "plan", "Plan", described)
 	parts["fields.md flags"] = fieldReference(t, "flags", "FlagFile", described)
 	for place, part := range parts {
 		page, name, _ := strings.Cut("docs/reference/"+place, " ")
-		before, rest, _ := strings.Cut(manual(t)[page], "<!-- begin "+name+" -->\n")
+		before, rest, _ := strings.Cut(readManualPages(t)[page], "<!-- begin "+name+" -->\n")
 		old, after, found := strings.Cut(rest, "<!-- end "+name+" -->")
 		require.True(t, found, "%s has no markers for %s", page, name)
-		if *update {
+		if *updateReference {
 			text := before + "<!-- begin " + name + " -->\n" + part + "<!-- end " + name + " -->" + after
-			require.NoError(t, os.WriteFile(repository+page, []byte(text), 0o644))
+			require.NoError(t, os.WriteFile(repositoryRoot+page, []byte(text), 0o644))
 		} else if old != part {
 			t.Errorf("%s is stale; run: go test ./cmd/hoist/internal/program -run TestManual_Generated -update", page)
 		}
@@ -62,7 +62,7 @@ func tableHeader(columns ...string) string {
 	return tableRow(columns...) + strings.Repeat("|---", len(columns)) + "|\n"
 }
 
-func options(c *cobra.Command) (all []*pflag.Flag) {
+func visibleOptions(c *cobra.Command) (all []*pflag.Flag) {
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden && f.Name != "help" {
 			all = append(all, f)
@@ -71,7 +71,7 @@ func options(c *cobra.Command) (all []*pflag.Flag) {
 	return all
 }
 
-var settingVariable = regexp.MustCompile(` \(HOIST_SERVER__\w+\)`)
+var settingVariablePattern = regexp.MustCompile(` \(HOIST_SERVER__\w+\)`)
 
 func optionRow(f *pflag.Flag, withArgument bool) string {
 	name, usage, value := "--"+f.Name, f.Usage, ""
@@ -86,7 +86,7 @@ func optionRow(f *pflag.Flag, withArgument bool) string {
 	if !slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
 		value = "`" + f.DefValue + "`"
 	}
-	return tableRow("`"+name+"`", settingVariable.ReplaceAllString(usage, ""), value)
+	return tableRow("`"+name+"`", settingVariablePattern.ReplaceAllString(usage, ""), value)
 }
 
 func optionTable(all []*pflag.Flag, withArgument bool) string {
@@ -102,10 +102,10 @@ func commandReference(root *cobra.Command) string {
 	const sharedFrom = 20
 	var commands []*cobra.Command
 	uses, shared := map[string]int{}, map[string]*pflag.Flag{}
-	everyCommand(root, func(c *cobra.Command) {
-		if c.HasParent() && !c.Hidden && (!c.HasSubCommands() || len(options(c)) > 0) {
+	forEachCommand(root, func(c *cobra.Command) {
+		if c.HasParent() && !c.Hidden && (!c.HasSubCommands() || len(visibleOptions(c)) > 0) {
 			commands = append(commands, c)
-			for _, f := range options(c) {
+			for _, f := range visibleOptions(c) {
 				uses[optionRow(f, true)]++
 				if other := shared[f.Name]; uses[optionRow(f, true)] >= sharedFrom && (other == nil || uses[optionRow(f, true)] > uses[optionRow(other, true)]) {
 					shared[f.Name] = f
@@ -134,7 +134,7 @@ func commandReference(root *cobra.Command) string {
 		}
 		var own []*pflag.Flag
 		var names []string
-		for _, f := range options(c) {
+		for _, f := range visibleOptions(c) {
 			if other := shared[f.Name]; other != nil && optionRow(other, true) == optionRow(f, true) {
 				names = append(names, "`--"+f.Name+"`")
 			} else {
@@ -235,7 +235,7 @@ func typeSections(types map[string]*jsonSchema, roots []string, suffix string, d
 }
 
 func typeLink(name, suffix string) string {
-	return "[" + name + "](#" + anchors("# " + name + suffix)[0] + ")"
+	return "[" + name + "](#" + headingAnchors("# " + name + suffix)[0] + ")"
 }
 
 func fieldReference(t *testing.T, format, root string, described map[string]bool) string {
@@ -266,7 +266,7 @@ type apiOperation struct {
 // apiReference describes the OpenAPI document that a server returns.
 func apiReference(t *testing.T) string {
 	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, dev(t)+"/api/v1/openapi.json", nil)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, startDevServer(t)+"/api/v1/openapi.json", nil)
 	require.NoError(t, err)
 	response, err := http.DefaultClient.Do(request)
 	require.NoError(t, err)

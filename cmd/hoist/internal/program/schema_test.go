@@ -20,7 +20,7 @@ import (
 // compileSchemas compiles the output of "hoist schema" by its argument, which also validates it against the metaschema.
 func compileSchemas(t *testing.T) map[string]*jsonschema.Schema {
 	t.Helper()
-	isolate(t)
+	isolateConfig(t)
 	schemas := map[string]*jsonschema.Schema{}
 	for _, format := range []string{"", "flags", "plan", "settings"} {
 		document, err := jsonschema.UnmarshalJSON(strings.NewReader(mustRun(t, strings.Fields("schema "+format)...)))
@@ -78,14 +78,14 @@ func completeExample(t *testing.T, text, settings string) (format string, file a
 func TestSchema_AcceptsEveryExample(t *testing.T) {
 	schemas, settings := compileSchemas(t), mustRun(t, "schema", "settings")
 	examples := map[string]string{} // location by text
-	for page, text := range manual(t) {
+	for page, text := range readManualPages(t) {
 		for _, block := range regexp.MustCompile("(?s)```yaml\n(.*?)```|<<'[A-Z]+'\n(.*?)\n[A-Z]+\n").FindAllStringSubmatch(text, -1) {
 			examples[strings.ReplaceAll(block[1]+block[2], "[…]", "[]")] = page
 		}
 	}
 	for _, pattern := range []string{"examples/*/*.yaml", "cmd/hoist/internal/cli/filecmd/starter/*.yaml", "fsm/manifest/testdata/*.yaml",
 		"conformance/released/script/[cf]*.yaml", "conformance/released/script/plans/*.yaml"} {
-		paths, err := filepath.Glob(repository + pattern)
+		paths, err := filepath.Glob(repositoryRoot + pattern)
 		require.NoError(t, err)
 		require.NotEmpty(t, paths, pattern)
 		for _, path := range paths {
@@ -144,6 +144,6 @@ templates: [{key: t, plan: {target: {by: host}, generate: {fibonacci: true, hold
 }
 
 func TestSchema_HasFieldCommentsAsDescriptions(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	require.Contains(t, mustRun(t, "schema", "flags"), `"description": "Served when no rule matches."`)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func TestSubject_AcceptedAsArgument(t *testing.T) {
-	dev(t)
+func TestSubjectArgument_IsAcceptedInPlaceOfOption(t *testing.T) {
+	startDevServer(t)
 	shop := "../../../../examples/shop"
 	for _, line := range [][]string{
 		{"validate", shop}, {"apply", shop}, {"diff", shop}, {"apply", shop, "-e", "staging"}, {"export", "staging"},
@@ -20,7 +20,7 @@ func TestSubject_AcceptedAsArgument(t *testing.T) {
 		{"change", "list", "production"}, {"audit", "export", "staging"}, {"token", "create", "shop", "--kind", "server", "-e", "dev"},
 		{"rollout", "start", "../../../../examples/pipeline/checkout.yaml", "--dry-run"},
 	} {
-		got := hoist(t, line...)
+		got := runHoist(t, line...)
 		require.NotEqual(t, failure.ExitUsage, got.Code, "%v: %s", line, got.Stderr)
 	}
 	require.Contains(t, mustRun(t, "env", "list"), "release day")
@@ -31,9 +31,9 @@ func TestSubject_AcceptedAsArgument(t *testing.T) {
 	mustFail(t, failure.ExitUsage, "--file is missing", "apply")
 }
 
-func TestSubject_RefersToExistingOption(t *testing.T) {
+func TestSubjectArgument_RefersToExistingOption(t *testing.T) {
 	found := 0
-	everyCommand(newRootCommand(&command.App{}), func(c *cobra.Command) {
+	forEachCommand(newRootCommand(&command.App{}), func(c *cobra.Command) {
 		_, options := command.SubjectOf(c)
 		for _, option := range options {
 			found++

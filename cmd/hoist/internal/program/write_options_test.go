@@ -25,7 +25,7 @@ func TestCommands_WritesHaveTheirOptions(t *testing.T) {
 		"rollout pause", "rollout abort", "rollout approve", "rollout dismiss", "guard cancel", "notification"}
 
 	writes := 0
-	everyCommand(Commands(), func(c *cobra.Command) {
+	forEachCommand(Commands(), func(c *cobra.Command) {
 		path := strings.TrimPrefix(c.CommandPath(), "hoist ")
 		listed := func(names []string) bool {
 			return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(path+" ", name+" ") || c.Name() == name })

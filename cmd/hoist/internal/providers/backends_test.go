@@ -21,8 +21,8 @@ import (
 	"github.com/hoistflags/hoist/cluster/freeport"
 )
 
-// missingProgram returns a backend that skips its tests if one of the programs is not installed, and otherwise nil.
-func missingProgram(programs ...string) backend {
+// skippingBackendIfMissing returns a backend that skips its tests if one of the programs is not installed, and otherwise nil.
+func skippingBackendIfMissing(programs ...string) metricBackend {
 	for _, program := range programs {
 		if _, err := exec.LookPath(program); err != nil {
 			return func(t *testing.T, _ int) http.Handler {
@@ -34,8 +34,8 @@ func missingProgram(programs ...string) backend {
 	return nil
 }
 
-// startServer runs a program until the test ends, and waits until a URL responds with success.
-func startServer(t *testing.T, ready string, program string, args ...string) {
+// startServerProcess runs a program until the test ends, and waits until a URL responds with success.
+func startServerProcess(t *testing.T, ready string, program string, args ...string) {
 	command := exec.Command(program, args...)
 	require.NoError(t, command.Start())
 	t.Cleanup(func() {
@@ -48,8 +48,8 @@ func startServer(t *testing.T, ready string, program string, args ...string) {
 	}, time.Minute, 20*time.Millisecond)
 }
 
-// forward sends the parameters of each request, as edit changes them, to one path of a real server.
-func forward(address, path string, edit func(url.Values)) http.Handler {
+// newForwardingProxy sends the parameters of each request, as edit changes them, to one path of a real server.
+func newForwardingProxy(address, path string, edit func(url.Values)) http.Handler {
 	return &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.In.ParseForm()
 		edit(r.In.Form)
@@ -59,24 +59,24 @@ func forward(address, path string, edit func(url.Values)) http.Handler {
 }
 
 // startPrometheus runs a Prometheus in which each scenario has its own quarter of an hour in the past. The stable variant is healthy.
-func startPrometheus(t *testing.T) backend {
-	if skip := missingProgram("prometheus", "promtool"); skip != nil {
+func startPrometheus(t *testing.T) metricBackend {
+	if skip := skippingBackendIfMissing("prometheus", "promtool"); skip != nil {
 		return skip
 	}
 	first := time.Now().Add(-24 * time.Hour).Truncate(time.Hour)
 	timeOf := func(scenario int) int64 { return first.Unix() + int64(scenario)*900 }
 	var samples strings.Builder
-	for series, count := range map[string]func(traffic) int{
-		`errors_total{variant="new"}`:   func(c traffic) int { return c.errors },
-		`requests_total{variant="new"}`: func(c traffic) int { return c.total },
-		`http_errors_total`:             func(c traffic) int { return c.errors },
+	for series, count := range map[string]func(canaryTraffic) int{
+		`errors_total{variant="new"}`:   func(c canaryTraffic) int { return c.errors },
+		`requests_total{variant="new"}`: func(c canaryTraffic) int { return c.total },
+		`http_errors_total`:             func(c canaryTraffic) int { return c.errors },
 		// The application of the pipeline example counts its errors among the requests.
-		`http_requests_total{hoist_flag="f",hoist_variant="new",code="500"}`: func(c traffic) int { return c.errors },
-		`http_requests_total{hoist_flag="f",hoist_variant="new",code="200"}`: func(c traffic) int { return min(c.total, max(c.total-c.errors, 0)) },
+		`http_requests_total{hoist_flag="f",hoist_variant="new",code="500"}`: func(c canaryTraffic) int { return c.errors },
+		`http_requests_total{hoist_flag="f",hoist_variant="new",code="200"}`: func(c canaryTraffic) int { return min(c.total, max(c.total-c.errors, 0)) },
 	} {
-		for i, s := range scenarios {
-			for n := 0; n <= 24 && count(s.traffic) >= 0; n++ {
-				fmt.Fprintf(&samples, "%s %d %d\n", series, n*count(s.traffic), timeOf(i)-int64(24-n)*15)
+		for i, s := range sourceScenarios {
+			for n := 0; n <= 24 && count(s.canaryTraffic) >= 0; n++ {
+				fmt.Fprintf(&samples, "%s %d %d\n", series, n*count(s.canaryTraffic), timeOf(i)-int64(24-n)*15)
 			}
 		}
 	}
@@ -86,11 +86,11 @@ func startPrometheus(t *testing.T) backend {
 	require.NoError(t, err, "%s", output)
 	addresses, err := freeport.Addresses(1)
 	require.NoError(t, err)
-	startServer(t, "http://"+addresses[0]+"/-/ready", "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path="+filepath.Join(dir, "data"),
+	startServerProcess(t, "http://"+addresses[0]+"/-/ready", "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path="+filepath.Join(dir, "data"),
 		"--web.listen-address="+addresses[0])
 	return func(_ *testing.T, i int) http.Handler {
-		return forward(addresses[0], "/api/v1/query", func(form url.Values) {
-			if form.Set("time", fmt.Sprint(timeOf(i))); scenarios[i].name == errorReply {
+		return newForwardingProxy(addresses[0], "/api/v1/query", func(form url.Values) {
+			if form.Set("time", fmt.Sprint(timeOf(i))); sourceScenarios[i].name == errorResponseScenario {
 				form.Set("query", form.Get("query")+")")
 			}
 		})
@@ -98,8 +98,8 @@ func startPrometheus(t *testing.T) backend {
 }
 
 // startInfluxDB runs an InfluxDB, and gives each scenario its own database.
-func startInfluxDB(t *testing.T) backend {
-	if skip := missingProgram("influxd"); skip != nil {
+func startInfluxDB(t *testing.T) metricBackend {
+	if skip := skippingBackendIfMissing("influxd"); skip != nil {
 		return skip
 	}
 	addresses, err := freeport.Addresses(2)
@@ -120,10 +120,10 @@ dir = "%[3]s/meta"
 dir = "%[3]s/data"
 wal-dir = "%[3]s/wal"
 `, addresses[1], addresses[0], dir), 0o600))
-	startServer(t, base+"/ping", "influxd", "run", "-config", config)
+	startServerProcess(t, base+"/ping", "influxd", "run", "-config", config)
 	return func(t *testing.T, i int) http.Handler {
-		s, database := scenarios[i], fmt.Sprint("shop", i)
-		if s.name != errorReply {
+		s, database := sourceScenarios[i], fmt.Sprint("shop", i)
+		if s.name != errorResponseScenario {
 			points := "requests,variant=old total=100i\n"
 			if s.total >= 0 {
 				points += fmt.Sprintf("requests,variant=new total=%di\n", s.total)
@@ -132,15 +132,15 @@ wal-dir = "%[3]s/wal"
 				points += fmt.Sprintf("requests,variant=new errors=%di\n", s.errors)
 			}
 			require.EventuallyWithT(t, func(t *assert.CollectT) { // a server that has just started may still reject them
-				post(t, base+"/query?q=CREATE+DATABASE+"+database, "")
-				post(t, base+"/write?db="+database, points)
+				mustPost(t, base+"/query?q=CREATE+DATABASE+"+database, "")
+				mustPost(t, base+"/write?db="+database, points)
 			}, 30*time.Second, 20*time.Millisecond)
 		}
-		return forward(addresses[0], "/query", func(form url.Values) { form.Set("db", database) })
+		return newForwardingProxy(addresses[0], "/query", func(form url.Values) { form.Set("db", database) })
 	}
 }
 
-func post(t require.TestingT, address, body string) {
+func mustPost(t require.TestingT, address, body string) {
 	response, err := http.Post(address, "text/plain", strings.NewReader(body))
 	require.NoError(t, err)
 	defer response.Body.Close()
@@ -151,9 +151,9 @@ func post(t require.TestingT, address, body string) {
 // mockDatadog responds like POST /api/v2/query/scalar: one column per formula, with null for a query without data, and no rows if no query
 // has any. It evaluates no arithmetic, whose results for zeros and missing series are not documented.
 func mockDatadog(t *testing.T, i int) http.Handler {
-	s := scenarios[i]
+	s := sourceScenarios[i]
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.name == errorReply {
+		if s.name == errorResponseScenario {
 			http.Error(w, `{"errors":["Error parsing query: unable to parse sum:shop.errors"]}`, http.StatusBadRequest)
 			return
 		}
@@ -187,9 +187,9 @@ func mockDatadog(t *testing.T, i int) http.Handler {
 
 // mockNewRelic responds like NerdGraph, which counts no events as 0 and reports an invalid query with status 200.
 func mockNewRelic(t *testing.T, i int) http.Handler {
-	s := scenarios[i]
+	s := sourceScenarios[i]
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.name == errorReply {
+		if s.name == errorResponseScenario {
 			io.WriteString(w, `{"data":{"actor":{"account":{"nrql":null}}},"errors":[{"extensions":{"errorClass":"INVALID_INPUT"},
 				"locations":[{"column":47,"line":1}],"message":"NRQL Syntax Error: unexpected 'FROM'","path":["actor","account","nrql"]}]}`)
 			return

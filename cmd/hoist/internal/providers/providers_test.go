@@ -16,16 +16,16 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// releasedSince has the state version of each provider that was released before version 4.
-var releasedSince = map[string]int{"prometheus": 1, "web": 1, "burnRate": 1, "traffic": 3, "outcomes": 3}
+// providerStateVersions has the state version of each provider that was released before version 4.
+var providerStateVersions = map[string]int{"prometheus": 1, "web": 1, "burnRate": 1, "traffic": 3, "outcomes": 3}
 
-// computed lists the providers that the controller computes without a client of their own.
-var computed = []string{"burnRate", "traffic", "outcomes"}
+// computedProviders lists the providers that the controller computes without a client of their own.
+var computedProviders = []string{"burnRate", "traffic", "outcomes"}
 
-// redirector responds to every request with a redirect, without using the network.
-type redirector struct{ requests int }
+// redirectingTransport responds to every request with a redirect, without using the network.
+type redirectingTransport struct{ requests int }
 
-func (r *redirector) RoundTrip(*http.Request) (*http.Response, error) {
+func (r *redirectingTransport) RoundTrip(*http.Request) (*http.Response, error) {
 	r.requests++
 	return &http.Response{StatusCode: http.StatusFound, Header: http.Header{"Location": {"/elsewhere"}}, Body: io.NopCloser(strings.NewReader("1"))}, nil
 }
@@ -46,15 +46,15 @@ func TestProviders_AreComplete(t *testing.T) {
 			m, settings := model.Metric{Name: "m"}, reflect.New(field.Type.Elem())
 			reflect.ValueOf(&m).Elem().FieldByIndex(field.Index).Set(settings)
 			require.Equal(t, name, m.Provider().Name, "step 2: add a row to metricProviders in fsm/model/metric_provider.go")
-			if since, released := releasedSince[name]; released {
+			if since, released := providerStateVersions[name]; released {
 				require.Equal(t, since, m.Provider().Since, "the state version of a released provider must not change")
 			} else {
 				require.GreaterOrEqual(t, m.Provider().Since, 4, "step 2: set since to the state version in development")
 			}
 			plan := model.Plan{Steps: []model.Step{{Analysis: &model.StepAnalysis{Metrics: []model.Metric{m}}}}}
 			require.ErrorContains(t, plan.Check(), "/metrics/0/"+name+"/", "step 2: validate must reject empty settings")
-			if !slices.Contains(computed, name) {
-				requireClient(t, &m, settings.Elem())
+			if !slices.Contains(computedProviders, name) {
+				requireProviderClient(t, &m, settings.Elem())
 			}
 			require.True(t, strings.Contains(string(manual), "\n| `"+name+": {"), "step 4: add a row to the providers in docs/reference/rollout-plans.md")
 		})
@@ -65,7 +65,7 @@ func TestProviders_AreComplete(t *testing.T) {
 	}
 }
 
-func requireClient(t *testing.T, m *model.Metric, settings reflect.Value) {
+func requireProviderClient(t *testing.T, m *model.Metric, settings reflect.Value) {
 	for field, value := range settings.Fields() {
 		if value.Kind() == reflect.String {
 			value.SetString("http://127.0.0.1:1/" + field.Name)
@@ -79,7 +79,7 @@ func requireClient(t *testing.T, m *model.Metric, settings reflect.Value) {
 	c := clients[p.Name]
 	require.True(t, c.open != nil && c.parse != nil, "step 3: add open and parse to clients in cmd/hoist/internal/providers/providers.go")
 
-	transport := &redirector{}
+	transport := &redirectingTransport{}
 	_, err := Open(transport).Default.Query(t.Context(), rollout.Query{Provider: p.Name, Address: p.Address, Text: p.Query})
 	require.Error(t, err, "step 3: a redirect must be an error")
 	require.Equal(t, 1, transport.requests, "step 3: the client must use the given transport, and must not follow redirects")

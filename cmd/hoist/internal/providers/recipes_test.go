@@ -24,8 +24,8 @@ import (
 	"github.com/hoistflags/hoist/rollout/access"
 )
 
-// yamlBlocks returns the YAML examples under a heading of the manual page.
-func yamlBlocks(t *testing.T, heading string) (blocks []string) {
+// manualYAMLBlocks returns the YAML examples under a heading of the manual page.
+func manualYAMLBlocks(t *testing.T, heading string) (blocks []string) {
 	page, err := os.ReadFile("../../../../docs/guides/metric-sources.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
@@ -36,53 +36,53 @@ func yamlBlocks(t *testing.T, heading string) (blocks []string) {
 	return blocks
 }
 
-// planWith returns a plan with a YAML list of metrics.
-func planWith(metrics string) (*model.Plan, error) {
+// planWithMetrics returns a plan with a YAML list of metrics.
+func planWithMetrics(metrics string) (*model.Plan, error) {
 	return rollout.ParsePlan([]byte("name: p\nflag: f\ntarget: {variant: new}\nsteps: [{setWeight: 10}, {hold: 1h}]\nanalysis:\n  background:\n    metrics:\n" +
 		regexp.MustCompile("(?m)^").ReplaceAllString(metrics, "      ")))
 }
 
-// traffic is what the application has reported for the canary. A negative count is a series that does not exist.
-type traffic struct{ errors, total int }
+// canaryTraffic is what the application has reported for the canary. A negative count is a series that does not exist.
+type canaryTraffic struct{ errors, total int }
 
-// scenario is a situation of a metric source, and the phase that a rollout must reach in it.
-type scenario struct {
+// sourceScenario is a situation of a metric source, and the phase that a rollout must reach in it.
+type sourceScenario struct {
 	name string
-	traffic
+	canaryTraffic
 	want model.Phase
 }
 
 const (
-	errorReply = "error reply"
-	throttling = "throttling"
+	errorResponseScenario = "error reply"
+	throttlingScenario    = "throttling"
 )
 
-var scenarios = []scenario{
-	{"many errors", traffic{25, 100}, model.PhaseRolledBack},
-	{"few errors", traffic{1, 100}, model.PhaseCompleted},
-	{"zero errors", traffic{0, 100}, model.PhaseCompleted},
-	{"no error series", traffic{-1, 100}, model.PhaseCompleted},
-	{"zero requests", traffic{0, 0}, model.PhasePaused},
-	{"zero requests and no error series", traffic{-1, 0}, model.PhasePaused},
-	{"no series", traffic{-1, -1}, model.PhasePaused},
-	{"errors without a completed request", traffic{30, 0}, model.PhaseRolledBack},
-	{errorReply, traffic{0, 100}, ""},
-	{throttling, traffic{0, 100}, model.PhasePaused},
+var sourceScenarios = []sourceScenario{
+	{"many errors", canaryTraffic{25, 100}, model.PhaseRolledBack},
+	{"few errors", canaryTraffic{1, 100}, model.PhaseCompleted},
+	{"zero errors", canaryTraffic{0, 100}, model.PhaseCompleted},
+	{"no error series", canaryTraffic{-1, 100}, model.PhaseCompleted},
+	{"zero requests", canaryTraffic{0, 0}, model.PhasePaused},
+	{"zero requests and no error series", canaryTraffic{-1, 0}, model.PhasePaused},
+	{"no series", canaryTraffic{-1, -1}, model.PhasePaused},
+	{"errors without a completed request", canaryTraffic{30, 0}, model.PhaseRolledBack},
+	{errorResponseScenario, canaryTraffic{0, 100}, ""},
+	{throttlingScenario, canaryTraffic{0, 100}, model.PhasePaused},
 }
 
-// backend returns the handler of a metric source in the scenario with the given index.
-type backend func(t *testing.T, scenario int) http.Handler
+// metricBackend returns the handler of a metric source in the scenario with the given index.
+type metricBackend func(t *testing.T, scenario int) http.Handler
 
 // recipe is an entry of metrics_file and a list of metrics from the manual, with the system that serves them.
 type recipe struct {
 	blocks    []string
 	request   []string // patterns for the request line, the headers and the body
-	backend   backend
+	backend   metricBackend
 	rejection string // part of the source's error reply
 }
 
-// metricsIn returns the blocks of a recipe for the first metric of a plan file, or of the first YAML example of a page.
-func metricsIn(t *testing.T, path string) []string {
+// recipeBlocksFromFile returns the blocks of a recipe for the first metric of a plan file, or of the first YAML example of a page.
+func recipeBlocksFromFile(t *testing.T, path string) []string {
 	text, err := os.ReadFile("../../../../" + path)
 	require.NoError(t, err)
 	if _, block, ok := strings.Cut(string(text), "```yaml\n"); ok {
@@ -125,14 +125,14 @@ func TestRecipes_DecideRollouts(t *testing.T) {
 		require.Contains(t, recipes, heading[1], "a recipe has no test")
 	}
 	for _, path := range []string{"docs/guides/guards.md", "examples/pipeline/checkout.yaml"} {
-		recipes[path] = recipe{metricsIn(t, path), nil, prometheus, "parse error"}
+		recipes[path] = recipe{recipeBlocksFromFile(t, path), nil, prometheus, "parse error"}
 	}
 	for name, r := range recipes {
 		if r.blocks == nil {
-			r.blocks = yamlBlocks(t, name)
+			r.blocks = manualYAMLBlocks(t, name)
 		}
-		for i, s := range scenarios {
-			t.Run(name+"/"+s.name, func(t *testing.T) { r.check(t, s, r.backend(t, i)) })
+		for i, s := range sourceScenarios {
+			t.Run(name+"/"+s.name, func(t *testing.T) { r.requireRolloutOutcome(t, s, r.backend(t, i)) })
 		}
 	}
 }
@@ -144,13 +144,13 @@ func TestRecipes_PartialResponseDoesNotPass(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			source := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, reply) })
-			recipe{blocks: yamlBlocks(t, name), rejection: "query timed out"}.check(t, scenario{name: errorReply, want: model.PhasePaused}, source)
+			recipe{blocks: manualYAMLBlocks(t, name), rejection: "query timed out"}.requireRolloutOutcome(t, sourceScenario{name: errorResponseScenario, want: model.PhasePaused}, source)
 		})
 	}
 }
 
-// check runs a rollout with the recipe's first metric against a source.
-func (r recipe) check(t *testing.T, s scenario, source http.Handler) {
+// requireRolloutOutcome runs a rollout with the recipe's first metric against a source.
+func (r recipe) requireRolloutOutcome(t *testing.T, s sourceScenario, source http.Handler) {
 	var requests atomic.Int32
 	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		requests.Add(1)
@@ -158,7 +158,7 @@ func (r recipe) check(t *testing.T, s scenario, source http.Handler) {
 		for _, pattern := range r.request {
 			assert.Regexp(t, pattern, fmt.Sprintln(request.Method, request.RequestURI, request.Header, string(body)))
 		}
-		if request.Body = io.NopCloser(bytes.NewReader(body)); s.name != throttling {
+		if request.Body = io.NopCloser(bytes.NewReader(body)); s.name != throttlingScenario {
 			source.ServeHTTP(w, request)
 			return
 		}
@@ -176,7 +176,7 @@ func (r recipe) check(t *testing.T, s scenario, source http.Handler) {
 	file := regexp.MustCompile(`https?://[\w.:-]+`).ReplaceAllString(r.blocks[0], front.URL)
 	registry, err := access.Parse([]byte(regexp.MustCompile(`/etc/hoist/[\w.-]+`).ReplaceAllString(file, secret)))
 	require.NoError(t, err)
-	plan, err := planWith(r.blocks[1])
+	plan, err := planWithMetrics(r.blocks[1])
 	require.NoError(t, err)
 	require.Empty(t, rollout.Warnings(plan))
 	for _, m := range plan.Metrics() {
@@ -191,10 +191,10 @@ func (r recipe) check(t *testing.T, s scenario, source http.Handler) {
 		require.Equal(t, s.want, got.Phase, "%+v", last)
 	}
 	switch s.name {
-	case errorReply:
+	case errorResponseScenario:
 		require.Zero(t, metric.Count, "%+v", last)
 		require.Contains(t, last.Detail, r.rejection)
-	case throttling:
+	case throttlingScenario:
 		require.Equal(t, 1, metric.Errors)
 		require.EqualValues(t, 1, requests.Load())
 		require.Contains(t, last.Detail, "Too many requests")
@@ -259,7 +259,7 @@ func TestNamedSource_ServesBurnRatesAndBudgets(t *testing.T) {
 	budget, err := rollout.ParseBudget([]byte(settings))
 	require.NoError(t, err)
 	require.Equal(t, model.BurnExhausted, Open(registry).MeasureBudget(t.Context(), "dev", budget).Tier)
-	plan, err := planWith("- {name: m, interval: 1m, scope: global, burnRate: " + settings + "}")
+	plan, err := planWithMetrics("- {name: m, interval: 1m, scope: global, burnRate: " + settings + "}")
 	require.NoError(t, err)
 	require.Equal(t, model.VerdictFailed, Open(registry).Probe(t.Context(), "dev", model.NewRollout(plan, model.TargetDefault, "old"), plan.Metrics())[0].Measurement.Verdict)
 }
@@ -279,7 +279,7 @@ func TestParsePlan_ValidatesRequests(t *testing.T) {
 		`web: {source: s, path: "?t={{time.unix - soon}}"}`:      "invalid placeholder",
 		`web: {source: s, path: "?t={{time.now}}"}`:              "invalid placeholder",
 	} {
-		_, err := planWith("- {name: m, interval: 1m, scope: global, successCondition: result == 1, " + provider + "}")
+		_, err := planWithMetrics("- {name: m, interval: 1m, scope: global, successCondition: result == 1, " + provider + "}")
 		require.ErrorContains(t, err, want, provider)
 	}
 }

@@ -86,8 +86,8 @@ func mockAWS(signatures io.Writer) http.HandlerFunc {
 
 func TestBucket_CredentialChain(t *testing.T) {
 	const arn = "arn:aws:iam::123456789012:role/hoist"
-	token, expired := file(t, "token", "one"), file(t, "expired", "expired")
-	profiles := file(t, "credentials", "[base]\naws_access_key_id=file\naws_secret_access_key=secret\n[role]\nsource_profile=base\nrole_arn="+arn)
+	token, expired := writeTempFile(t, "token", "one"), writeTempFile(t, "expired", "expired")
+	profiles := writeTempFile(t, "credentials", "[base]\naws_access_key_id=file\naws_secret_access_key=secret\n[role]\nsource_profile=base\nrole_arn="+arn)
 	for name, c := range map[string]struct {
 		env       []string // MOCK stands for the mock's URL
 		want, err string
@@ -96,7 +96,7 @@ func TestBucket_CredentialChain(t *testing.T) {
 		"profile":      {env: []string{"AWS_SHARED_CREDENTIALS_FILE=" + profiles, "AWS_PROFILE=base"}, want: "file"},
 		"assumed role": {env: []string{"AWS_SHARED_CREDENTIALS_FILE=" + profiles, "AWS_PROFILE=role"}, want: "assumed session"},
 		"web identity": {env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn}, want: "web-one session"},
-		"CA bundle":    {env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn, "AWS_CA_BUNDLE=" + certified(t, "other")("ca.pem")}, want: "web-one session"},
+		"CA bundle":    {env: []string{"AWS_WEB_IDENTITY_TOKEN_FILE=" + token, "AWS_ROLE_ARN=" + arn, "AWS_CA_BUNDLE=" + createCertificates(t, "other")("ca.pem")}, want: "web-one session"},
 		"container":    {env: []string{"AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/container", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE=" + token}, want: "container-one session"},
 		"instance":     {env: []string{"AWS_EC2_METADATA_DISABLED=false"}, want: "instance-imdsv2 session"},
 		"rejected web identity does not fall back": {
@@ -105,8 +105,8 @@ func TestBucket_CredentialChain(t *testing.T) {
 		"none":            {err: "backup_s3: no AWS credentials"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var signatures synced
-			s := startPrivateService(t, mockAWS(&signatures))
+			var signatures syncBuffer
+			s := startPrivateCAServer(t, mockAWS(&signatures))
 			require.NoError(t, outbound.SetCAFile(s.caFile))
 			isolateAWS(t, s.url)
 			t.Setenv("AWS_REGION", "eu-central-1")
@@ -133,7 +133,7 @@ func TestAWSChain_RereadsRotatedToken(t *testing.T) {
 	mock := httptest.NewServer(mockAWS(io.Discard))
 	defer mock.Close()
 	isolateAWS(t, mock.URL)
-	path := file(t, "token", "")
+	path := writeTempFile(t, "token", "")
 	t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", path)
 	t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::123456789012:role/hoist")
 	chain := &awsChain{} // without any region
@@ -150,7 +150,7 @@ func TestAWSChain_RereadsRotatedToken(t *testing.T) {
 // Amazon S3 requires a checksum on each object and each part in a bucket with Object Lock. MinIO does not.
 func TestBucket_UploadsWithChecksums(t *testing.T) {
 	var uploads atomic.Int32
-	s := startPrivateService(t, func(w http.ResponseWriter, r *http.Request) {
+	s := startPrivateCAServer(t, func(w http.ResponseWriter, r *http.Request) {
 		digest := md5.New()
 		io.Copy(digest, r.Body)
 		w.Header().Set("ETag", `"etag"`)

@@ -25,13 +25,13 @@ import (
 
 // Every scheduled backup can be restored, and the oldest are deleted.
 func TestBackups_RunOnScheduleAndRotate(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	dir := filepath.Join(t.TempDir(), "made", "by", "the server")
-	runServer(t, "--insecure-no-auth", "--node-name", "a/b", "--backup-dir", dir, "--backup-every", "50ms", "--backup-keep", "2")
+	startServer(t, "--insecure-no-auth", "--node-name", "a/b", "--backup-dir", dir, "--backup-every", "50ms", "--backup-keep", "2")
 	mustRun(t, "health", "--current", "--wait")
 	mustRun(t, "flag", "create", "kept", "--wait")
 	var files []string
-	eventually(t, "the flag is in every backup", func() bool {
+	waitFor(t, "the flag is in every backup", func() bool {
 		files, _ = filepath.Glob(filepath.Join(dir, "*.backup"))
 		for _, path := range files {
 			data, err := os.ReadFile(path)
@@ -63,7 +63,7 @@ func TestBackups_FailureKeepsExistingBackups(t *testing.T) {
 	b := all[0]
 	b.source = running.node.Backup
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	eventually(t, "the first one is written", func() bool { _, _, err := b.write(t.Context(), at); return err == nil })
+	waitFor(t, "the first one is written", func() bool { _, _, err := b.write(t.Context(), at); return err == nil })
 	ours := "hoist-one-" + running.node.Status().ClusterID[:8] + "-"
 	foreign := []string{filepath.Join(dir, "hoist-two-"+b.cluster[:8]+"-20260102T030405.000Z.backup"), // another server's
 		filepath.Join(dir, "hoist-one-01234567-20260102T030405.000Z.backup")} // another cluster's

@@ -29,26 +29,26 @@ type chartPod struct {
 	}
 }
 
-func helmTemplate(t *testing.T, release, values string, args ...string) (string, error) {
+func runHelmTemplate(t *testing.T, release, values string, args ...string) (string, error) {
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip("helm is not on the PATH; CONTRIBUTING.md says how to get it")
 	}
 	// The Secrets exist, because generating certificates is slow.
-	out, err := exec.Command("helm", append([]string{"template", release, "../../../../deploy/helm/hoist", "-f", file(t, "values.yaml", values),
+	out, err := exec.Command("helm", append([]string{"template", release, "../../../../deploy/helm/hoist", "-f", writeTempFile(t, "values.yaml", values),
 		"--set", "tls.existingSecret=tls"}, args...)...).CombinedOutput()
 	return string(out), err
 }
 
 func renderPod(t *testing.T, release, values string) chartPod {
-	out, err := helmTemplate(t, release, values, "--show-only", "templates/statefulset.yaml")
+	out, err := runHelmTemplate(t, release, values, "--show-only", "templates/statefulset.yaml")
 	require.NoError(t, err, out)
 	var statefulSet struct{ Spec struct{ Template chartPod } }
 	require.NoError(t, yaml.Unmarshal([]byte(out[strings.LastIndex(out, "\n---\n"):]), &statefulSet))
 	return statefulSet.Spec.Template
 }
 
-// environment expands the container's variables as the kubelet does.
-func (p chartPod) environment(t *testing.T, podIP string) map[string]string {
+// expandVariables expands the container's variables as the kubelet does.
+func (p chartPod) expandVariables(t *testing.T, podIP string) map[string]string {
 	env := map[string]string{}
 	for _, variable := range p.Spec.Containers[0].Env {
 		name := variable["name"].(string)
@@ -66,18 +66,18 @@ func (p chartPod) environment(t *testing.T, podIP string) map[string]string {
 }
 
 func TestChart_VariablesAreValidSettingsInBothIPFamilies(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	pod := renderPod(t, "flags", "{drainSeconds: 40, caBundle: {secret: corporate, key: bundle.pem}, secretsKey: {existingSecret: keys}}")
 	require.Contains(t, pod.Spec.Volumes, map[string]any{"name": "secrets-key", "secret": map[string]any{"secretName": "keys", "defaultMode": 0o440}})
 	require.Equal(t, 100, pod.Spec.GracePeriod)
 	require.Contains(t, pod.Spec.Volumes, map[string]any{"name": "ca-bundle",
 		"secret": map[string]any{"secretName": "corporate", "items": []any{map[string]any{"key": "bundle.pem", "path": "ca.crt"}}}})
-	in := certified(t, "localhost")
+	in := createCertificates(t, "localhost")
 	mounts := strings.NewReplacer("/etc/hoist/tls/tls.crt", in("localhost.pem"), "/etc/hoist/tls/tls.key", in("localhost.key"),
-		"/etc/hoist/ca-bundle/ca.crt", in("ca.pem"), "/etc/hoist/gossip/key", file(t, "key", strings.Repeat("ab", 32)),
-		"/etc/hoist/secrets-key/key", file(t, "secrets.key", strings.Repeat("cd", 32)))
+		"/etc/hoist/ca-bundle/ca.crt", in("ca.pem"), "/etc/hoist/gossip/key", writeTempFile(t, "key", strings.Repeat("ab", 32)),
+		"/etc/hoist/secrets-key/key", writeTempFile(t, "secrets.key", strings.Repeat("cd", 32)))
 	for _, ip := range []string{"10.244.0.5", "fd00:10:244::5"} {
-		for name, value := range pod.environment(t, ip) {
+		for name, value := range pod.expandVariables(t, ip) {
 			hoisttest.Setenv(t, name, mounts.Replace(value))
 		}
 		checked := mustRun(t, "config", "check")
@@ -118,7 +118,7 @@ serviceAccount: {create: true}
 settings: {tls_client_ca_file: /etc/hoist/tls/ca.crt}
 tls: {clientSecret: probe}
 `)
-	env, container := pod.environment(t, "::1"), pod.Spec.Containers[0]
+	env, container := pod.expandVariables(t, "::1"), pod.Spec.Containers[0]
 	require.Subset(t, env, map[string]string{"HOIST_SERVER__NODE_NAME": "eu-flags-hoist-0", "HOIST_SERVER__PEER": "[::1]:7701",
 		"AWS_ACCOUNT_ID": "111122223333", "HOIST_CERT_FILE": "/etc/hoist/client/tls.crt"})
 	require.NotContains(t, env, "HOIST_SERVER__DRAIN_TIME", "earlier releases reject the variable")
@@ -141,7 +141,7 @@ func TestChart_RejectsUnusableValues(t *testing.T) {
 		"image: {digest: 4f1c}":                 `invalid image.digest "4f1c"`,
 		"image: {tag: v1@a, digest: b}":         "different digests",
 	} {
-		out, err := helmTemplate(t, "flags", values)
+		out, err := runHelmTemplate(t, "flags", values)
 		require.Error(t, err, values)
 		require.Contains(t, out, message)
 	}

@@ -17,19 +17,19 @@ import (
 	"github.com/hoistflags/hoist/rollout"
 )
 
-// constant is a metric provider that always returns the same value.
-type constant float64
+// constantMetric is a metric provider that always returns the same value.
+type constantMetric float64
 
-func (c constant) Query(context.Context, rollout.Query) (rollout.Response, error) {
+func (c constantMetric) Query(context.Context, rollout.Query) (rollout.Response, error) {
 	return rollout.Response{Value: []float64{float64(c)}}, nil
 }
 
 // controllerCluster is a cluster of real nodes, each with its rollout controller, in virtual time.
 type controllerCluster struct {
 	t              *testing.T
-	c              *clustertest.Cluster
-	source         constant
-	ids            int
+	cluster        *clustertest.Cluster
+	source         constantMetric
+	requestCount   int
 	stopController map[*clustertest.Member]func()
 }
 
@@ -46,23 +46,23 @@ func (f *controllerCluster) propose(c fsm.Command) fsm.Receipt {
 	f.t.Helper()
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(f.t, err)
-	f.ids++ // an opaque ID: a UUIDv7 could use real time, which is far ahead of the synctest clock
-	receipt, err := f.c.WaitLeader().Node().Propose(context.Background(), &fsm.Proposal{RequestID: fmt.Sprintf("ada-%d", f.ids),
+	f.requestCount++ // an opaque ID: a UUIDv7 could use real time, which is far ahead of the synctest clock
+	receipt, err := f.cluster.WaitLeader().Node().Propose(context.Background(), &fsm.Proposal{RequestID: fmt.Sprintf("ada-%d", f.requestCount),
 		Actor: model.Actor{Kind: "user", ID: "ada"}, Command: command})
 	require.NoError(f.t, err)
 	return receipt
 }
 
-func (f *controllerCluster) rollout(m *clustertest.Member, id string) *model.Rollout {
+func (f *controllerCluster) rolloutOnMember(m *clustertest.Member, id string) *model.Rollout {
 	env, _ := m.State().Environment(fsm.DefaultTenant, "dev")
 	r, ok := env.Rollout(id)
 	require.True(f.t, ok)
 	return r
 }
 
-// live reports whether the rollout is active. A leader that has just restarted may not have applied its creation yet.
-func (f *controllerCluster) live(id string) bool {
-	env, ok := f.c.WaitLeader().State().Environment(fsm.DefaultTenant, "dev")
+// isRolloutActive reports whether the rollout is active. A leader that has just restarted may not have applied its creation yet.
+func (f *controllerCluster) isRolloutActive(id string) bool {
+	env, ok := f.cluster.WaitLeader().State().Environment(fsm.DefaultTenant, "dev")
 	if !ok {
 		return true
 	}
@@ -82,10 +82,10 @@ analysis:
       - {name: errors, interval: 5s, failureCondition: "result[0] > 0.05", prometheus: {address: "http://p", query: "{{args.cohort}}"}}
 `
 
-// startRollout starts the cluster and the rollout.
-func startRollout(t *testing.T, seed uint64, source constant) (*controllerCluster, string) {
-	f := &controllerCluster{t: t, c: clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: seed}), source: source, stopController: map[*clustertest.Member]func(){}}
-	for _, m := range f.c.Members() {
+// startClusterWithRollout starts the cluster and the rollout.
+func startClusterWithRollout(t *testing.T, seed uint64, source constantMetric) (*controllerCluster, string) {
+	f := &controllerCluster{t: t, cluster: clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: seed}), source: source, stopController: map[*clustertest.Member]func(){}}
+	for _, m := range f.cluster.Members() {
 		f.startController(m)
 	}
 	scope := model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
@@ -100,33 +100,33 @@ func startRollout(t *testing.T, seed uint64, source constant) (*controllerCluste
 // Leaders of a real cluster are killed at random during a rollout. No transition is repeated, no hold is shortened, and every node ends
 // with the same history.
 func TestController_RolloutSurvivesLeaderKills_Long(t *testing.T) {
-	for name, source := range map[string]constant{"healthy": 0, "poisoned": 0.4} {
+	for name, source := range map[string]constantMetric{"healthy": 0, "poisoned": 0.4} {
 		for seed := range uint64(3) {
 			t.Run(fmt.Sprintf("%s/%d", name, seed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					f, id := startRollout(t, seed+1, source)
+					f, id := startClusterWithRollout(t, seed+1, source)
 					chance := rand.New(rand.NewPCG(seed, 7))
 					defer func() {
 						for _, stopController := range f.stopController {
 							stopController()
 						}
 					}()
-					for f.live(id) {
+					for f.isRolloutActive(id) {
 						time.Sleep(time.Duration(chance.IntN(4000)) * time.Millisecond)
-						leader := f.c.WaitLeader()
-						f.c.Crash(leader)
+						leader := f.cluster.WaitLeader()
+						f.cluster.Crash(leader)
 						f.stopController[leader]()
 						time.Sleep(time.Duration(chance.IntN(2000)) * time.Millisecond)
-						f.c.Restart(leader)
+						f.cluster.Restart(leader)
 						f.startController(leader)
 					}
-					f.c.WaitQuiet()
+					f.cluster.WaitQuiet()
 					want := []string{"step", "holding", "rolled_back"}
 					if source == 0 {
 						want = []string{"step", "holding", "step", "holding", "step", "holding", "step", "completed"}
 					}
-					for _, m := range f.c.Members() {
-						r := f.rollout(m, id)
+					for _, m := range f.cluster.Members() {
+						r := f.rolloutOnMember(m, id)
 						var got []string
 						for i, e := range r.History() {
 							got = append(got, e.Kind)

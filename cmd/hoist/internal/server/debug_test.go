@@ -19,9 +19,9 @@ import (
 )
 
 func TestDebugBundle_HasDiagnosticsAndNoSecrets(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	key := strings.Repeat("c0ffee00", 8)
-	url, _ := runServer(t, "--gossip-key-file", file(t, "gossip.key", key), "--node-name", "one")
+	url, _ := startServer(t, "--gossip-key-file", writeTempFile(t, "gossip.key", key), "--node-name", "one")
 	mustRun(t, "health", "--current", "--wait")
 	token := strings.TrimSpace(mustRun(t, "token", "bootstrap"))
 	response, err := http.Get(url + "/debug/pprof/heap")

@@ -18,7 +18,7 @@ import (
 )
 
 // openTerminal returns a pseudo-terminal, and a buffer that receives what is written to it.
-func openTerminal(t *testing.T) (terminal *os.File, screen *synced) {
+func openTerminal(t *testing.T) (terminal *os.File, screen *syncBuffer) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	require.NoError(t, err)
@@ -27,7 +27,7 @@ func openTerminal(t *testing.T) (terminal *os.File, screen *synced) {
 	require.NoError(t, err)
 	terminal, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	require.NoError(t, err)
-	screen = &synced{}
+	screen = &syncBuffer{}
 	go func() { _, _ = io.Copy(screen, master) }() // ends with an error when the terminal is closed
 	t.Cleanup(func() {
 		require.NoError(t, terminal.Close())
@@ -42,7 +42,7 @@ func startDev(t *testing.T, stdout, stderr io.Writer, args ...string) {
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan int, 1)
 	go func() {
-		done <- program(ctx, t, append([]string{"dev", "--http", "127.0.0.1:0"}, args...), stdout, stderr)
+		done <- runProgram(ctx, t, append([]string{"dev", "--http", "127.0.0.1:0"}, args...), stdout, stderr)
 	}()
 	t.Cleanup(func() {
 		stop()
@@ -51,14 +51,14 @@ func startDev(t *testing.T, stdout, stderr io.Writer, args ...string) {
 }
 
 // awaitText returns all output once it contains text.
-func awaitText(t *testing.T, out *synced, text string) string {
+func awaitText(t *testing.T, out *syncBuffer, text string) string {
 	t.Helper()
-	eventually(t, text, func() bool { return strings.Contains(out.String(), text) })
+	waitFor(t, text, func() bool { return strings.Contains(out.String(), text) })
 	return strings.ReplaceAll(out.String(), "\r\n", "\n")
 }
 
 // startDevOnTerminal runs `hoist dev` on a pseudo-terminal, and returns what it has printed when it is ready.
-func startDevOnTerminal(t *testing.T, args ...string) (printed string, screen *synced) {
+func startDevOnTerminal(t *testing.T, args ...string) (printed string, screen *syncBuffer) {
 	t.Helper()
 	terminal, screen := openTerminal(t)
 	startDev(t, terminal, terminal, args...)
@@ -81,8 +81,8 @@ func runSuggestions(t *testing.T, printed string) string {
 }
 
 func TestDev_GreetsOnTerminal(t *testing.T) {
-	isolate(t)
-	printed, _ := startDevOnTerminal(t, hoisttest.Shop)
+	isolateConfig(t)
+	printed, _ := startDevOnTerminal(t, hoisttest.ShopExampleDir)
 	masked := strings.ReplaceAll(printed, quoteShellWord(os.Args[0]), "hoist")
 	masked = regexp.MustCompile(`(127.0.0.1:|#code=|hst_[a-z]{3}_)\S*\w`).ReplaceAllString(masked, "$1…")
 	require.Equal(t, `hoist is ready at http://127.0.0.1:…, with 9 flags from ../../../../examples/shop.
@@ -113,16 +113,16 @@ func TestDev_SuggestsCommandsThatWork(t *testing.T) {
 		"no folder":           {want: "with no flags.\n"},
 		"an empty folder":     {args: []string{t.TempDir()}, want: "with no flags from /"},
 		"no authentication":   {args: []string{"--insecure-no-auth"}, want: "authentication is disabled"},
-		"only archived flags": {args: []string{file(t, "flags.yaml", "flags: ["+archived+"]")}, want: "flag list --archived"},
+		"only archived flags": {args: []string{writeTempFile(t, "flags.yaml", "flags: ["+archived+"]")}, want: "flag list --archived"},
 		"the first flag is archived": {want: "eval b -c",
-			args: []string{file(t, "flags.yaml", "flags: ["+archived+", {key: b, kind: config, type: number, value: 1}]")}},
+			args: []string{writeTempFile(t, "flags.yaml", "flags: ["+archived+", {key: b, kind: config, type: number, value: 1}]")}},
 		"variables for another server": {want: "export HOIST_TOKEN=hst_adm_",
 			variables: map[string]string{"HOIST_TOKEN": "other", "HOIST_ENV": "other", "HOIST_TENANT": "other"}},
 		"the token cannot be saved": {want: "export HOIST_TOKEN=hst_adm_",
 			variables: map[string]string{"XDG_CONFIG_HOME": makeBlockedConfig(t)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			isolate(t)
+			isolateConfig(t)
 			for name, value := range c.variables {
 				hoisttest.Setenv(t, name, value)
 			}
@@ -145,7 +145,7 @@ func makeBlockedConfig(t *testing.T) string {
 func TestDev_GreetsAfterRestart(t *testing.T) {
 	data := t.TempDir()
 	writeSize := func(value string) string {
-		return file(t, "flags.yaml", "flags: [{key: size, kind: config, type: number, value: "+value+"}]")
+		return writeTempFile(t, "flags.yaml", "flags: [{key: size, kind: config, type: number, value: "+value+"}]")
 	}
 	for _, c := range []struct {
 		name, want string
@@ -157,7 +157,7 @@ func TestDev_GreetsAfterRestart(t *testing.T) {
 		{"with edited files", "^Before: `1` for everyone. After: `2` for everyone.\nhoist is ready", []string{writeSize("2")}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			isolate(t)
+			isolateConfig(t)
 			printed, _ := startDevOnTerminal(t, append(c.args, "--data-dir", data)...)
 			require.Regexp(t, c.want, printed)
 			runSuggestions(t, printed)
@@ -167,12 +167,12 @@ func TestDev_GreetsAfterRestart(t *testing.T) {
 
 // The folder starts empty, and its name would clear the screen.
 func TestDev_StatesEffectOfSaves(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	dir := filepath.Join(t.TempDir(), "a\x1b[2J")
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	_, screen := startDevOnTerminal(t, dir)
 	save := func(text string) {
-		require.NoError(t, os.Rename(file(t, "flags.yaml", text), filepath.Join(dir, "flags.yaml")))
+		require.NoError(t, os.Rename(writeTempFile(t, "flags.yaml", text), filepath.Join(dir, "flags.yaml")))
 	}
 	save("flags: [{key: size, kind: config, type: number, value: 1}]")
 	awaitText(t, screen, "New flag: everyone gets `1`.\r\n")
@@ -186,10 +186,10 @@ func TestDev_StatesEffectOfSaves(t *testing.T) {
 }
 
 func TestDev_WritesFourLinesToPipe(t *testing.T) {
-	isolate(t)
-	var stdout synced
+	isolateConfig(t)
+	var stdout syncBuffer
 	terminal, screen := openTerminal(t)
-	startDev(t, &stdout, terminal, hoisttest.Shop)
+	startDev(t, &stdout, terminal, hoisttest.ShopExampleDir)
 	require.Regexp(t, `^http://127.0.0.1:\d+\nhst_adm_\S+\nhst_srv_\S+\nhst_cli_\S+\n$`, awaitText(t, &stdout, "hst_cli_"))
 	printed := awaitText(t, screen, "Ctrl-C")
 	require.Regexp(t, "^hoist is ready", printed)
@@ -197,11 +197,11 @@ func TestDev_WritesFourLinesToPipe(t *testing.T) {
 }
 
 func TestDev_GreetsIfOutputIsDiscarded(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, null.Close()) })
-	var stderr synced
+	var stderr syncBuffer
 	startDev(t, null, &stderr)
 	awaitText(t, &stderr, "hoist is ready")
 }

@@ -30,7 +30,7 @@ func TestDev_ReloadsChangedFiles(t *testing.T) {
 	}
 	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: size, kind: config, type: number, value: 1}\n")
 	write("b.yaml", "flags:\n  - {key: old, kind: config, type: number, value: 1}\n")
-	url := dev(t, dir)
+	url := startDevServer(t, dir)
 	ready, err := http.Get(url + "/readyz") //nolint:noctx // of this test
 	require.NoError(t, err)
 	require.Equal(t, http.StatusOK, ready.StatusCode)
@@ -39,7 +39,7 @@ func TestDev_ReloadsChangedFiles(t *testing.T) {
 	mustRun(t, "flag", "create", "tried")
 
 	message := func(key, value string) func() bool {
-		return func() bool { return strings.Contains(hoist(t, "eval", key).Stdout, value) }
+		return func() bool { return strings.Contains(runHoist(t, "eval", key).Stdout, value) }
 	}
 	write("a.yaml", "flags:\n  - {key: title, kind: config, type: string, value: two}\n  - {key: size, kind: config, type: number, value: 1}\n")
 	require.Eventually(t, message("title", "two"), time.Minute, 20*time.Millisecond)
@@ -53,13 +53,13 @@ func TestDev_ReloadsChangedFiles(t *testing.T) {
 	require.True(t, message("size", "7")())
 }
 
-// whileReading injects a manual write right after the environment has been exported.
-type whileReading struct {
+// writeAfterExportClient injects a manual write right after the environment has been exported.
+type writeAfterExportClient struct {
 	hoistv1connect.ManifestServiceClient
 	write func()
 }
 
-func (w *whileReading) Export(ctx context.Context, r *hoistv1.ExportRequest) (*hoistv1.ExportResponse, error) {
+func (w *writeAfterExportClient) Export(ctx context.Context, r *hoistv1.ExportRequest) (*hoistv1.ExportResponse, error) {
 	out, err := w.ManifestServiceClient.Export(ctx, r)
 	w.write()
 	w.write = func() {}
@@ -74,14 +74,14 @@ func TestDev_DeletesOnlyObjectsFromFiles(t *testing.T) {
 		"a segment":             {"segment", "set", "tried", "--include", "ann"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			url := dev(t)
+			url := startDevServer(t)
 			n, err := remote.Dial(remote.Target{Addr: url, Token: hoisttest.Getenv(t, "HOIST_TOKEN"), Tenant: remote.DefaultTenant, Environment: remote.DefaultEnvironment})
 			require.NoError(t, err)
-			path := file(t, "flags.yaml", "flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: old, kind: config, type: number, value: 1}\n")
+			path := writeTempFile(t, "flags.yaml", "flags:\n  - {key: title, kind: config, type: string, value: one}\n  - {key: old, kind: config, type: number, value: 1}\n")
 			a, files := &command.App{Stdout: io.Discard, Stderr: io.Discard, Timeout: time.Minute}, &devFiles{path: path}
 			require.NoError(t, files.reload(t.Context(), a, n))
 
-			n.Manifest = &whileReading{n.Manifest, func() { mustRun(t, byHand...) }}
+			n.Manifest = &writeAfterExportClient{n.Manifest, func() { mustRun(t, byHand...) }}
 			require.NoError(t, os.WriteFile(path, []byte("flags:\n  - {key: title, kind: config, type: string, value: one}\n"), 0o600))
 			require.NoError(t, files.reload(t.Context(), a, n))
 			left := mustRun(t, "export")
@@ -95,18 +95,18 @@ func TestDev_KeepsTokensAcrossRestarts(t *testing.T) {
 	kept := filepath.Join(t.TempDir(), "tokens.yaml")
 	var first string
 	t.Run("first start", func(t *testing.T) {
-		dev(t, "--token-file", kept)
+		startDevServer(t, "--token-file", kept)
 		first = hoisttest.Getenv(t, "HOIST_TOKEN")
 	})
 	t.Run("another, with nothing of the first", func(t *testing.T) {
-		dev(t, "--token-file", kept)
+		startDevServer(t, "--token-file", kept)
 		require.Equal(t, first, hoisttest.Getenv(t, "HOIST_TOKEN"))
 		mustRun(t, "flag", "create", "works")
 	})
 	data := t.TempDir()
 	for _, name := range []string{"one that keeps its state", "and again"} {
 		t.Run(name, func(t *testing.T) {
-			dev(t, "--token-file", kept, "--data-dir", data)
+			startDevServer(t, "--token-file", kept, "--data-dir", data)
 			require.Equal(t, first, hoisttest.Getenv(t, "HOIST_TOKEN"))
 			mustRun(t, "flag", "list")
 		})
@@ -114,20 +114,20 @@ func TestDev_KeepsTokensAcrossRestarts(t *testing.T) {
 }
 
 func TestDev_CountsEvents(t *testing.T) {
-	url := dev(t, "--insecure-no-auth")
-	call(t, http.MethodPost, url+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"at":"`+now()+`"}]}`)
-	require.Regexp(t, `hoist_events_total\{result="\w+"\} 1\n`, call(t, http.MethodGet, url+"/metrics", ""))
+	url := startDevServer(t, "--insecure-no-auth")
+	sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"at":"`+nowRFC3339()+`"}]}`)
+	require.Regexp(t, `hoist_events_total\{result="\w+"\} 1\n`, sendRequest(t, http.MethodGet, url+"/metrics", ""))
 }
 
 func TestDev_RejectsFilesWithErrors(t *testing.T) {
-	isolate(t)
-	got := mustFail(t, failure.ExitFailed, "error yaml.syntax", "dev", file(t, "flags.yaml", "flags: ["), "--http", "127.0.0.1:0")
+	isolateConfig(t)
+	got := mustFail(t, failure.ExitFailed, "error yaml.syntax", "dev", writeTempFile(t, "flags.yaml", "flags: ["), "--http", "127.0.0.1:0")
 	require.Regexp(t, `hoist: 1 error in \S+\n  try: correct the lines named above\n$`, got.Stderr)
 	require.Empty(t, got.Stdout)
 }
 
 func TestFindCLIOptions_OmitsOnlyTheDefaultAddress(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	findOptions := func(listening string) cliOptions {
 		return findCLIOptions(hoisttest.Variables(t), remote.Target{Addr: dialAddress(listening), Environment: remote.DefaultEnvironment})
 	}

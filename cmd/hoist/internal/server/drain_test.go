@@ -22,11 +22,11 @@ import (
 	"github.com/hoistflags/hoist/transport/source"
 )
 
-// startChild runs hoist in a child process, so that the test can kill it during a long drain. shutDown starts a graceful shutdown.
-func startChild(t *testing.T, args ...string) (url string, shutDown func()) {
+// startHoistProcess runs hoist in a child process, so that the test can kill it during a long drain. shutDown starts a graceful shutdown.
+func startHoistProcess(t *testing.T, args ...string) (url string, shutDown func()) {
 	child := exec.CommandContext(t.Context(), os.Args[0], append(args, "--http", "127.0.0.1:0", "--data-dir", t.TempDir(),
 		"--insecure-no-auth", "--stop-with-stdin", "--drain-time", "1h")...)
-	var log synced
+	var log syncBuffer
 	child.Env, child.Stderr = hoisttest.Variables(t).Environ(), &log
 	stdin, err := child.StdinPipe()
 	require.NoError(t, err)
@@ -36,22 +36,22 @@ func startChild(t *testing.T, args ...string) (url string, shutDown func()) {
 			t.Log(&log)
 		}
 	})
-	url = "http://" + hoisttest.AwaitAddress(t, &log)
+	url = "http://" + hoisttest.WaitForAddress(t, &log)
 	mustRun(t, "health", "--addr", url, "--current", "--wait", "--timeout", "1m")
 	return url, func() {
 		require.NoError(t, stdin.Close())
-		eventually(t, "the drain starts", func() bool { return strings.Contains(log.String(), "draining") })
+		waitFor(t, "the drain starts", func() bool { return strings.Contains(log.String(), "draining") })
 	}
 }
 
 func TestDrain_ServerAndEdgeFailReadinessAndApplyAKill(t *testing.T) {
-	isolate(t)
-	server, stopServer := startChild(t, "server", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0", "--bootstrap-expect", "1")
+	isolateConfig(t)
+	server, stopServer := startHoistProcess(t, "server", "--peer", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--disk-ballast", "0", "--bootstrap-expect", "1")
 	hoisttest.Setenv(t, "HOIST_ADDR", server)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	mustRun(t, "route", "create", "shop", "--flag", "checkout", "--user", "cookie:uid", "--to", "on=new,off=old")
 	splits := t.TempDir()
-	edge, stopEdge := startChild(t, "edge", "--upstream", server, "--proxies-file", file(t, "proxies.yaml", "web: {kind: file, folder: '"+splits+"'}"))
+	edge, stopEdge := startHoistProcess(t, "edge", "--upstream", server, "--proxies-file", writeTempFile(t, "proxies.yaml", "web: {kind: file, folder: '"+splits+"'}"))
 	stopServer()
 	stopEdge()
 
@@ -62,9 +62,9 @@ func TestDrain_ServerAndEdgeFailReadinessAndApplyAKill(t *testing.T) {
 		require.NoError(t, err)
 		live.Body.Close()
 		require.Equal(t, http.StatusOK, live.StatusCode)
-		eventually(t, "the kill is served", func() bool { return strings.Contains(mustRun(t, "eval", "checkout", "--addr", url), "false") })
+		waitFor(t, "the kill is served", func() bool { return strings.Contains(mustRun(t, "eval", "checkout", "--addr", url), "false") })
 	}
-	eventually(t, "the kill reaches the proxy", func() bool {
+	waitFor(t, "the kill reaches the proxy", func() bool {
 		split, _ := os.ReadFile(filepath.Join(splits, "shop.json"))
 		return strings.Contains(string(split), `"old":100000`)
 	})
@@ -96,7 +96,7 @@ func TestAfterDrain_ClosesConnectionsInTheSecondHalfAndThenEnds(t *testing.T) {
 }
 
 func TestDrainTime_RejectsInvalidDurations(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	for _, value := range []string{"15", "-1s", "soon"} {
 		mustFail(t, failure.ExitFailed, "drain_time", "config", "check", "--drain-time="+value)
 		mustFail(t, failure.ExitUsage, "drain-time", "edge", "--upstream", "127.0.0.1:1", "--drain-time="+value)

@@ -10,10 +10,10 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/failure"
 )
 
-func TestEdge_UsesItsFilesOnlyAfterTheCacheWait(t *testing.T) {
-	upstream := dev(t, file(t, "flags.yaml", configsOf("old", "greeting")))
+func TestEdge_UsesCacheFilesOnlyAfterCacheWait(t *testing.T) {
+	upstream := startDevServer(t, writeTempFile(t, "flags.yaml", manifestWithConfigs("old", "greeting")))
 	data := t.TempDir()
-	edge, _, stop := runEdge(t, "--upstream", upstream, "--data-dir", data)
+	edge, _, stop := startEdge(t, "--upstream", upstream, "--data-dir", data)
 	mustRun(t, "health", "--current", "--wait", "--addr", edge)
 	stop()
 	files, err := filepath.Glob(filepath.Join(data, "*"))
@@ -25,13 +25,13 @@ func TestEdge_UsesItsFilesOnlyAfterTheCacheWait(t *testing.T) {
 	require.NoError(t, err)
 	defer silent.Close()
 	for wait, reason := range map[string]string{"0": "the cache wait is 0", "20ms": "no server responded within 20ms"} {
-		edge, log, stop := runEdge(t, "--upstream", "http://"+silent.Addr().String(), "--data-dir", data, "--cache-wait", wait)
+		edge, log, stop := startEdge(t, "--upstream", "http://"+silent.Addr().String(), "--data-dir", data, "--cache-wait", wait)
 		require.Contains(t, log.String(), reason)
 		require.Contains(t, mustRun(t, "eval", "greeting", "--addr", edge), "old")
 		stop()
 	}
 
-	edge, _, _ = runEdge(t, "--upstream", upstream, "--data-dir", data, "--cache-wait", "1m")
+	edge, _, _ = startEdge(t, "--upstream", upstream, "--data-dir", data, "--cache-wait", "1m")
 	require.Contains(t, mustRun(t, "eval", "greeting", "--addr", edge), "new", "the first response is already current")
 	mustFail(t, failure.ExitUsage, "--cache-wait", "edge", "--upstream", upstream, "--data-dir", t.TempDir(), "--cache-wait=-1s")
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// configsOf returns a manifest whose configs all have the same value.
-func configsOf(value string, keys ...string) string {
+// manifestWithConfigs returns a manifest whose configs all have the same value.
+func manifestWithConfigs(value string, keys ...string) string {
 	text := "flags:\n"
 	for _, key := range keys {
 		text += fmt.Sprintf("  - {key: %s, kind: config, type: string, value: %s}\n", key, value)
@@ -28,15 +28,15 @@ func configsOf(value string, keys ...string) string {
 
 func TestEdge_ServesFromMultipleSources(t *testing.T) {
 	keys := []string{"plain", "old.a", "old.moved", "old.pay.a", "site"}
-	second := dev(t, file(t, "second.yaml", configsOf("second", keys...)))
-	secondToken := file(t, "token", hoisttest.Getenv(t, "TEST_SERVER_TOKEN")+"\r\n")
+	second := startDevServer(t, writeTempFile(t, "second.yaml", manifestWithConfigs("second", keys...)))
+	secondToken := writeTempFile(t, "token", hoisttest.Getenv(t, "TEST_SERVER_TOKEN")+"\r\n")
 	target, err := url.Parse(second)
 	require.NoError(t, err)
 	old := httptest.NewServer(httputil.NewSingleHostReverseProxy(target)) // a real OFREP server that the test can stop
 	defer old.Close()
-	upstream := dev(t, file(t, "first.yaml", configsOf("first", append(keys, "old.only-upstream")...)))
-	site := file(t, "site.yaml", configsOf("file", keys...))
-	edge, log, _ := runEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--sources-file", file(t, "sources.yaml", fmt.Sprintf(`
+	upstream := startDevServer(t, writeTempFile(t, "first.yaml", manifestWithConfigs("first", append(keys, "old.only-upstream")...)))
+	site := writeTempFile(t, "site.yaml", manifestWithConfigs("file", keys...))
+	edge, log, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--sources-file", writeTempFile(t, "sources.yaml", fmt.Sprintf(`
 old: {keys: ["old.*"], ofrep: {url: %q, bearer_token_file: %q, timeout: 5s}}
 pay: {keys: ["old.pay.*"], hoist: {urls: [%q], bearer_token_file: %[2]q}}
 moved: {keys: [old.moved], upstream: true}
@@ -56,7 +56,7 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 	serves := func(key, value string) {
 		t.Helper()
 		item := fmt.Sprintf(`{"key":%q,"value":%q`, key, value)
-		eventually(t, item, func() bool { return strings.Contains(ask(key), item) && strings.Contains(ask(""), item) })
+		waitFor(t, item, func() bool { return strings.Contains(ask(key), item) && strings.Contains(ask(""), item) })
 		require.Equal(t, 1, strings.Count(ask(""), fmt.Sprintf(`"key":%q`, key)))
 		require.Contains(t, mustRun(t, "eval", key, "--addr", edge), value)
 	}
@@ -79,9 +79,9 @@ site: {keys: [site], file: %[4]q}`, old.URL, secondToken, second, site)))
 	serves("old.moved", "first")
 	serves("old.pay.a", "second")
 
-	require.NoError(t, os.WriteFile(site, []byte(configsOf("half", "site")+"  - {key: broken}\n"), 0o600))
-	eventually(t, "the errors are logged", func() bool { return strings.Contains(log.String(), "last good version") })
+	require.NoError(t, os.WriteFile(site, []byte(manifestWithConfigs("half", "site")+"  - {key: broken}\n"), 0o600))
+	waitFor(t, "the errors are logged", func() bool { return strings.Contains(log.String(), "last good version") })
 	serves("site", "file")
-	require.NoError(t, os.WriteFile(site, []byte(configsOf("edited", "site")), 0o600))
+	require.NoError(t, os.WriteFile(site, []byte(manifestWithConfigs("edited", "site")), 0o600))
 	serves("site", "edited")
 }

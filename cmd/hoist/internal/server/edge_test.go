@@ -17,21 +17,21 @@ import (
 )
 
 func TestEdge_ChainsAndStartsWithoutUpstream(t *testing.T) {
-	upstream := dev(t)
+	upstream := startDevServer(t)
 	mustRun(t, "flag", "create", "checkout", "--enabled")
 	data := t.TempDir()
-	edge, _, stopEdge := runEdge(t, "--upstream", upstream, "--data-dir", data)
-	last, _, stopLast := runEdge(t, "--upstream", edge, "--data-dir", t.TempDir())
+	edge, _, stopEdge := startEdge(t, "--upstream", upstream, "--data-dir", data)
+	last, _, stopLast := startEdge(t, "--upstream", edge, "--data-dir", t.TempDir())
 
 	serves := func(url, variant string) func() bool {
 		return func() bool {
-			got := hoist(t, "eval", "checkout", "--addr", url, "-o", "json")
+			got := runHoist(t, "eval", "checkout", "--addr", url, "-o", "json")
 			return got.Code == 0 && bytes.Contains([]byte(got.Stdout), []byte(variant))
 		}
 	}
-	eventually(t, "the second edge has the flag", serves(last, `"STATIC"`))
+	waitFor(t, "the second edge has the flag", serves(last, `"STATIC"`))
 	mustRun(t, "flag", "disable", "checkout")
-	eventually(t, "a change reaches it", serves(last, `"DISABLED"`))
+	waitFor(t, "a change reaches it", serves(last, `"DISABLED"`))
 	mustFail(t, failure.ExitFailed, "this is an edge", "flag", "enable", "checkout", "--addr", edge)
 
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -46,7 +46,7 @@ func TestEdge_ChainsAndStartsWithoutUpstream(t *testing.T) {
 	names, err := filepath.Glob(filepath.Join(data, "*"))
 	require.NoError(t, err)
 	require.Equal(t, []string{filepath.Join(data, "default.dev.flags"), filepath.Join(data, "default.tokens")}, names)
-	alone, stderr, stopAlone := runEdge(t, "--upstream", "127.0.0.1:1", "--data-dir", data)
+	alone, stderr, stopAlone := startEdge(t, "--upstream", "127.0.0.1:1", "--data-dir", data)
 	require.True(t, serves(alone, `"DISABLED"`)(), "it starts without its upstream")
 	require.Contains(t, stderr.String(), "serving from the cache file")
 	stopAlone()
@@ -55,13 +55,13 @@ func TestEdge_ChainsAndStartsWithoutUpstream(t *testing.T) {
 	require.NoError(t, err)
 	kept[len(kept)/2] ^= 1
 	require.NoError(t, os.WriteFile(names[0], kept, 0o600))
-	again, stderr, _ := runEdge(t, "--upstream", "127.0.0.1:1,"+upstream, "--data-dir", data)
+	again, stderr, _ := startEdge(t, "--upstream", "127.0.0.1:1,"+upstream, "--data-dir", data)
 	require.Contains(t, stderr.String(), "damaged")
-	eventually(t, "it finds the upstream that is there", serves(again, `"DISABLED"`))
+	waitFor(t, "it finds the upstream that is there", serves(again, `"DISABLED"`))
 }
 
 func TestEdge_RejectsUnsafeOptions(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	mustFail(t, failure.ExitUsage, "--upstream is required", "edge")
 	data := t.TempDir()
 	mustFail(t, failure.ExitFailed, "--insecure-no-auth", "edge", "--upstream", "127.0.0.1:1", "--http", "0.0.0.0:0", "--insecure-no-auth", "--data-dir", data)
@@ -74,11 +74,11 @@ func TestEdge_RejectsUnsafeOptions(t *testing.T) {
 }
 
 func TestEdge_TrimsSpacesInLists(t *testing.T) {
-	upstream := dev(t)
-	edge, _, _ := runEdge(t, "--upstream", "127.0.0.1:1, "+upstream, "--env", "dev, staging", "--data-dir", t.TempDir())
+	upstream := startDevServer(t)
+	edge, _, _ := startEdge(t, "--upstream", "127.0.0.1:1, "+upstream, "--env", "dev, staging", "--data-dir", t.TempDir())
 	mustRun(t, "flag", "create", "checkout", "--enabled", "-e", "staging")
-	eventually(t, "the second environment is followed under its name", func() bool {
-		return hoist(t, "eval", "checkout", "--addr", edge, "-e", "staging").Code == 0
+	waitFor(t, "the second environment is followed under its name", func() bool {
+		return runHoist(t, "eval", "checkout", "--addr", edge, "-e", "staging").Code == 0
 	})
 }
 

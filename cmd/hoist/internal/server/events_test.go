@@ -23,16 +23,16 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// startWithEvents starts a server over a data directory.
-func startWithEvents(t *testing.T, dir, address string) *Instance {
+// startInstance starts a server over a data directory.
+func startInstance(t *testing.T, dir, address string) *Instance {
 	i, err := Start(t.Context(), Config{HTTP: address, NoAuth: true, Plaintext: true, Registry: prometheus.NewRegistry(),
 		Cluster: cluster.Config{DataDir: dir, DiskBallast: -1, BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
 	require.NoError(t, err)
 	return i
 }
 
-// experiment starts an experiment on the flag new-checkout.
-func (i *Instance) experiment(t *testing.T) {
+// startCheckoutExperiment starts an experiment on the flag new-checkout.
+func (i *Instance) startCheckoutExperiment(t *testing.T) {
 	scope := model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
 	flag, err := evaluator.DecodeFlag([]byte(`{"key":"new-checkout","type":"boolean","enabled":true,"clientVisible":true,
 		"variants":[{"key":"on","value":true},{"key":"off","value":false}],"off":"off","default":{"variant":"off"}}`))
@@ -46,26 +46,28 @@ func (i *Instance) experiment(t *testing.T) {
 	} {
 		encoded, err := fsm.EncodeCommand(command)
 		require.NoError(t, err)
-		eventually(t, "the experiment begins", func() bool { // once there is a leader
+		waitFor(t, "the experiment begins", func() bool { // once there is a leader
 			_, err = i.node.Propose(t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("begin-", n), Actor: model.Actor{Kind: "user", ID: "ada"}, Command: encoded})
 			return err == nil
 		})
 	}
 }
 
-// variantOf evaluates a flag without an exposure.
-func (i *Instance) variantOf(t *testing.T, flag, user string) string {
+// evaluateVariant evaluates a flag without an exposure.
+func (i *Instance) evaluateVariant(t *testing.T, flag, user string) string {
 	program, err := client.Open(t.Context(), client.Config{Addr: "http://" + i.Address(), Environment: "dev"})
 	require.NoError(t, err)
 	defer program.Close()
 	return program.Snapshot().Evaluate(flag, evaluator.NewContext(user)).Variant
 }
 
-func now() string { return time.Now().Format(time.RFC3339Nano) }
+func nowRFC3339() string { return time.Now().Format(time.RFC3339Nano) }
 
-func call(t *testing.T, method, url, body string) string { return callWith(t, "", method, url, body) }
+func sendRequest(t *testing.T, method, url, body string) string {
+	return sendRequestWithToken(t, "", method, url, body)
+}
 
-func callWith(t *testing.T, token, method, url, body string) string {
+func sendRequestWithToken(t *testing.T, token, method, url, body string) string {
 	r, err := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader([]byte(body)))
 	require.NoError(t, err)
 	r.Header.Set("Content-Type", "application/json")
@@ -82,35 +84,35 @@ func callWith(t *testing.T, token, method, url, body string) string {
 
 func TestEvents_SurviveRestart(t *testing.T) {
 	dir := t.TempDir()
-	i := startWithEvents(t, dir, "127.0.0.1:0")
-	i.experiment(t)
+	i := startInstance(t, dir, "127.0.0.1:0")
+	i.startCheckoutExperiment(t)
 	url := "http://" + i.Address()
 	buy := `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"},"value":20,"at":"%s","id":"1"}]}`
-	eventually(t, "the evaluation is an exposure", func() bool {
-		call(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/new-checkout", `{"context":{"targetingKey":"ann"}}`)
-		return bytes.Contains([]byte(call(t, http.MethodGet, url+"/metrics", "")), []byte(`hoist_events_total{result="counted"} 1`))
+	waitFor(t, "the evaluation is an exposure", func() bool {
+		sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/new-checkout", `{"context":{"targetingKey":"ann"}}`)
+		return bytes.Contains([]byte(sendRequest(t, http.MethodGet, url+"/metrics", "")), []byte(`hoist_events_total{result="counted"} 1`))
 	})
-	require.Contains(t, call(t, http.MethodPost, url+"/api/v1/events", fmt.Sprintf(buy, now())), `"counted"`)
+	require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events", fmt.Sprintf(buy, nowRFC3339())), `"counted"`)
 	require.NoError(t, i.Close())
 
-	i = startWithEvents(t, dir, "127.0.0.1:0")
+	i = startInstance(t, dir, "127.0.0.1:0")
 	url = "http://" + i.Address()
 	i.events.Open(i.events.journal) // replays the journal, which the server does in the background
 	// A later purchase has no effect, because the user has already converted.
-	require.Contains(t, call(t, http.MethodPost, url+"/api/v1/events", fmt.Sprintf(buy, now())), `"repeated"`)
+	require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events", fmt.Sprintf(buy, nowRFC3339())), `"repeated"`)
 	require.NoError(t, i.Close())
 }
 
 func TestEvents_RejectionsAppearInMetric(t *testing.T) {
-	i := startWithEvents(t, t.TempDir(), "127.0.0.1:0")
+	i := startInstance(t, t.TempDir(), "127.0.0.1:0")
 	defer func() { require.NoError(t, i.Close()) }()
-	i.experiment(t)
+	i.startCheckoutExperiment(t)
 	url := "http://" + i.Address()
 	shown := func(flag, variant string) string {
 		return fmt.Sprintf(`{"exposures":[{"flag":%q,"variant":%q,"label":"experiment/checkout","units":{"targetingKey":"ann"}}]}`, flag, variant)
 	}
 	did := func(fields string) string { return `{"outcomes":[{"units":{"targetingKey":"ann"},` + fields + `}]}` }
-	assigned := i.variantOf(t, "new-checkout", "ann")
+	assigned := i.evaluateVariant(t, "new-checkout", "ann")
 	for _, c := range []struct{ batch, series string }{
 		{shown("new-checkout", assigned), `result="counted"`},
 		{shown("new-checkout", assigned), `result="repeated"`},
@@ -125,37 +127,37 @@ func TestEvents_RejectionsAppearInMetric(t *testing.T) {
 		{did(`"event":"purchase","value":NaN`), `code="invalid_argument",procedure="/api/v1/events"`},
 		{`{"outcomes":[{}` + strings.Repeat(`,{}`, 1000) + `]}`, `code="resource_exhausted",procedure="/api/v1/events"`},
 	} {
-		response := call(t, http.MethodPost, url+"/api/v1/events", c.batch)
-		require.True(t, strings.Contains(call(t, http.MethodGet, url+"/metrics", ""), "{"+c.series+"} 1\n"), "%s: %s", c.series, response)
+		response := sendRequest(t, http.MethodPost, url+"/api/v1/events", c.batch)
+		require.True(t, strings.Contains(sendRequest(t, http.MethodGet, url+"/metrics", ""), "{"+c.series+"} 1\n"), "%s: %s", c.series, response)
 	}
 }
 
 func TestEvents_EdgeForwardsUpstream(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", Registry: prometheus.NewRegistry(),
 		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, i.Close()) })
-	i.experiment(t)
+	i.startCheckoutExperiment(t)
 	upstream := "http://" + i.Address()
 	tokens, err := command.MakeTokens(t.Context(), remote.Target{Addr: upstream, Tenant: remote.DefaultTenant, Environment: "dev"}, command.NewSeed())
 	require.NoError(t, err)
 	hoisttest.Setenv(t, "HOIST_ADDR", upstream)
 	hoisttest.Setenv(t, "HOIST_TOKEN", tokens.Admin)
-	edge, _, _ := runEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--token", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edge")))
-	eventually(t, "the edge evaluates", func() bool {
-		return strings.Contains(callWith(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/new-checkout", `{"context":{"targetingKey":"ann"}}`), "experiment/checkout")
+	edge, _, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--token", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edge")))
+	waitFor(t, "the edge evaluates", func() bool {
+		return strings.Contains(sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/new-checkout", `{"context":{"targetingKey":"ann"}}`), "experiment/checkout")
 	})
-	require.Contains(t, callWith(t, tokens.Server, http.MethodPost, edge+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"}}]}`), `"counted"`)
-	eventually(t, "the server has the exposure too", func() bool {
-		return strings.Contains(callWith(t, tokens.Admin, http.MethodGet, upstream+"/metrics", ""), `hoist_events_total{result="counted"} 2`)
+	require.Contains(t, sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/api/v1/events", `{"outcomes":[{"event":"purchase","units":{"targetingKey":"ann"}}]}`), `"counted"`)
+	waitFor(t, "the server has the exposure too", func() bool {
+		return strings.Contains(sendRequestWithToken(t, tokens.Admin, http.MethodGet, upstream+"/metrics", ""), `hoist_events_total{result="counted"} 2`)
 	})
 }
 
 func TestEvents_UnreadableFieldRejectsOnlyItsEvent(t *testing.T) {
-	i := startWithEvents(t, t.TempDir(), "127.0.0.1:0")
+	i := startInstance(t, t.TempDir(), "127.0.0.1:0")
 	defer func() { require.NoError(t, i.Close()) }()
-	i.experiment(t)
+	i.startCheckoutExperiment(t)
 	url := "http://" + i.Address() + "/api/v1/events"
 	const timeForm = "expected RFC 3339 with an offset"
 	for n, c := range []struct{ field, result, detail string }{
@@ -169,22 +171,22 @@ func TestEvents_UnreadableFieldRejectsOnlyItsEvent(t *testing.T) {
 		{`"id":9007199254740993,"at":null`, "counted", `"events":2`},
 		{`"value":"12.50"`, "counted", `"events":2`},
 	} {
-		response := call(t, http.MethodPost, url, fmt.Sprintf(`{"outcomes":[{"event":"purchase","units":{"targetingKey":"a%d"}},{"event":"purchase","units":{"targetingKey":"b%[1]d"},%s}]}`, n, c.field))
+		response := sendRequest(t, http.MethodPost, url, fmt.Sprintf(`{"outcomes":[{"event":"purchase","units":{"targetingKey":"a%d"}},{"event":"purchase","units":{"targetingKey":"b%[1]d"},%s}]}`, n, c.field))
 		response = strings.ReplaceAll(response, `"events": `, `"events":`)
 		for _, want := range []string{`"counted"`, `"` + c.result + `"`, c.detail} {
 			require.Contains(t, response, want, c.field)
 		}
 	}
-	require.Contains(t, call(t, http.MethodPost, url, `{"exposures":[{"flag":"new-checkout","at":"12:00"}]}`), "invalid exposures[0].at")
-	require.Regexp(t, "sentAt.*"+timeForm, call(t, http.MethodPost, url, `{"sentAt":"2026-05-04 12:00"}`))
-	require.Contains(t, call(t, http.MethodPost, url, `{"outcomes":[{"at":1,"evnt":"purchase"}]}`), "/outcomes/0/evnt")
+	require.Contains(t, sendRequest(t, http.MethodPost, url, `{"exposures":[{"flag":"new-checkout","at":"12:00"}]}`), "invalid exposures[0].at")
+	require.Regexp(t, "sentAt.*"+timeForm, sendRequest(t, http.MethodPost, url, `{"sentAt":"2026-05-04 12:00"}`))
+	require.Contains(t, sendRequest(t, http.MethodPost, url, `{"outcomes":[{"at":1,"evnt":"purchase"}]}`), "/outcomes/0/evnt")
 }
 
 func TestEvents_SamplingShowsInResultsAndDoctor(t *testing.T) {
-	isolate(t)
-	i := startWithEvents(t, t.TempDir(), "127.0.0.1:0")
+	isolateConfig(t)
+	i := startInstance(t, t.TempDir(), "127.0.0.1:0")
 	defer func() { require.NoError(t, i.Close()) }()
-	i.experiment(t)
+	i.startCheckoutExperiment(t)
 	hoisttest.Setenv(t, "HOIST_ADDR", "http://"+i.Address())
 	require.NotContains(t, mustRun(t, "doctor"), "sample")
 	report, err := fsm.EncodeCommand(fsm.RecordOutcomes{Scope: model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}, Experiment: "checkout", Round: 1, Intake: &model.Intake{Halvings: 2}})

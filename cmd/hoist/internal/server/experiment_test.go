@@ -19,8 +19,8 @@ import (
 	"github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 )
 
-// comingHour starts a real Prometheus with data for the next hour, in which 1 % of requests fail with red and 3 % with blue.
-func comingHour(t *testing.T) (url string) {
+// startPrometheusWithErrorRates starts a real Prometheus with data for the next hour, in which 1 % of requests fail with red and 3 % with blue.
+func startPrometheusWithErrorRates(t *testing.T) (url string) {
 	for _, name := range []string{"prometheus", "promtool"} {
 		if _, err := exec.LookPath(name); err != nil {
 			t.Skipf("there is no %s on this machine; .ci/run installs Debian's", name)
@@ -33,7 +33,7 @@ func comingHour(t *testing.T) (url string) {
 			fmt.Fprintf(&samples, "requests_total{flag=\"button\",%s} %d %d\n", series, n*each, began.Unix()+int64(15*n))
 		}
 	}
-	output, err := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", file(t, "samples", samples.String()+"# EOF\n"), data).CombinedOutput()
+	output, err := exec.Command("promtool", "tsdb", "create-blocks-from", "openmetrics", writeTempFile(t, "samples", samples.String()+"# EOF\n"), data).CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	free, err := freeport.Addresses(1)
 	require.NoError(t, err)
@@ -43,8 +43,8 @@ func comingHour(t *testing.T) (url string) {
 	return "http://" + free[0]
 }
 
-func TestExperimentGet_ShowsTheIntake(t *testing.T) {
-	isolate(t)
+func TestExperimentGet_ShowsEventIntake(t *testing.T) {
+	isolateConfig(t)
 	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true,
 		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
 	require.NoError(t, err)
@@ -57,13 +57,13 @@ func TestExperimentGet_ShowsTheIntake(t *testing.T) {
 	mustRun(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "sales")
 	mustRun(t, "experiment", "start", "colour")
 	blue := "a"
-	for i.variantOf(t, "button", blue) != "blue" {
+	for i.evaluateVariant(t, "button", blue) != "blue" {
 		blue += "a"
 	}
-	call(t, http.MethodPost, url+"/api/v1/events", `{"exposures": [{"flag": "button", "variant": "blue", "label": "experiment/colour", "units": {"targetingKey": "`+blue+`"}}],
+	sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"exposures": [{"flag": "button", "variant": "blue", "label": "experiment/colour", "units": {"targetingKey": "`+blue+`"}}],
 		"outcomes": [{"event": "purchase", "units": {"targetingKey": "`+blue+`"}}, {"event": "purchase", "units": {"targetingKey": "b"}}, {"event": "purchased"}]}`)
 	i.events.Collector.Record(t.Context())
-	eventually(t, "the intake is shown", func() bool {
+	waitFor(t, "the intake is shown", func() bool {
 		return strings.Contains(mustRun(t, "experiment", "get", "colour"), `exposed: red 0, blue 1; in two variants: 0
 outcomes of sales: 1 matched, 1 unmatched
 rejected: 1 unknown_event (of all their names, "purchased" is nearest to "purchase")
@@ -72,9 +72,9 @@ rejected: 1 unknown_event (of all their names, "purchased" is nearest to "purcha
 }
 
 func TestExperiment_DecidedByRealPrometheus(t *testing.T) {
-	isolate(t)
-	source := comingHour(t)
-	allowed, err := readIntegrations("", file(t, "metrics.yaml", `prometheus: {url: "`+source+`"}`))
+	isolateConfig(t)
+	source := startPrometheusWithErrorRates(t)
+	allowed, err := readIntegrations("", writeTempFile(t, "metrics.yaml", `prometheus: {url: "`+source+`"}`))
 	require.NoError(t, err)
 	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", NoAuth: true, Plaintext: true, Integrations: allowed,
 		now:     func() time.Time { return time.Now().Add(32*time.Minute + 10*time.Second) }, // three blocks of ten minutes are due
@@ -91,7 +91,7 @@ func TestExperiment_DecidedByRealPrometheus(t *testing.T) {
 	mustRun(t, append(put, source)...)
 	mustRun(t, "experiment", "create", "colour", "--flag", "button", "--split", "red,blue", "--metric", "errors")
 	mustRun(t, "experiment", "start", "colour")
-	eventually(t, "half an hour is counted", func() bool {
+	waitFor(t, "half an hour is counted", func() bool {
 		i.events.Collector.Record(t.Context())
 		return strings.Contains(mustRun(t, "experiment", "get", "colour", "--history", "-o", "csv"), "colour,errors,blue,12000,0.03,")
 	})
@@ -105,12 +105,12 @@ func TestExperiment_DecidedByRealPrometheus(t *testing.T) {
 		mustRun(t, "experiment", "get", "colour", "--history", "-o", "csv"))
 	require.Regexp(t, `CONFIDENCE .* LATEST\n.*\n.* 95 % .* worse +\+200.0 % \(`, shown)
 	require.Regexp(t, `,worse,requests,0.95,20.*Z,2,1\.\d+,\d\.\d+,true,false,0,0,0,0\n`, mustRun(t, "experiment", "get", "colour", "-o", "csv"))
-	require.Regexp(t, `"confidence": ?0.95, ?"decidedAt": ?"20[^"]*", ?"latest": ?{`, call(t, http.MethodGet, url+"/api/v1/experiments/colour", ""))
-	require.Contains(t, call(t, http.MethodGet, url+"/api/v1/experiments/colour", ""), `"at"`)
-	require.NotContains(t, call(t, http.MethodGet, url+"/api/v1/experiments", ""), `"at"`, "a list has no histories")
+	require.Regexp(t, `"confidence": ?0.95, ?"decidedAt": ?"20[^"]*", ?"latest": ?{`, sendRequest(t, http.MethodGet, url+"/api/v1/experiments/colour", ""))
+	require.Contains(t, sendRequest(t, http.MethodGet, url+"/api/v1/experiments/colour", ""), `"at"`)
+	require.NotContains(t, sendRequest(t, http.MethodGet, url+"/api/v1/experiments", ""), `"at"`, "a list has no histories")
 
 	t.Run("and opens a gate", func(t *testing.T) {
-		mustRun(t, "rollout", "start", "--wait", "--timeout", "1m", "-f", file(t, "plan.yaml", `{name: p, flag: button, target: {variant: blue}, analysis: none,
+		mustRun(t, "rollout", "start", "--wait", "--timeout", "1m", "-f", writeTempFile(t, "plan.yaml", `{name: p, flag: button, target: {variant: blue}, analysis: none,
   steps: [{gates: [{name: series, prometheus: {address: "`+source+`", query: "count(requests_total)"}, successCondition: "result[0] == 4"}]}]}`))
 	})
 }

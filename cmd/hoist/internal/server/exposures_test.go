@@ -28,15 +28,15 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// exportedAttributes is an export destination that keeps the attributes of each exposed user.
-type exportedAttributes struct {
+// attributeRecorder is an export destination that keeps the attributes of each exposed user.
+type attributeRecorder struct {
 	mu     sync.Mutex
 	byUser map[string]map[string]string
 }
 
-func (*exportedAttributes) String() string { return "memory" }
+func (*attributeRecorder) String() string { return "memory" }
 
-func (e *exportedAttributes) Upload(_ context.Context, name string, content []byte) error {
+func (e *attributeRecorder) Upload(_ context.Context, name string, content []byte) error {
 	if !strings.HasPrefix(name, "exposures/") {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (e *exportedAttributes) Upload(_ context.Context, name string, content []by
 	return nil
 }
 
-func (e *exportedAttributes) snapshot() map[string]map[string]string {
+func (e *attributeRecorder) snapshot() map[string]map[string]string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return maps.Clone(e.byUser)
@@ -64,8 +64,8 @@ func (e *exportedAttributes) snapshot() map[string]map[string]string {
 
 // Every client evaluates only a flag that depends on the experiment's flag.
 func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
-	isolate(t)
-	exported := &exportedAttributes{byUser: map[string]map[string]string{}}
+	isolateConfig(t)
+	exported := &attributeRecorder{byUser: map[string]map[string]string{}}
 	i, err := Start(t.Context(), Config{HTTP: "127.0.0.1:0", Registry: prometheus.NewRegistry(),
 		Export:  &export.Config{Destination: exported, Every: 100 * time.Millisecond, BufferDir: t.TempDir(), BufferBytes: 1 << 20},
 		Cluster: cluster.Config{BootstrapExpect: 1, NodeName: "n1", Logger: slog.New(slog.DiscardHandler)}})
@@ -87,7 +87,7 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 	} {
 		encoded, err := fsm.EncodeCommand(c)
 		require.NoError(t, err)
-		eventually(t, c.Verb(), func() bool { // once there is a leader
+		waitFor(t, c.Verb(), func() bool { // once there is a leader
 			_, err = i.node.Propose(t.Context(), &fsm.Proposal{RequestID: fmt.Sprint("setup-", n), Actor: model.Actor{Kind: "user", ID: "ada"}, Command: encoded})
 			return err == nil
 		})
@@ -97,7 +97,7 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 	require.NoError(t, err)
 	hoisttest.Setenv(t, "HOIST_ADDR", upstream)
 	hoisttest.Setenv(t, "HOIST_TOKEN", tokens.Admin)
-	edge, _, _ := runEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--exposure-attributes", "country,email",
+	edge, _, _ := startEdge(t, "--upstream", upstream, "--data-dir", t.TempDir(), "--exposure-attributes", "country,email",
 		"--token", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edge")))
 	contextOf := func(user string) string {
 		return `{"targetingKey":"` + user + `","spend":12.5,"country":"DE","email":"ann@example.com"}`
@@ -111,18 +111,18 @@ func TestExposures_PrerequisitesAndAttributesOnServerEdgeAndSDK(t *testing.T) {
 		sdk.String("menu", "a type mismatch serves the default", evaluator.NewContext("not exposed"))
 		require.NoError(t, sdk.Close())
 	}
-	eventually(t, "all exposures through OFREP and Connect", func() bool {
-		callWith(t, tokens.Server, http.MethodPost, upstream+"/ofrep/v1/evaluate/flags/menu", `{"context":`+contextOf("ofrep")+`}`)
-		callWith(t, tokens.Server, http.MethodPost, upstream+"/hoist.v1.EvaluationService/Evaluate", `{"key":"menu","context":`+contextOf("connect")+`}`)
-		callWith(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/menu", `{"context":`+contextOf("edge")+`}`)
+	waitFor(t, "all exposures through OFREP and Connect", func() bool {
+		sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/ofrep/v1/evaluate/flags/menu", `{"context":`+contextOf("ofrep")+`}`)
+		sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/hoist.v1.EvaluationService/Evaluate", `{"key":"menu","context":`+contextOf("connect")+`}`)
+		sendRequestWithToken(t, tokens.Server, http.MethodPost, edge+"/ofrep/v1/evaluate/flags/menu", `{"context":`+contextOf("edge")+`}`)
 		return len(exported.snapshot()) == 3
 	})
 	evaluateLocally("sdk", upstream)
 	evaluateLocally("sdk with opt-in", edge, "spend", "email")
-	eventually(t, "the exposures of the SDK", func() bool { return len(exported.snapshot()) >= 5 })
+	waitFor(t, "the exposures of the SDK", func() bool { return len(exported.snapshot()) >= 5 })
 	both := map[string]string{"spend": "12.5", "country": "DE"}
 	require.Equal(t, map[string]map[string]string{"ofrep": both, "connect": both, "edge": {"country": "DE"}, "sdk": nil, "sdk with opt-in": {"spend": "12.5"}}, exported.snapshot())
 
-	require.Contains(t, callWith(t, tokens.Server, http.MethodPost, upstream+"/api/v1/events", `{}`), "experiment/x")
-	require.NotContains(t, callWith(t, tokens.Client, http.MethodPost, upstream+"/api/v1/events", `{}`), "experiment/x", "a client token is public")
+	require.Contains(t, sendRequestWithToken(t, tokens.Server, http.MethodPost, upstream+"/api/v1/events", `{}`), "experiment/x")
+	require.NotContains(t, sendRequestWithToken(t, tokens.Client, http.MethodPost, upstream+"/api/v1/events", `{}`), "experiment/x", "a client token is public")
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/hoistflags/hoist/transport/client"
 )
 
-// guarded is a rollout plan that is decided by user outcomes.
-const guarded = `{"name": "%s", "flag": "checkout", "target": {"variant": "on"}, "steps": [{"setWeight": 50}, {"hold": "2s"}],
+// outcomeRolloutPlan is a rollout plan that is decided by user outcomes.
+const outcomeRolloutPlan = `{"name": "%s", "flag": "checkout", "target": {"variant": "on"}, "steps": [{"setWeight": 50}, {"hold": "2s"}],
 	"analysis": {"background": {"metrics": [{"name": "errors", "interval": "1s", "outcomes": {"metric": "errors"}}]}}}`
 
 // Everything goes over the network: a real server, evaluations over OFREP and by the Go client, outcomes over the API and by the client.
@@ -31,10 +31,10 @@ func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, i.Close()) }()
 	url := "http://" + i.Address()
-	eventually(t, "the server leads", func() bool {
-		return strings.Contains(call(t, http.MethodPut, url+"/api/v1/metrics/errors", `{"name": "checkout errors", "kind": "rate", "event": "error", "good": "down", "window": "10s"}`), `"errors"`)
+	waitFor(t, "the server leads", func() bool {
+		return strings.Contains(sendRequest(t, http.MethodPut, url+"/api/v1/metrics/errors", `{"name": "checkout errors", "kind": "rate", "event": "error", "good": "down", "window": "10s"}`), `"errors"`)
 	})
-	require.Contains(t, call(t, http.MethodPost, url+"/api/v1/config/feature-flags", `{"key": "checkout", "type": "boolean", "enabled": true, "variants": [{"key": "on", "value": true}, {"key": "off", "value": false}],
+	require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/config/feature-flags", `{"key": "checkout", "type": "boolean", "enabled": true, "variants": [{"key": "on", "value": true}, {"key": "off", "value": false}],
 		"off": "off", "default": {"variant": "off"}}`), `"checkout"`)
 	program, err := client.Open(t.Context(), client.Config{Addr: url, Environment: "dev"})
 	require.NoError(t, err)
@@ -46,19 +46,19 @@ func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 	} {
 		var started struct{ Rollout struct{ ID string } }
 		var ended struct{ Phase, Cause string }
-		response := call(t, http.MethodPost, url+"/api/v1/rollouts", fmt.Sprintf(guarded, c.name))
+		response := sendRequest(t, http.MethodPost, url+"/api/v1/rollouts", fmt.Sprintf(outcomeRolloutPlan, c.name))
 		require.NoError(t, json.Unmarshal([]byte(response), &started), response)
 		require.NotEmpty(t, started.Rollout.ID, response)
 		ahead.Add(int64(15 * time.Second)) // the new weight is everywhere
 		n := 0
-		eventually(t, "the client has heard of the rollout", func() bool {
+		waitFor(t, "the client has heard of the rollout", func() bool {
 			n++
 			return program.BoolDetails("checkout", false, evaluator.NewContext(fmt.Sprintf("%s-before-%d", c.name, n))).Variant == "on"
 		})
 		i.events.Collector.Record(t.Context()) // makes the collector aware of the rollout
-		call(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"probe"}}`)
+		sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"probe"}}`)
 		i.events.IngestQueued() // the test clock would otherwise expire the outcome before the exposure is drained
-		require.Contains(t, call(t, http.MethodPost, url+"/api/v1/events", `{"outcomes": [{"event": "error", "units": {"targetingKey": "probe"}}]}`), `"counted"`)
+		require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"outcomes": [{"event": "error", "units": {"targetingKey": "probe"}}]}`), `"counted"`)
 		for n := range 400 {
 			user := fmt.Sprintf("%s-%d", c.name, n)
 			if n%20 == 0 {
@@ -68,14 +68,14 @@ func TestGuardedRollout_DecidedByOutcomesOverNetwork(t *testing.T) {
 				if program.BoolDetails("checkout", false, evaluator.NewContext(user)).Variant == c.badFor {
 					program.Track("error", evaluator.NewContext(user), 1)
 				}
-			} else if response := call(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"`+user+`"}}`); strings.Contains(response, `"variant":"`+c.badFor+`"`) {
-				require.Contains(t, call(t, http.MethodPost, url+"/api/v1/events", `{"outcomes": [{"event": "error", "units": {"targetingKey": "`+user+`"}}]}`), `"counted"`)
+			} else if response := sendRequest(t, http.MethodPost, url+"/ofrep/v1/evaluate/flags/checkout", `{"context":{"targetingKey":"`+user+`"}}`); strings.Contains(response, `"variant":"`+c.badFor+`"`) {
+				require.Contains(t, sendRequest(t, http.MethodPost, url+"/api/v1/events", `{"outcomes": [{"event": "error", "units": {"targetingKey": "`+user+`"}}]}`), `"counted"`)
 			}
 		}
-		eventually(t, "the rollout ends", func() bool {
+		waitFor(t, "the rollout ends", func() bool {
 			ahead.Add(int64(10 * time.Second))
 			i.events.Collector.Record(t.Context())
-			require.NoError(t, json.Unmarshal([]byte(call(t, http.MethodGet, url+"/api/v1/rollouts/"+started.Rollout.ID, "")), &ended))
+			require.NoError(t, json.Unmarshal([]byte(sendRequest(t, http.MethodGet, url+"/api/v1/rollouts/"+started.Rollout.ID, "")), &ended))
 			return ended.Phase == "rolled_back" || ended.Phase == "completed"
 		})
 		require.Equal(t, c.phase, ended.Phase, ended.Cause)

@@ -4,18 +4,18 @@ import "github.com/hoistflags/hoist/cmd/hoist/internal/hoisttest"
 
 // Short names for the shared test helpers.
 var (
-	isolate    = hoisttest.Isolate
-	certified  = hoisttest.Certified
-	dev        = hoisttest.Dev
-	mustRun    = hoisttest.MustRun
-	eventually = hoisttest.Eventually
-	file       = hoisttest.File
-	hoist      = hoisttest.Run
-	program    = hoisttest.Program
-	mustFail   = hoisttest.MustFail
-	runEdge    = hoisttest.RunEdge
-	runServer  = hoisttest.RunServer
-	writeUnder = hoisttest.WriteUnder
+	isolateConfig      = hoisttest.IsolateConfig
+	createCertificates = hoisttest.CreateCertificates
+	startDevServer     = hoisttest.StartDevServer
+	mustRun            = hoisttest.MustRun
+	waitFor            = hoisttest.WaitFor
+	writeTempFile      = hoisttest.WriteTempFile
+	runHoist           = hoisttest.Run
+	runProgram         = hoisttest.RunProgram
+	mustFail           = hoisttest.MustFail
+	startEdge          = hoisttest.StartEdge
+	startServer        = hoisttest.StartServer
+	writeFileInDir     = hoisttest.WriteFileInDir
 )
 
-type synced = hoisttest.Buffer
+type syncBuffer = hoisttest.SyncBuffer

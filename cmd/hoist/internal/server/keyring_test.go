@@ -11,12 +11,12 @@ import (
 
 // Follows the manual's procedure and tries the mistakes that it warns about. Package cluster tests rotation on three servers under load.
 func TestKeyring_RotatesGossipKey(t *testing.T) {
-	isolate(t)
-	old, fresh := file(t, "old.key", strings.Repeat("0f", 32)+"\n"), file(t, "new.key", strings.Repeat("a5", 32))
-	runServer(t, "--insecure-no-auth", "--gossip-key-file", old, "--node-name", "one")
+	isolateConfig(t)
+	old, fresh := writeTempFile(t, "old.key", strings.Repeat("0f", 32)+"\n"), writeTempFile(t, "new.key", strings.Repeat("a5", 32))
+	startServer(t, "--insecure-no-auth", "--gossip-key-file", old, "--node-name", "one")
 	mustRun(t, "health", "--current", "--wait")
 	before := mustRun(t, "cluster", "keyring", "list")
-	mustFail(t, failure.ExitFailed, "64 hex digits", "cluster", "keyring", "install", file(t, "bad.key", "secret"))
+	mustFail(t, failure.ExitFailed, "64 hex digits", "cluster", "keyring", "install", writeTempFile(t, "bad.key", "secret"))
 	mustFail(t, failure.ExitConflict, "install it first", "cluster", "keyring", "use", fresh)
 	mustRun(t, "cluster", "keyring", "install", fresh)
 	mustRun(t, "cluster", "keyring", "use", fresh)
@@ -29,8 +29,8 @@ func TestKeyring_RotatesGossipKey(t *testing.T) {
 }
 
 func TestKeyring_UnavailableWithoutGossipKey(t *testing.T) {
-	isolate(t)
-	runServer(t, "--insecure-no-auth")
+	isolateConfig(t)
+	startServer(t, "--insecure-no-auth")
 	mustRun(t, "health", "--current", "--wait")
 	mustFail(t, failure.ExitConflict, "gossip_key_file", "cluster", "keyring", "list")
 }

@@ -19,18 +19,18 @@ import (
 	"github.com/hoistflags/hoist/internal/outbound"
 )
 
-// privateService is an HTTPS server with a certificate of a private CA. It records the paths of all requests.
-type privateService struct {
+// privateCAServer is an HTTPS server with a certificate of a private CA. It records the paths of all requests.
+type privateCAServer struct {
 	url, caFile string
-	paths       synced
+	paths       syncBuffer
 }
 
-func startPrivateService(t *testing.T, handler http.HandlerFunc) *privateService {
+func startPrivateCAServer(t *testing.T, handler http.HandlerFunc) *privateCAServer {
 	t.Helper()
-	in := certified(t, "127.0.0.1")
+	in := createCertificates(t, "127.0.0.1")
 	pair, err := tls.LoadX509KeyPair(in("127.0.0.1.pem"), in("127.0.0.1.key"))
 	require.NoError(t, err)
-	s := &privateService{caFile: in("ca.pem")}
+	s := &privateCAServer{caFile: in("ca.pem")}
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintln(&s.paths, r.URL.Path)
 		handler(w, r)
@@ -44,27 +44,27 @@ func startPrivateService(t *testing.T, handler http.HandlerFunc) *privateService
 	return s
 }
 
-func (s *privateService) await(t *testing.T, prefixes ...string) {
+func (s *privateCAServer) waitForRequests(t *testing.T, prefixes ...string) {
 	t.Helper()
 	for _, prefix := range prefixes {
-		eventually(t, "a request for "+prefix, func() bool { return strings.Contains("\n"+s.paths.String(), "\n"+prefix) })
+		waitFor(t, "a request for "+prefix, func() bool { return strings.Contains("\n"+s.paths.String(), "\n"+prefix) })
 	}
 }
 
 func TestOutboundCA_Server(t *testing.T) {
-	isolate(t)
-	s := startPrivateService(t, http.NotFound)
+	isolateConfig(t)
+	s := startPrivateCAServer(t, http.NotFound)
 	isolateAWS(t, s.url)
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
-	mustFail(t, failure.ExitFailed, "outbound_ca_file", "config", "check", "--outbound-ca-file", file(t, "ca.pem", "no certificate"))
-	url, _ := runServer(t, "--outbound-ca-file", s.caFile, "--backup-s3", s.url+"/bucket",
-		"--webhooks-file", file(t, "webhooks.yaml", fmt.Sprintf("chat: {url: %q, format: slack, events: [flag.*, rollout.*]}", s.url+"/webhook")),
-		"--oidc-file", file(t, "oidc.yaml", fmt.Sprintf("{issuer: %q, client_id: hoist, url: 'http://localhost', roles: [{group: '*', role: viewer}]}", s.url+"/issuer")))
+	mustFail(t, failure.ExitFailed, "outbound_ca_file", "config", "check", "--outbound-ca-file", writeTempFile(t, "ca.pem", "no certificate"))
+	url, _ := startServer(t, "--outbound-ca-file", s.caFile, "--backup-s3", s.url+"/bucket",
+		"--webhooks-file", writeTempFile(t, "webhooks.yaml", fmt.Sprintf("chat: {url: %q, format: slack, events: [flag.*, rollout.*]}", s.url+"/webhook")),
+		"--oidc-file", writeTempFile(t, "oidc.yaml", fmt.Sprintf("{issuer: %q, client_id: hoist, url: 'http://localhost', roles: [{group: '*', role: viewer}]}", s.url+"/issuer")))
 	mustRun(t, "health", "--current", "--wait")
 	hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "bootstrap", "--owner", "ann")))
 	mustRun(t, "flag", "create", "beta", "--enabled", "--default", "off", "--wait")
-	mustRun(t, "rollout", "start", "-f", hoisttest.PlanFile(t, fmt.Sprintf(`
+	mustRun(t, "rollout", "start", "-f", hoisttest.WritePlanFile(t, fmt.Sprintf(`
 steps:
   - setWeight: 10
   - analysis:
@@ -79,12 +79,12 @@ steps:
 	require.NoError(t, err)
 	response.Body.Close()
 	browser.CloseIdleConnections()
-	s.await(t, "/bucket", "/webhook", "/web\n", "/prometheus", "/issuer")
+	s.waitForRequests(t, "/bucket", "/webhook", "/web\n", "/prometheus", "/issuer")
 }
 
 func TestOutboundCA_ImportAndEdge(t *testing.T) {
-	upstream := dev(t, "--insecure-no-auth")
-	s := startPrivateService(t, func(w http.ResponseWriter, r *http.Request) {
+	upstream := startDevServer(t, "--insecure-no-auth")
+	s := startPrivateCAServer(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/flagd.json" {
 			http.NotFound(w, r)
 			return
@@ -95,18 +95,18 @@ func TestOutboundCA_ImportAndEdge(t *testing.T) {
 	require.Contains(t, mustRun(t, "import", "--from", "flagd", s.url+"/flagd.json", "--outbound-ca-file", s.caFile), "imported")
 
 	require.NoError(t, outbound.SetCAFile(""))
-	edge, _, _ := runEdge(t, "--upstream", upstream, "--insecure-no-auth", "--data-dir", t.TempDir(), "--outbound-ca-file", s.caFile, "--sources-file",
-		file(t, "sources.yaml", fmt.Sprintf("a: {keys: [a], ofrep: {url: '%[1]s/old', timeout: 5s}}\nb: {keys: [b], hoist: {urls: ['%[1]s/other']}}", s.url)))
-	eventually(t, "the edge queries the OFREP source", func() bool {
-		hoist(t, "eval", "a", "--addr", edge)
+	edge, _, _ := startEdge(t, "--upstream", upstream, "--insecure-no-auth", "--data-dir", t.TempDir(), "--outbound-ca-file", s.caFile, "--sources-file",
+		writeTempFile(t, "sources.yaml", fmt.Sprintf("a: {keys: [a], ofrep: {url: '%[1]s/old', timeout: 5s}}\nb: {keys: [b], hoist: {urls: ['%[1]s/other']}}", s.url)))
+	waitFor(t, "the edge queries the OFREP source", func() bool {
+		runHoist(t, "eval", "a", "--addr", edge)
 		return strings.Contains(s.paths.String(), "/old/ofrep")
 	})
-	s.await(t, "/other/hoist.v1")
+	s.waitForRequests(t, "/other/hoist.v1")
 }
 
 func TestOutboundCA_Traces(t *testing.T) {
-	s := startPrivateService(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) })
-	var plainPaths synced
+	s := startPrivateCAServer(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNotFound) })
+	var plainPaths syncBuffer
 	plain := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { fmt.Fprintln(&plainPaths, r.URL.Path) }))
 	defer plain.Close()
 	require.NoError(t, outbound.SetCAFile(s.caFile))
@@ -120,6 +120,6 @@ func TestOutboundCA_Traces(t *testing.T) {
 		span.End()
 		end()
 	}
-	s.await(t, "/v1/traces", "/opentelemetry.proto.collector")
+	s.waitForRequests(t, "/v1/traces", "/opentelemetry.proto.collector")
 	require.Equal(t, "/v1/traces\n", plainPaths.String(), "the CA file does not force TLS")
 }

@@ -26,61 +26,61 @@ import (
 // replicated, and after it is applied but before the response. The caller retries with the same request ID. Afterwards every node has all
 // of the promotion or none of it, a watcher sees one atomic change, and the audit log equals that of a run without failures.
 
-// killPlan kills the leader at one point of the nth entry after arm.
-type killPlan struct {
-	at    int // 0 disables the kill
-	point clustertest.Point
+// leaderKillPlan kills the leader at one point of the nth entry after arm.
+type leaderKillPlan struct {
+	entryNumber int // 0 disables the kill
+	point       clustertest.Point
 
-	mu     sync.Mutex
-	c      *clustertest.Cluster
-	armed  bool
-	seen   []uint64 // indexes of the entries so far
-	leader *clustertest.Member
-	victim *clustertest.Member
+	mu      sync.Mutex
+	cluster *clustertest.Cluster
+	armed   bool
+	seen    []uint64 // indexes of the entries so far
+	leader  *clustertest.Member
+	victim  *clustertest.Member
 }
 
-func (k *killPlan) arm() {
+func (k *leaderKillPlan) arm() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.armed = true
 }
 
 // disarm returns the number of entries and the killed member.
-func (k *killPlan) disarm() (int, *clustertest.Member) {
+func (k *leaderKillPlan) disarm() (int, *clustertest.Member) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.armed = false
 	return len(k.seen), k.victim
 }
 
-// around is called by each member for each entry, first by the leader.
-func (k *killPlan) around(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
+// onLogEntry is called by each member for each entry, first by the leader.
+func (k *leaderKillPlan) onLogEntry(m *clustertest.Member, p clustertest.Point, l *raft.Log) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.armed || l.Type != raft.LogCommand {
 		return
 	}
 	if p == clustertest.Appending && !slices.Contains(k.seen, l.Index) {
-		if k.seen = append(k.seen, l.Index); len(k.seen) == k.at {
+		if k.seen = append(k.seen, l.Index); len(k.seen) == k.entryNumber {
 			k.leader = m
 		}
 	}
-	if k.victim == nil && m == k.leader && p == k.point && l.Index == k.seen[k.at-1] {
+	if k.victim == nil && m == k.leader && p == k.point && l.Index == k.seen[k.entryNumber-1] {
 		k.victim = m
-		k.c.Crash(m)
+		k.cluster.Crash(m)
 	}
 }
 
 // promotionRun is a cluster with rollout controllers that runs one promotion.
 type promotionRun struct {
 	*controllerCluster
-	kill *killPlan
+	kill *leaderKillPlan
 }
 
-func newPromotionRun(t *testing.T, kill *killPlan) *promotionRun {
-	c := clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: 7, Around: kill.around})
-	v := &promotionRun{controllerCluster: &controllerCluster{t: t, c: c, stopController: map[*clustertest.Member]func(){}}, kill: kill}
-	kill.c = c
+func newPromotionRun(t *testing.T, kill *leaderKillPlan) *promotionRun {
+	c := clustertest.Start(t, clustertest.Options{Nodes: 3, Seed: 7, Around: kill.onLogEntry})
+	v := &promotionRun{controllerCluster: &controllerCluster{t: t, cluster: c, stopController: map[*clustertest.Member]func(){}}, kill: kill}
+	kill.cluster = c
 	for _, m := range c.Members() {
 		v.startController(m)
 	}
@@ -89,14 +89,14 @@ func newPromotionRun(t *testing.T, kill *killPlan) *promotionRun {
 	return v
 }
 
-// as proposes a command as an actor through a follower. A leader kill loses the response, so it retries with the same request ID until the
+// proposeAs proposes a command as an actor through a follower. A leader kill loses the response, so it retries with the same request ID until the
 // outcome is known.
-func (v *promotionRun) as(user, id string, c fsm.Command) fsm.Receipt {
+func (v *promotionRun) proposeAs(user, id string, c fsm.Command) fsm.Receipt {
 	v.t.Helper()
 	command, err := fsm.EncodeCommand(c)
 	require.NoError(v.t, err)
 	for {
-		receipt, err := v.once(&fsm.Proposal{RequestID: id, Actor: model.Actor{Kind: model.ActorUser, ID: user}, Command: command})
+		receipt, err := v.proposeOnce(&fsm.Proposal{RequestID: id, Actor: model.Actor{Kind: model.ActorUser, ID: user}, Command: command})
 		var e *model.Error
 		if !errors.As(err, &e) || e.Kind != model.KindUnknownOutcome && e.Kind != model.KindNoQuorum && e.Kind != model.KindNotLeader {
 			require.NoError(v.t, err)
@@ -106,11 +106,11 @@ func (v *promotionRun) as(user, id string, c fsm.Command) fsm.Receipt {
 	}
 }
 
-func (v *promotionRun) once(p *fsm.Proposal) (fsm.Receipt, error) {
+func (v *promotionRun) proposeOnce(p *fsm.Proposal) (fsm.Receipt, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	leader := v.c.Leader()
-	for _, m := range v.c.Up() {
+	leader := v.cluster.Leader()
+	for _, m := range v.cluster.Up() {
 		if node := m.Node(); m != leader && node != nil {
 			return node.Propose(ctx, p)
 		}
@@ -119,8 +119,8 @@ func (v *promotionRun) once(p *fsm.Proposal) (fsm.Receipt, error) {
 }
 
 var (
-	devScope = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
-	staging  = model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
+	devScope     = model.Scope{Tenant: fsm.DefaultTenant, Environment: "dev"}
+	stagingScope = model.Scope{Tenant: fsm.DefaultTenant, Environment: "staging"}
 )
 
 // flagCount is the final number of flags in dev. Together they exceed the size of one entry.
@@ -134,8 +134,8 @@ func largeFlag(t *testing.T, key, note string) *evaluator.Flag {
 	return f
 }
 
-// load fills dev with a staged write: first the parts, then the commit.
-func (v *promotionRun) load() {
+// writeSourceFlags fills dev with a staged write: first the parts, then the commit.
+func (v *promotionRun) writeSourceFlags() {
 	batch := fsm.Batch{Scope: devScope}
 	for i := range flagCount {
 		batch.Commands = append(batch.Commands, fsm.PutFlag{Scope: devScope, Flag: largeFlag(v.t, fmt.Sprintf("f%d", i), "new")})
@@ -144,35 +144,35 @@ func (v *promotionRun) load() {
 	require.NoError(v.t, err)
 	require.Greater(v.t, len(parts), flagCount/2, "large enough to be staged")
 	for i, part := range parts {
-		v.as("ann", fmt.Sprintf("load-%d", i), part)
+		v.proposeAs("ann", fmt.Sprintf("load-%d", i), part)
 	}
 }
 
-// approve opens a full promotion of dev into staging and gets it approved.
-func (v *promotionRun) approve() string {
-	opened := v.as("ann", "open", fsm.OpenPromotion{Scope: staging, Source: "dev", Type: fsm.PromotionFull})
-	_, leads := v.c.WaitLeader().Running()
+// openApprovedPromotion opens a full promotion of dev into staging and gets it approved.
+func (v *promotionRun) openApprovedPromotion() string {
+	opened := v.proposeAs("ann", "open", fsm.OpenPromotion{Scope: stagingScope, Source: "dev", Type: fsm.PromotionFull})
+	_, leads := v.cluster.WaitLeader().Running()
 	require.NoError(v.t, leads.Wait(context.Background(), opened.Revision))
-	env, _ := leads.State().Environment(staging.Tenant, staging.Environment)
+	env, _ := leads.State().Environment(stagingScope.Tenant, stagingScope.Environment)
 	change, ok := env.Opened(opened.Revision)
 	require.True(v.t, ok)
-	v.as("ann", "validate", fsm.TransitionChange{Scope: staging, ID: change.ID, Move: fsm.ChangeActionValidate})
-	v.as("bob", "approve", fsm.TransitionChange{Scope: staging, ID: change.ID, Move: fsm.ChangeActionApprove})
+	v.proposeAs("ann", "validate", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionValidate})
+	v.proposeAs("bob", "approve", fsm.TransitionChange{Scope: stagingScope, ID: change.ID, Move: fsm.ChangeActionApprove})
 	return change.ID
 }
 
-// observe records every state that an environment serves on each member until the member is first killed.
-func (v *promotionRun) observe(scope model.Scope) (seen func() map[string][]string) {
+// recordServedStates records every state that an environment serves on each member until the member is first killed.
+func (v *promotionRun) recordServedStates(scope model.Scope) (seen func() map[string][]string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var watching sync.WaitGroup
-	out := make([][]string, len(v.c.Members()))
-	for i, m := range v.c.Members() {
+	out := make([][]string, len(v.cluster.Members()))
+	for i, m := range v.cluster.Members() {
 		live, ok := m.Store().Live(scope.Tenant, scope.Environment)
 		require.True(v.t, ok)
 		watching.Go(func() {
 			for {
 				s := live.Snapshot()
-				if line := whatServed(s); len(out[i]) == 0 || out[i][len(out[i])-1] != line {
+				if line := summarizeSnapshot(s); len(out[i]) == 0 || out[i][len(out[i])-1] != line {
 					out[i] = append(out[i], line)
 				}
 				if _, err := live.Wait(ctx, s); err != nil {
@@ -185,15 +185,15 @@ func (v *promotionRun) observe(scope model.Scope) (seen func() map[string][]stri
 		cancel()
 		watching.Wait()
 		lines := map[string][]string{}
-		for i, m := range v.c.Members() {
+		for i, m := range v.cluster.Members() {
 			lines[m.Name] = out[i]
 		}
 		return lines
 	}
 }
 
-// whatServed summarizes a snapshot's content in one line, without its revision.
-func whatServed(s *evaluator.Snapshot) string {
+// summarizeSnapshot summarizes a snapshot's content in one line, without its revision.
+func summarizeSnapshot(s *evaluator.Snapshot) string {
 	var lines []string
 	for i := range flagCount {
 		key := fmt.Sprintf("f%d", i)
@@ -205,30 +205,30 @@ func whatServed(s *evaluator.Snapshot) string {
 	return fmt.Sprintf("%d %s", s.Len(), hex.EncodeToString(sum[:4]))
 }
 
-// outcome is the final state of a promotionRun. It must not depend on when the leader was killed.
-type outcome struct {
-	Status   fsm.ChangeStatus
-	Moves    []fsm.ChangeAction
-	Declared map[string]string // by environment
-	Rows     []string          // audit events, without revisions and times
+// promotionOutcome is the final state of a promotionRun. It must not depend on when the leader was killed.
+type promotionOutcome struct {
+	Status         fsm.ChangeStatus
+	Actions        []fsm.ChangeAction
+	DeclaredHashes map[string]string // by environment
+	AuditEvents    []string          // audit events, without revisions and times
 }
 
-// finish restarts the killed member, waits until all nodes converge, and returns their state.
-func (v *promotionRun) finish(id string) (outcome, int) {
+// waitForOutcome restarts the killed member, waits until all nodes converge, and returns their state.
+func (v *promotionRun) waitForOutcome(id string) (promotionOutcome, int) {
 	entries, victim := v.kill.disarm()
 	if victim != nil {
 		v.stopController[victim]()
-		v.c.Restart(victim)
+		v.cluster.Restart(victim)
 		v.startController(victim)
 	}
-	v.c.WaitQuiet()
+	v.cluster.WaitQuiet()
 	for _, stopController := range v.stopController {
 		stopController()
 	}
-	v.c.WaitQuiet()
-	var first outcome
-	for i, m := range v.c.Members() {
-		got := outcomeOf(v.t, m.State(), id)
+	v.cluster.WaitQuiet()
+	var first promotionOutcome
+	for i, m := range v.cluster.Members() {
+		got := promotionOutcomeOf(v.t, m.State(), id)
 		if i == 0 {
 			first = got
 		}
@@ -237,32 +237,32 @@ func (v *promotionRun) finish(id string) (outcome, int) {
 	return first, entries
 }
 
-func outcomeOf(t *testing.T, s *fsm.State, id string) outcome {
-	a := outcome{Declared: map[string]string{}}
+func promotionOutcomeOf(t *testing.T, s *fsm.State, id string) promotionOutcome {
+	a := promotionOutcome{DeclaredHashes: map[string]string{}}
 	for _, env := range s.Environments(fsm.DefaultTenant) {
-		a.Declared[env.Key()] = env.DeclaredHash()
+		a.DeclaredHashes[env.Key()] = env.DeclaredHash()
 	}
-	env, _ := s.Environment(staging.Tenant, staging.Environment)
+	env, _ := s.Environment(stagingScope.Tenant, stagingScope.Environment)
 	c, ok := env.Change(id)
 	require.True(t, ok)
 	a.Status = c.Status
 	for _, e := range c.Events {
-		a.Moves = append(a.Moves, e.Move)
+		a.Actions = append(a.Actions, e.Move)
 	}
 	for _, row := range s.Audit(0, 10_000) {
 		if !strings.HasPrefix(row.Target, "cluster") {
 			line := strings.Join([]string{row.Actor.Kind, row.Actor.ID, row.RequestID, row.Environment, row.Verb, row.Target, row.Reason, row.Approvals}, " ")
-			a.Rows = append(a.Rows, strings.ReplaceAll(line, id, "ID"))
+			a.AuditEvents = append(a.AuditEvents, strings.ReplaceAll(line, id, "ID"))
 		}
 	}
 	return a
 }
 
-// everyEntry runs the scenario without a kill, and then once for each kill point of each entry after the setup.
-func everyEntry(t *testing.T, scenario func(t *testing.T, kill *killPlan) (outcome, int)) {
-	var want outcome
+// forEachKillPoint runs the scenario without a kill, and then once for each kill point of each entry after the setup.
+func forEachKillPoint(t *testing.T, scenario func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int)) {
+	var want promotionOutcome
 	entries := 0
-	synctest.Test(t, func(t *testing.T) { want, entries = scenario(t, &killPlan{}) })
+	synctest.Test(t, func(t *testing.T) { want, entries = scenario(t, &leaderKillPlan{}) })
 	step := 1
 	if testing.Short() {
 		step = max(1, entries/3)
@@ -272,7 +272,7 @@ func everyEntry(t *testing.T, scenario func(t *testing.T, kill *killPlan) (outco
 		for _, point := range []clustertest.Point{clustertest.Appending, clustertest.Appended, clustertest.HasApplied} {
 			t.Run(fmt.Sprintf("entry %d %s", at, point), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					kill := &killPlan{at: at, point: point}
+					kill := &leaderKillPlan{entryNumber: at, point: point}
 					got, _ := scenario(t, kill)
 					require.Equal(t, want, got)
 					require.NotNil(t, kill.victim, "the leader was to die")
@@ -284,8 +284,8 @@ func everyEntry(t *testing.T, scenario func(t *testing.T, kill *killPlan) (outco
 	t.Logf("%d entries, %d deaths", entries, deaths)
 }
 
-// oneStep checks that members served only the old or the new state, and that surviving members served both.
-func oneStep(t *testing.T, v *promotionRun, seen map[string][]string) {
+// requireAtomicSwitch checks that members served only the old or the new state, and that surviving members served both.
+func requireAtomicSwitch(t *testing.T, v *promotionRun, seen map[string][]string) {
 	t.Helper()
 	var longest []string
 	for _, lines := range seen {
@@ -302,46 +302,46 @@ func oneStep(t *testing.T, v *promotionRun, seen map[string][]string) {
 	}
 }
 
-// prepareTarget gives staging a flag that the promotion changes and one that it archives.
-func (v *promotionRun) prepareTarget() {
-	v.as("ann", "standing", fsm.Batch{Scope: staging, Commands: []fsm.Command{
-		fsm.PutFlag{Scope: staging, Flag: largeFlag(v.t, "f0", "old")}, fsm.PutFlag{Scope: staging, Flag: largeFlag(v.t, "old", "")}}})
-	v.c.WaitQuiet()
+// writeTargetFlags gives staging a flag that the promotion changes and one that it archives.
+func (v *promotionRun) writeTargetFlags() {
+	v.proposeAs("ann", "standing", fsm.Batch{Scope: stagingScope, Commands: []fsm.Command{
+		fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(v.t, "f0", "old")}, fsm.PutFlag{Scope: stagingScope, Flag: largeFlag(v.t, "old", "")}}})
+	v.cluster.WaitQuiet()
 }
 
 func TestPromotion_ExecutionSurvivesLeaderKills_Long(t *testing.T) {
-	everyEntry(t, func(t *testing.T, kill *killPlan) (outcome, int) {
+	forEachKillPoint(t, func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int) {
 		v := newPromotionRun(t, kill)
-		v.prepareTarget()
-		dev, target := v.observe(devScope), v.observe(staging)
+		v.writeTargetFlags()
+		dev, target := v.recordServedStates(devScope), v.recordServedStates(stagingScope)
 		kill.arm()
-		v.load()
-		id := v.approve()
-		v.as("ann", "execute", fsm.TransitionChange{Scope: staging, ID: id, Move: fsm.ChangeActionApply})
-		got, entries := v.finish(id)
-		oneStep(t, v, dev())
-		oneStep(t, v, target())
+		v.writeSourceFlags()
+		id := v.openApprovedPromotion()
+		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionApply})
+		got, entries := v.waitForOutcome(id)
+		requireAtomicSwitch(t, v, dev())
+		requireAtomicSwitch(t, v, target())
 		require.Equal(t, fsm.ChangeCompleted, got.Status)
 		return got, entries
 	})
 }
 
 func TestPromotion_ScheduledExecutionSurvivesLeaderKills_Long(t *testing.T) {
-	everyEntry(t, func(t *testing.T, kill *killPlan) (outcome, int) {
+	forEachKillPoint(t, func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int) {
 		v := newPromotionRun(t, kill)
-		v.prepareTarget()
-		v.load()
-		id := v.approve()
-		v.c.WaitQuiet()
-		seen := v.observe(staging)
-		at := v.c.WaitLeader().Node().Now().Add(20 * time.Second)
+		v.writeTargetFlags()
+		v.writeSourceFlags()
+		id := v.openApprovedPromotion()
+		v.cluster.WaitQuiet()
+		seen := v.recordServedStates(stagingScope)
+		at := v.cluster.WaitLeader().Node().Now().Add(20 * time.Second)
 		kill.arm()
-		v.as("ann", "later", fsm.TransitionChange{Scope: staging, ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
+		v.proposeAs("ann", "later", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionSchedule, At: at.UnixMilli()})
 		time.Sleep(40 * time.Second)
-		got, entries := v.finish(id)
-		oneStep(t, v, seen())
+		got, entries := v.waitForOutcome(id)
+		requireAtomicSwitch(t, v, seen())
 		require.Equal(t, fsm.ChangeCompleted, got.Status)
-		env, _ := v.c.WaitLeader().State().Environment(staging.Tenant, staging.Environment)
+		env, _ := v.cluster.WaitLeader().State().Environment(stagingScope.Tenant, stagingScope.Environment)
 		c, _ := env.Change(id)
 		require.GreaterOrEqual(t, c.ExecutedAt, at.UnixMilli(), "not before its time")
 		return got, entries
@@ -349,28 +349,28 @@ func TestPromotion_ScheduledExecutionSurvivesLeaderKills_Long(t *testing.T) {
 }
 
 func TestPromotion_RollbackSurvivesLeaderKills_Long(t *testing.T) {
-	everyEntry(t, func(t *testing.T, kill *killPlan) (outcome, int) {
+	forEachKillPoint(t, func(t *testing.T, kill *leaderKillPlan) (promotionOutcome, int) {
 		v := newPromotionRun(t, kill)
-		v.prepareTarget()
-		v.load()
-		before := declared(v, staging)
-		id := v.approve()
-		v.as("ann", "execute", fsm.TransitionChange{Scope: staging, ID: id, Move: fsm.ChangeActionApply})
-		v.c.WaitQuiet()
-		require.NotEqual(t, before, declared(v, staging))
-		seen := v.observe(staging)
+		v.writeTargetFlags()
+		v.writeSourceFlags()
+		before := declaredHash(v, stagingScope)
+		id := v.openApprovedPromotion()
+		v.proposeAs("ann", "execute", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionApply})
+		v.cluster.WaitQuiet()
+		require.NotEqual(t, before, declaredHash(v, stagingScope))
+		seen := v.recordServedStates(stagingScope)
 		kill.arm()
-		v.as("ann", "back", fsm.TransitionChange{Scope: staging, ID: id, Move: fsm.ChangeActionRollback})
-		v.as("ann", "back again", fsm.TransitionChange{Scope: staging, ID: id, Move: fsm.ChangeActionRollback})
-		got, entries := v.finish(id)
-		oneStep(t, v, seen())
+		v.proposeAs("ann", "back", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionRollback})
+		v.proposeAs("ann", "back again", fsm.TransitionChange{Scope: stagingScope, ID: id, Move: fsm.ChangeActionRollback})
+		got, entries := v.waitForOutcome(id)
+		requireAtomicSwitch(t, v, seen())
 		require.Equal(t, fsm.ChangeRolledBack, got.Status)
-		require.Equal(t, before, got.Declared[staging.Environment], "the digests from before the promotion")
+		require.Equal(t, before, got.DeclaredHashes[stagingScope.Environment], "the digests from before the promotion")
 		return got, entries
 	})
 }
 
-func declared(v *promotionRun, scope model.Scope) string {
-	env, _ := v.c.WaitLeader().State().Environment(scope.Tenant, scope.Environment)
+func declaredHash(v *promotionRun, scope model.Scope) string {
+	env, _ := v.cluster.WaitLeader().State().Environment(scope.Tenant, scope.Environment)
 	return env.DeclaredHash()
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func TestSettings_Precedence(t *testing.T) {
-	path := file(t, "hoist.yaml", "http: 127.0.0.1:1001\npeer: 127.0.0.1:1002\nbootstrap_expect: 3\njoin: [127.0.0.1:7]\n")
+	path := writeTempFile(t, "hoist.yaml", "http: 127.0.0.1:1001\npeer: 127.0.0.1:1002\nbootstrap_expect: 3\njoin: [127.0.0.1:7]\n")
 	hoisttest.Setenv(t, "HOIST_SERVER__HTTP", "127.0.0.1:2001")
 	hoisttest.Setenv(t, "HOIST_SERVER__GOSSIP", "127.0.0.1:2003")
 	hoisttest.Setenv(t, "HOIST_SERVER__JOIN", "127.0.0.1:8, 127.0.0.1:9")
@@ -55,7 +55,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"an unknown profile":            {"", []string{"--profile", "moon"}, "expected auto, lan or wan"},
 		"a public address":              {"", []string{"--http", "0.0.0.0:7700", "--insecure-no-auth"}, "can be reached from other machines"},
 		"open peers without a key":      {"", []string{"--peer", "10.0.0.1:7701"}, "without a key"},
-		"a key that is none":            {"", []string{"--gossip-key-file", file(t, "key", "abc")}, "64 hex digits"},
+		"a key that is none":            {"", []string{"--gossip-key-file", writeTempFile(t, "key", "abc")}, "64 hex digits"},
 		"a prefix that is a URL":        {"public_prefix: https://a.example/flags\n", nil, "expected a path"},
 		"a size that is none":           {"disk_reserve: plenty\n", nil, `invalid disk_reserve "plenty": expected a size`},
 		"a size beyond all disks":       {"disk_reserve: 8388608TiB\n", nil, `invalid disk_reserve "8388608TiB": the size is too large`},
@@ -64,7 +64,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 		"a negative number of servers":  {"bootstrap_expect: -1\n", nil, "bootstrap_expect"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			args := append([]string{"config", "check", "--config", file(t, "hoist.yaml", c.file)}, c.args...)
+			args := append([]string{"config", "check", "--config", writeTempFile(t, "hoist.yaml", c.file)}, c.args...)
 			mustFail(t, failure.ExitFailed, c.words, args...)
 		})
 	}
@@ -77,7 +77,7 @@ func TestSettings_RejectInvalidValues(t *testing.T) {
 }
 
 func TestSettings_RejectVariableWithMissingUnderscore(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	hoisttest.Setenv(t, "HOIST_SERVER_PORT", "tcp://10.0.0.1:7700") // Kubernetes sets this for a Service named hoist-server
 	mustRun(t, "config", "check")
 	hoisttest.Setenv(t, "HOIST_SERVER_DATA_DIR", "/data")
@@ -87,12 +87,12 @@ func TestSettings_RejectVariableWithMissingUnderscore(t *testing.T) {
 // An unset template variable yields an empty value. It is rejected where it would have an unintended meaning, and treated as unset
 // elsewhere.
 func TestSettings_EmptyValues(t *testing.T) {
-	isolate(t)
+	isolateConfig(t)
 	for _, key := range []string{"data_dir", "gossip_key_file", "webhooks_file", "metrics_file", "http"} {
 		o, _ := findOption(key)
 		words := key + " is empty ("
-		mustFail(t, failure.ExitFailed, words, "config", "check", "--config", file(t, "hoist.yaml", key+": ''\n"))
-		mustFail(t, failure.ExitFailed, words, "config", "check", "--config", file(t, "hoist.yaml", key+":\n"))
+		mustFail(t, failure.ExitFailed, words, "config", "check", "--config", writeTempFile(t, "hoist.yaml", key+": ''\n"))
+		mustFail(t, failure.ExitFailed, words, "config", "check", "--config", writeTempFile(t, "hoist.yaml", key+":\n"))
 		mustFail(t, failure.ExitUsage, "--"+o.flag()+" is empty", "server", "--"+o.flag(), " ")
 		t.Run(key, func(t *testing.T) {
 			hoisttest.Setenv(t, o.variable(), " ")
@@ -112,7 +112,7 @@ func TestSettings_EmptyValues(t *testing.T) {
 
 // Secrets, .env files and templated lists often contain stray spaces and newlines.
 func TestSettings_TrimWhitespace(t *testing.T) {
-	dev(t)
+	startDevServer(t)
 	mustRun(t, "flag", "create", "a", "--description", "")
 	for _, name := range []string{"HOIST_TOKEN", "HOIST_ADDR", "HOIST_ENV", "HOIST_TENANT"} {
 		t.Run(name, func(t *testing.T) {
@@ -128,7 +128,7 @@ func TestSettings_TrimWhitespace(t *testing.T) {
 
 	hoisttest.Setenv(t, "HOIST_SERVER__DATA_DIR", "/data\n")
 	hoisttest.Setenv(t, "HOIST_SERVER__DISK_RESERVE", " 1GiB")
-	for _, join := range [][]string{{"--join", "a:1, b:2"}, {"--config", file(t, "hoist.yaml", "join: 'a:1, b:2 '\n")}, {"--config", file(t, "hoist.yaml", "join: [' a:1', 'b:2 ']\n")}} {
+	for _, join := range [][]string{{"--join", "a:1, b:2"}, {"--config", writeTempFile(t, "hoist.yaml", "join: 'a:1, b:2 '\n")}, {"--config", writeTempFile(t, "hoist.yaml", "join: [' a:1', 'b:2 ']\n")}} {
 		var values map[string]any
 		require.NoError(t, json.Unmarshal([]byte(mustRun(t, append([]string{"config", "check", "-o", "json"}, join...)...)), &values))
 		require.Equal(t, []any{"a:1", "b:2"}, values["join"])

@@ -25,12 +25,12 @@ import (
 )
 
 func TestTLS_SupportsEveryClient(t *testing.T) {
-	isolate(t)
-	in := certified(t, "node-1")
-	server, _ := runServer(t, "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
+	isolateConfig(t)
+	in := createCertificates(t, "node-1")
+	server, _ := startServer(t, "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
 	mustFail(t, failure.ExitFailed, "--ca-file", "token", "bootstrap")
 	mustFail(t, failure.ExitFailed, "--ca-file", "health")
-	mustFail(t, failure.ExitFailed, "--ca-file", "health", "--ca-file", certified(t, "other")("ca.pem"))
+	mustFail(t, failure.ExitFailed, "--ca-file", "health", "--ca-file", createCertificates(t, "other")("ca.pem"))
 	mustFail(t, failure.ExitFailed, "https://", "token", "bootstrap", "--addr", strings.TrimPrefix(server, "https://"))
 	mustFail(t, failure.ExitFailed, "this port requires TLS", "health", "--addr", strings.TrimPrefix(server, "https://"))
 	hoisttest.Setenv(t, "HOIST_CA_FILE", in("ca.pem"))
@@ -50,7 +50,7 @@ func TestTLS_SupportsEveryClient(t *testing.T) {
 		replica, err := client.OpenReplica(client.ReplicaConfig{Addresses: []string{server}, Token: backend, Environment: "dev"})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, replica.Close()) }()
-		eventually(t, "it says what is missing", func() bool {
+		waitFor(t, "it says what is missing", func() bool {
 			return replica.Status().Err != nil && strings.Contains(replica.Status().Err.Error(), "--ca-file")
 		})
 	})
@@ -85,35 +85,35 @@ func TestTLS_SupportsEveryClient(t *testing.T) {
 	})
 	t.Run("edge", func(t *testing.T) {
 		hoisttest.Setenv(t, "HOIST_TOKEN", strings.TrimSpace(mustRun(t, "token", "create", "--kind", "edg", "-e", "dev", "--name", "edge")))
-		edge, _, _ := runEdge(t, "--upstream", server, "--data-dir", t.TempDir(), "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
+		edge, _, _ := startEdge(t, "--upstream", server, "--data-dir", t.TempDir(), "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"))
 		require.Contains(t, edge, "https://")
-		eventually(t, "it serves the flag", func() bool {
-			return hoist(t, "eval", "checkout", "--addr", edge, "--token", backend).Code == failure.ExitDone
+		waitFor(t, "it serves the flag", func() bool {
+			return runHoist(t, "eval", "checkout", "--addr", edge, "--token", backend).Code == failure.ExitDone
 		})
 	})
 }
 
 func TestTLS_ClientCertificates(t *testing.T) {
-	isolate(t)
-	in := certified(t, "node-1")
+	isolateConfig(t)
+	in := createCertificates(t, "node-1")
 	mustRun(t, "certificate", "create", "--client", "ann", "--dir", filepath.Dir(in("ca.pem")))
-	runServer(t, "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"), "--tls-client-ca-file", in("ca.pem"))
+	startServer(t, "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key"), "--tls-client-ca-file", in("ca.pem"))
 	hoisttest.Setenv(t, "HOIST_CA_FILE", in("ca.pem"))
 	mustFail(t, failure.ExitDenied, "--cert-file", "health")
 	mustFail(t, failure.ExitFailed, "--key-file", "health", "--cert-file", in("ann.pem"))
-	eventually(t, "it lets ann in", func() bool {
-		return hoist(t, "health", "--cert-file", in("ann.pem"), "--key-file", in("ann.key")).Code == failure.ExitDone
+	waitFor(t, "it lets ann in", func() bool {
+		return runHoist(t, "health", "--cert-file", in("ann.pem"), "--key-file", in("ann.key")).Code == failure.ExitDone
 	})
 }
 
 func TestTLS_MinVersion(t *testing.T) {
-	isolate(t)
-	in := certified(t, "node-1")
+	isolateConfig(t)
+	in := createCertificates(t, "node-1")
 	files := []string{"--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-1.key")}
 	mustFail(t, failure.ExitFailed, "expected 1.2 or 1.3", append([]string{"config", "check", "--tls-min-version", "1.1"}, files...)...)
 	mustFail(t, failure.ExitFailed, "requires tls_cert_file", "edge", "--upstream", "127.0.0.1:1", "--tls-min-version", "1.2")
 	require.NoError(t, os.WriteFile(in("hoist.yaml"), []byte("tls_min_version: 1.2\n"), 0o600)) // a number in YAML
-	server, _ := runServer(t, append(files, "--config", in("hoist.yaml"))...)
+	server, _ := startServer(t, append(files, "--config", in("hoist.yaml"))...)
 	pool, err := certificate.ReadCAs(in("ca.pem"))
 	require.NoError(t, err)
 	metrics := func(version uint16) (string, error) {
@@ -129,7 +129,7 @@ func TestTLS_MinVersion(t *testing.T) {
 	}
 	_, err = metrics(tls.VersionTLS11)
 	require.ErrorContains(t, err, "protocol version")
-	eventually(t, "the rejection is counted", func() bool {
+	waitFor(t, "the rejection is counted", func() bool {
 		body, err := metrics(tls.VersionTLS12)
 		require.NoError(t, err)
 		return strings.Contains(body, `hoist_tls_handshake_failures_total{reason="version"} 1`)
@@ -137,8 +137,8 @@ func TestTLS_MinVersion(t *testing.T) {
 }
 
 func TestTLS_RejectsIncompleteSettings(t *testing.T) {
-	isolate(t)
-	in := certified(t, "node-1", "node-2")
+	isolateConfig(t)
+	in := createCertificates(t, "node-1", "node-2")
 	mustFail(t, failure.ExitFailed, "tls_key_file", "config", "check", "--tls-cert-file", in("node-1.pem"))
 	mustFail(t, failure.ExitFailed, "tls_cert_file", "config", "check", "--tls-key-file", in("node-1.key"))
 	mustFail(t, failure.ExitFailed, "does not match", "config", "check", "--tls-cert-file", in("node-1.pem"), "--tls-key-file", in("node-2.key"))
@@ -150,8 +150,8 @@ func TestTLS_RejectsIncompleteSettings(t *testing.T) {
 }
 
 func TestTLS_WarnsAboutPlaintextAddress(t *testing.T) {
-	isolate(t)
-	in := certified(t, "node-1")
+	isolateConfig(t)
+	in := createCertificates(t, "node-1")
 	files := certificate.Files{Cert: in("node-1.pem"), Key: in("node-1.key")}
 	for name, c := range map[string]struct {
 		address     string
@@ -166,7 +166,7 @@ func TestTLS_WarnsAboutPlaintextAddress(t *testing.T) {
 		"this machine only":            {address: "127.0.0.1:7700"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log synced
+			var log syncBuffer
 			reloader, err := openCertificate(c.files, nil)
 			require.NoError(t, err)
 			require.Equal(t, c.warns, warnIfPlaintext(c.address, reloader, c.behindProxy, slog.New(slog.NewTextHandler(&log, nil))))
@@ -181,6 +181,6 @@ func TestTLS_WarnsAboutPlaintextAddress(t *testing.T) {
 	defer func() { require.NoError(t, running.Close()) }()
 	hoisttest.Setenv(t, "HOIST_ADDR", running.Address())
 	require.Contains(t, mustRun(t, "cluster", "status"), "tokens reach node-1 without TLS")
-	eventually(t, "it leads", func() bool { return hoist(t, "doctor").Code == failure.ExitDone })
+	waitFor(t, "it leads", func() bool { return runHoist(t, "doctor").Code == failure.ExitDone })
 	require.Equal(t, 1, strings.Count(mustRun(t, "doctor"), "--behind-proxy"))
 }

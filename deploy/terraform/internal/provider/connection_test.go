@@ -43,7 +43,7 @@ func newProxy(t *testing.T, edit func(path string, request []byte, response *htt
 	return proxy
 }
 
-const flagAndToken = `
+const flagAndTokenConfig = `
 resource "hoist_flag" "x" {
   environment = "dev"
   key         = "banner"
@@ -75,20 +75,20 @@ func TestProvider_RetriesLostResponsesOverMutualTLS(t *testing.T) {
 	require.NoError(t, err)
 	w.writeFile("cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: lossy.Certificate().Raw})))
 	w.writeFile("key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
-	w.configure(flagAndToken + fmt.Sprintf(`
+	w.writeConfig(flagAndTokenConfig + fmt.Sprintf(`
 provider "hoist" {
   address   = "%s, %s"
   cert_file = "cert.pem"
   key_file  = "key.pem"
   # ca_file = "cert.pem"
 }`, broken.URL, lossy.URL))
-	require.Regexp(t, `(?s)502.*unknown authority.*ca_file`, fmt.Sprint(w.tofu(false, "plan").errors))
+	require.Regexp(t, `(?s)502.*unknown authority.*ca_file`, fmt.Sprint(w.runTofu(false, "plan").errors))
 
-	w.edit("# ca_file", "ca_file")
+	w.replaceInConfig("# ca_file", "ca_file")
 	w.apply()
 	require.GreaterOrEqual(t, lost.Load(), int32(2))
-	require.Equal(t, 1, strings.Count(w.call("TokenService/List", `{}`), `"kind":"srv"`))
-	require.Contains(t, w.hoist("eval", "banner", "--token", w.attribute("hoist_token.x", "secret")), "false")
+	require.Equal(t, 1, strings.Count(w.callAPI("TokenService/List", `{}`), `"kind":"srv"`))
+	require.Contains(t, w.runCLI("eval", "banner", "--token", w.stateAttribute("hoist_token.x", "secret")), "false")
 }
 
 func TestProvider_DoesNotEraseFieldsOfNewerServer(t *testing.T) {
@@ -111,15 +111,15 @@ func TestProvider_DoesNotEraseFieldsOfNewerServer(t *testing.T) {
 		response.Body = bytes.NewBuffer(data)
 	})
 	newer.Start()
-	w.configure(flagAndToken)
+	w.writeConfig(flagAndTokenConfig)
 	w.apply()
 
 	w.env = []string{"HOIST_ADDR=" + newer.URL}
 	unchanged := w.plan()
 	require.Empty(t, unchanged.changes)
 	require.Contains(t, unchanged.warnings["hoist_flag.x"], "Upgrade the provider")
-	w.edit(`"first"`, `"second"`)
-	errors := w.tofu(false, "plan", "-replace=hoist_token.x").errors
+	w.replaceInConfig(`"first"`, `"second"`)
+	errors := w.runTofu(false, "plan", "-replace=hoist_token.x").errors
 	require.Contains(t, errors["hoist_flag.x"], "Upgrade the provider")
 	require.Contains(t, errors["hoist_token.x"], "Upgrade the provider")
 }
@@ -133,8 +133,8 @@ func TestProvider_DoesNotMistakeProxyErrorForDeletion(t *testing.T) {
 		}
 	})
 	misrouted.Start()
-	w.configure(flagAndToken)
+	w.writeConfig(flagAndTokenConfig)
 	w.apply()
 	w.env = []string{"HOIST_ADDR=" + misrouted.URL}
-	require.Contains(t, w.tofu(false, "plan").errors["hoist_flag.x"], "no route")
+	require.Contains(t, w.runTofu(false, "plan").errors["hoist_flag.x"], "no route")
 }

@@ -52,8 +52,8 @@ func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 	for i, c := range cases {
 		config += "resource \"hoist_" + c.resource + "\" \"" + fmt.Sprint("r", i) + "\" {\n" + c.body + "\n}\n"
 	}
-	w.configure(config)
-	errors := w.tofu(false, "plan").errors
+	w.writeConfig(config)
+	errors := w.runTofu(false, "plan").errors
 	for i, c := range cases {
 		require.Regexp(t, c.want, errors["hoist_"+c.resource+"."+fmt.Sprint("r", i)])
 	}
@@ -61,7 +61,7 @@ func TestPlan_RejectsInvalidAttributes(t *testing.T) {
 
 func TestApply_ReportsTightenedSchemaAtSchema(t *testing.T) {
 	w := newWorkspace(t)
-	w.configure(`
+	w.writeConfig(`
 resource "hoist_flag" "pool" {
   environment = "dev"
   key         = "pool"
@@ -71,14 +71,14 @@ resource "hoist_flag" "pool" {
   value       = jsonencode(10)
 }`)
 	w.apply()
-	w.hoist("flag", "schedule", "create", "pool", "--value", "80", "--at", "2099-01-01T00:00:00Z")
-	w.edit("maximum = 100", "maximum = 50")
-	require.Regexp(t, `at most 50, got 80.* @ schema =`, w.failToApply().errors["hoist_flag.pool"])
+	w.runCLI("flag", "schedule", "create", "pool", "--value", "80", "--at", "2099-01-01T00:00:00Z")
+	w.replaceInConfig("maximum = 100", "maximum = 50")
+	require.Regexp(t, `at most 50, got 80.* @ schema =`, w.requireApplyFails().errors["hoist_flag.pool"])
 }
 
 func TestApply_ShowsServerProblemsAndWarningsAtAttributes(t *testing.T) {
 	w := newWorkspace(t)
-	w.configure(`
+	w.writeConfig(`
 resource "hoist_flag" "dangling" {
   environment = "dev"
   key         = "dangling"
@@ -112,19 +112,19 @@ resource "hoist_notification_target" "x" {
   url      = "RECEIVER"
   severity = "loud"
 }`)
-	o := w.failToApply()
+	o := w.requireApplyFails()
 	require.Regexp(t, `missing.* @ rules =`, o.errors["hoist_flag.dangling"])
 	require.Regexp(t, `nowhere.* @ allow_from =`, o.errors["hoist_environment.x"])
 	require.Regexp(t, `"nowhere" not found`, o.errors["hoist_token.x"])
 	require.Regexp(t, ` @ severity =`, o.errors["hoist_notification_target.x"])
 	require.Regexp(t, `/rules/0/if/0.* @ rules =`, o.warnings["hoist_flag.suspicious"])
 	require.Regexp(t, `/rules/0.* @ rules =`, o.warnings["hoist_segment.x"])
-	require.Equal(t, "qa", w.attribute("hoist_environment.x", "key"), "the environment exists without its policy, so the state must have it")
+	require.Equal(t, "qa", w.stateAttribute("hoist_environment.x", "key"), "the environment exists without its policy, so the state must have it")
 }
 
 func TestPlan_ChecksTheNewObjectOfAReplacement(t *testing.T) {
 	w := newWorkspace(t)
-	w.configure(`
+	w.writeConfig(`
 resource "hoist_flag" "x" {
   environment = "dev"
   key         = "checkout"
@@ -151,13 +151,13 @@ resource "hoist_notification_target" "x" {
 }`)
 	w.apply()
 	listTokens := func() string {
-		tokens, _, _ := strings.Cut(w.call("TokenService/List", `{}`), `"position"`) // other tests advance it
+		tokens, _, _ := strings.Cut(w.callAPI("TokenService/List", `{}`), `"position"`) // other tests advance it
 		return tokens
 	}
 	tokens := listTokens()
 	require.Contains(t, tokens, "backend")
 
-	w.edit(`"boolean"`, "\"string\"\nvariants = jsonencode({ off = \"a\" })", `"backend"`, `"api"`, `"kill"`, `"pause"`, `"chat"`, `"talk"`, `"qa"`, `"test"`)
+	w.replaceInConfig(`"boolean"`, "\"string\"\nvariants = jsonencode({ off = \"a\" })", `"backend"`, `"api"`, `"kill"`, `"pause"`, `"chat"`, `"talk"`, `"qa"`, `"test"`)
 	valid := w.plan()
 	require.Len(t, valid.changes, 5)
 	for address, warnings := range valid.warnings {
@@ -166,7 +166,7 @@ resource "hoist_notification_target" "x" {
 	require.Equal(t, tokens, listTokens(), "a plan writes nothing")
 
 	w.writeFile("late.tf", `resource "terraform_data" "late" { input = "known at apply" }`)
-	w.edit(`"staging"`, `"stagin"`, `[hoist_flag.x.key]`, `["chekout"]`, `"test"`, `"production"`, `"`+receiverURL+`"`, `terraform_data.late.output`,
+	w.replaceInConfig(`"staging"`, `"stagin"`, `[hoist_flag.x.key]`, `["chekout"]`, `"test"`, `"production"`, `"`+receiverURL+`"`, `terraform_data.late.output`,
 		`variants =`, `rules = jsonencode([{ id = "r", if = [{ operator = "segment", values = ["missing"] }], then = "off" }])`+"\nvariants =")
 	warnings := w.plan().warnings
 	require.Regexp(t, `(?s)would be rejected now.*"stagin" not found`, warnings["hoist_token.x"])
@@ -176,6 +176,6 @@ resource "hoist_notification_target" "x" {
 	require.Contains(t, warnings["hoist_environment.x"], "would be rejected now")
 	require.Contains(t, warnings["hoist_notification_target.x"], "could not be checked")
 
-	w.edit(`terraform_data.late.output`, `"`+receiverURL+`"`, `"slack"`, `"slak"`)
-	require.Regexp(t, `slak.* @ format =`, w.tofu(false, "plan").errors["hoist_notification_target.x"])
+	w.replaceInConfig(`terraform_data.late.output`, `"`+receiverURL+`"`, `"slack"`, `"slak"`)
+	require.Regexp(t, `slak.* @ format =`, w.runTofu(false, "plan").errors["hoist_notification_target.x"])
 }

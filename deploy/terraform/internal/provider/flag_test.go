@@ -13,16 +13,16 @@ func (w *workspace) startRollout(flag, target, controls string) string {
 	w.t.Helper()
 	w.writeFile("plan.yaml", fmt.Sprintf("{kind: RolloutPlan, name: %s, flag: %[1]s, target: {%s}, controls: %q, analysis: none, steps: [{setWeight: 10}, {hold: {}}]}",
 		flag, target, controls))
-	return regexp.MustCompile(`"id":\s*"([^"]+)"`).FindStringSubmatch(w.hoist("rollout", "start", "-f", "plan.yaml", "-o", "json"))[1]
+	return regexp.MustCompile(`"id":\s*"([^"]+)"`).FindStringSubmatch(w.runCLI("rollout", "start", "-f", "plan.yaml", "-o", "json"))[1]
 }
 
 func (w *workspace) completeRollout(id string) {
 	w.t.Helper()
-	w.hoist("rollout", "promote", id, "--full", "--reason", "test")
-	w.hoist("rollout", "status", id, "--wait")
+	w.runCLI("rollout", "promote", id, "--full", "--reason", "test")
+	w.runCLI("rollout", "status", id, "--wait")
 }
 
-const rolloutFlags = `
+const rolloutFlagsConfig = `
 locals { description = "first" }
 resource "hoist_flag" "color" {
   environment = "dev"
@@ -47,46 +47,46 @@ resource "hoist_flag" "limit" {
 
 func TestFlag_KeepsKill(t *testing.T) {
 	w := newWorkspace(t)
-	w.configure(rolloutFlags)
+	w.writeConfig(rolloutFlagsConfig)
 	w.apply()
-	w.hoist("flag", "kill", "color", "--reason", "incident")
+	w.runCLI("flag", "kill", "color", "--reason", "incident")
 	require.Empty(t, w.plan().changes)
 
-	w.edit(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
+	w.replaceInConfig(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
 	w.apply()
-	require.Regexp(t, `"second".*"killed":true`, w.flag("color"))
+	require.Regexp(t, `"second".*"killed":true`, w.flagJSON("color"))
 
-	w.edit(`off         = "red"`, `off = "blue"`)
-	rejected := w.failToApply()
+	w.replaceInConfig(`off         = "red"`, `off = "blue"`)
+	rejected := w.requireApplyFails()
 	require.Contains(t, rejected.warnings["hoist_flag.color"], "would be rejected now")
 	require.Contains(t, rejected.errors["hoist_flag.color"], "change what the kill serves")
-	require.Contains(t, w.failToApply("-replace=hoist_flag.color").errors[""], "delete the flag together with its kill")
-	require.Regexp(t, `"off":"red".*"killed":true`, w.flag("color"))
+	require.Contains(t, w.requireApplyFails("-replace=hoist_flag.color").errors[""], "delete the flag together with its kill")
+	require.Regexp(t, `"off":"red".*"killed":true`, w.flagJSON("color"))
 }
 
 func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	w := newWorkspace(t)
-	w.configure(rolloutFlags)
+	w.writeConfig(rolloutFlagsConfig)
 	w.apply()
 	color, limit := w.startRollout("color", "variant: green", "default"), w.startRollout("limit", "value: 7", "default")
 	require.Empty(t, w.plan().changes)
 
-	w.edit(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
-	require.Contains(t, w.failToApply().errors["hoist_flag.color"], "rollout/"+color+" controls its default")
-	require.Regexp(t, `"second".*rollout/`+limit, w.flag("limit"))
+	w.replaceInConfig(`"first"`, `"second"`, `jsonencode("red")`, `jsonencode("blue")`)
+	require.Contains(t, w.requireApplyFails().errors["hoist_flag.color"], "rollout/"+color+" controls its default")
+	require.Regexp(t, `"second".*rollout/`+limit, w.flagJSON("limit"))
 
 	// The rollouts complete between the plan and the apply. Only the change that the plan did not show as overwriting a result fails.
-	w.edit(`"second"`, `"third"`)
+	w.replaceInConfig(`"second"`, `"third"`)
 	w.plan("-out=saved")
 	w.completeRollout(color)
 	w.completeRollout(limit)
-	require.Regexp(t, `A rollout set default to "green" .* after the plan was made`, w.failToApply("saved").errors["hoist_flag.color"])
-	require.Regexp(t, `"third".*"value":7`, w.flag("limit"))
+	require.Regexp(t, `A rollout set default to "green" .* after the plan was made`, w.requireApplyFails("saved").errors["hoist_flag.color"])
+	require.Regexp(t, `"third".*"value":7`, w.flagJSON("limit"))
 
 	w.completeRollout(w.startRollout("color", "variant: blue", "rule:staff"))
-	w.edit(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`, `operator = "exists"`, `operator = "exists", negate = true`)
+	w.replaceInConfig(`jsonencode("blue")`, `jsonencode("red")`, `"third"`, `"fourth"`, `operator = "exists"`, `operator = "exists", negate = true`)
 	w.apply()
-	require.Regexp(t, `"fourth".*"negate":true.*"then":\{"variant":"blue"\}.*"default":\{"variant":"green"\}`, w.flag("color"))
+	require.Regexp(t, `"fourth".*"negate":true.*"then":\{"variant":"blue"\}.*"default":\{"variant":"green"\}`, w.flagJSON("color"))
 	kept := w.plan()
 	require.Empty(t, kept.changes)
 	require.Regexp(t, `A rollout set default to "green".* @ default =`, kept.warnings["hoist_flag.color"])
@@ -94,10 +94,10 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 	require.Regexp(t, `A rollout set default to 7.* @ value =`, kept.warnings["hoist_flag.limit"])
 
 	// The configuration overwrites one result and adopts the others. A manual edit is drift.
-	w.edit(`jsonencode("red")`, `jsonencode("blue")`, `then = "red"`, `then = "blue"`, `jsonencode(5)`, `jsonencode(7)`)
+	w.replaceInConfig(`jsonencode("red")`, `jsonencode("blue")`, `then = "red"`, `then = "blue"`, `jsonencode(5)`, `jsonencode(7)`)
 	require.Contains(t, w.apply().warnings["hoist_flag.color"], `"green", and this change overwrites that`)
-	require.Contains(t, w.flag("color"), `"default":{"variant":"blue"}`)
-	w.hoist("flag", "set", "color", "--default", "green")
+	require.Contains(t, w.flagJSON("color"), `"default":{"variant":"blue"}`)
+	w.runCLI("flag", "set", "color", "--default", "green")
 	drifted := w.plan()
 	require.Equal(t, map[string]string{"hoist_flag.color": "update"}, drifted.changes)
 	require.NotContains(t, drifted.output, "is behind")
@@ -105,34 +105,34 @@ func TestFlag_KeepsLiveAndCompletedRollouts(t *testing.T) {
 
 func TestFlag_ProtectedEnvironmentNeedsApproval(t *testing.T) {
 	w := newWorkspace(t)
-	w.configure(`
+	w.writeConfig(`
 resource "hoist_flag" "x" {
   environment = "production"
   key         = "banner"
   type        = "boolean"
   default     = jsonencode("off")
 }`)
-	approver := w.hoist("token", "create", "--kind", "admin", "--role", "admin", "--owner", "approver")
-	approve := func(o outcome) {
+	approver := w.runCLI("token", "create", "--kind", "admin", "--role", "admin", "--owner", "approver")
+	approve := func(o tofuResult) {
 		id := regexp.MustCompile(`Change request (\S+) is open`).FindStringSubmatch(o.errors["hoist_flag.x"])
 		require.NotNil(t, id, o.errors)
-		w.hoist("change", "approve", id[1], "--token", approver)
-		w.hoist("change", "apply", id[1], "--token", approver)
+		w.runCLI("change", "approve", id[1], "--token", approver)
+		w.runCLI("change", "apply", id[1], "--token", approver)
 	}
-	rejected := w.failToApply()
+	rejected := w.requireApplyFails()
 	require.Contains(t, rejected.warnings["hoist_flag.x"], "needs approval", "the plan warns")
 	require.Regexp(t, "(?s)change_title.*hoist env policy production --tenant "+w.tenant+" --protected=false", rejected.errors["hoist_flag.x"])
-	require.NotContains(t, w.call("ChangeService/List", `{}`), "banner")
+	require.NotContains(t, w.callAPI("ChangeService/List", `{}`), "banner")
 
 	w.env = []string{"HOIST_CHANGE_TITLE=release 42"}
-	opened := w.failToApply()
+	opened := w.requireApplyFails()
 	require.Contains(t, opened.errors["hoist_flag.x"], `import the flag with the ID "`+w.tenant+`/production/banner"`)
-	require.Equal(t, opened.errors, w.failToApply().errors, "a second apply finds the open request")
+	require.Equal(t, opened.errors, w.requireApplyFails().errors, "a second apply finds the open request")
 	approve(opened)
 
 	w.writeFile("imports.tf", "import {\n to = hoist_flag.x\n id = \"production/banner\"\n}")
-	w.edit(`jsonencode("off")`, `jsonencode("on")`)
-	approve(w.failToApply())
+	w.replaceInConfig(`jsonencode("off")`, `jsonencode("on")`)
+	approve(w.requireApplyFails())
 	require.NotEqual(t, "update", w.plan().changes["hoist_flag.x"])
-	require.Contains(t, w.call("FlagService/Get", `{"environment":"production","key":"banner"}`), `"default":{"variant":"on"}`)
+	require.Contains(t, w.callAPI("FlagService/Get", `{"environment":"production","key":"banner"}`), `"default":{"variant":"on"}`)
 }

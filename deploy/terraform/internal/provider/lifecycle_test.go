@@ -19,25 +19,25 @@ func TestManual_ExampleAppliesAndIsDestroyed(t *testing.T) {
 	applied := w.apply()
 	require.Len(t, applied.changes, 10)
 	require.Empty(t, w.plan().changes)
-	secret := w.attribute("hoist_token.backend", "secret")
+	secret := w.stateAttribute("hoist_token.backend", "secret")
 	w.tenant = "shop"
-	require.Contains(t, w.hoist("eval", "new-checkout", "-e", "qa", "-c", "targetingKey=user-7", "--token", secret), "true")
-	require.Contains(t, w.hoist("env", "policy", "production", "-o", "json"), "release-managers")
+	require.Contains(t, w.runCLI("eval", "new-checkout", "-e", "qa", "-c", "targetingKey=user-7", "--token", secret), "true")
+	require.Contains(t, w.runCLI("env", "policy", "production", "-o", "json"), "release-managers")
 
 	shown, err := w.command("tofu", "show", "-no-color").Output()
 	require.NoError(t, err)
 	require.Contains(t, string(shown), "hoist_notification_target")
-	for _, private := range []string{secret, w.attribute("hoist_trigger.checkout_errors", "secret"), "private-path"} {
+	for _, private := range []string{secret, w.stateAttribute("hoist_trigger.checkout_errors", "secret"), "private-path"} {
 		require.NotContains(t, string(shown)+applied.output, private)
 	}
 
 	w.apply("-destroy")
 	w.tenant = "default"
-	require.NotContains(t, w.hoist("tenant", "list"), "shop")
+	require.NotContains(t, w.runCLI("tenant", "list"), "shop")
 }
 
-// everything has one resource of each type, in notations that differ from the server's.
-const everything = `
+// allResourcesConfig has one resource of each type, in notations that differ from the server's.
+const allResourcesConfig = `
 resource "hoist_tenant" "x" {
   key = "KEY"
 }
@@ -107,22 +107,22 @@ resource "hoist_flag" "plain" {
 }
 `
 
-func applyEverything(t *testing.T) *workspace {
+func applyAllResources(t *testing.T) *workspace {
 	w := newWorkspace(t)
-	w.configure(strings.ReplaceAll(everything, "KEY", w.tenant+"-other"))
+	w.writeConfig(strings.ReplaceAll(allResourcesConfig, "KEY", w.tenant+"-other"))
 	require.Len(t, w.apply().changes, 9)
 	return w
 }
 
 func TestResources_ImportMatchesConfiguration(t *testing.T) {
-	w := applyEverything(t)
+	w := applyAllResources(t)
 	ids := map[string]string{"hoist_tenant.x": w.tenant + "-other", "hoist_environment.x": "qa", "hoist_notification_target.x": "hook",
-		"hoist_token.x": w.attribute("hoist_token.x", "id"), "hoist_trigger.x": w.tenant + "/" + w.attribute("hoist_trigger.x", "id"),
+		"hoist_token.x": w.stateAttribute("hoist_token.x", "id"), "hoist_trigger.x": w.tenant + "/" + w.stateAttribute("hoist_trigger.x", "id"),
 		"hoist_template.x": "dev/slow", "hoist_segment.x": "dev/beta", "hoist_flag.x": w.tenant + "/dev/theme", "hoist_flag.plain": "dev/plain"}
 	require.NoError(t, os.Remove(filepath.Join(w.dir, "terraform.tfstate")))
-	w.edit("[hoist_tenant.x]", "[]", "[hoist_segment.x.key]", `["beta"]`) // so that no failure skips another resource
+	w.replaceInConfig("[hoist_tenant.x]", "[]", "[hoist_segment.x.key]", `["beta"]`) // so that no failure skips another resource
 
-	rejected := w.failToApply("-exclude=hoist_token.x", "-exclude=hoist_trigger.x") // tokens have no key that could collide
+	rejected := w.requireApplyFails("-exclude=hoist_token.x", "-exclude=hoist_trigger.x") // tokens have no key that could collide
 	require.Len(t, rejected.errors, 7)
 	for address, text := range rejected.errors {
 		require.Regexp(t, `already exists: .* Import it with the ID "[^"]*`+ids[address]+`"`, text)
@@ -141,88 +141,88 @@ func TestResources_ImportMatchesConfiguration(t *testing.T) {
 }
 
 func TestResources_RepairDriftAndDeletion(t *testing.T) {
-	w := applyEverything(t)
+	w := applyAllResources(t)
 	require.Empty(t, w.plan().changes)
 
-	before := regexp.MustCompile(`"flag":.*?"revision"`).FindString(w.flag("theme"))
-	w.hoist("env", "policy", "qa", "--protected") // omitted in the configuration
-	w.hoist("flag", "set", "theme", "--description", "edited", "--owner", "intruder")
-	w.hoist("flag", "enable", "plain")
-	w.hoist("segment", "add", "beta", "eve")
-	w.hoist("template", "put", "slow", "--default")
-	w.call("NotificationService/Update", `{"key":"hook","url":"`+receiverURL+`/second"}`)
+	before := regexp.MustCompile(`"flag":.*?"revision"`).FindString(w.flagJSON("theme"))
+	w.runCLI("env", "policy", "qa", "--protected") // omitted in the configuration
+	w.runCLI("flag", "set", "theme", "--description", "edited", "--owner", "intruder")
+	w.runCLI("flag", "enable", "plain")
+	w.runCLI("segment", "add", "beta", "eve")
+	w.runCLI("template", "put", "slow", "--default")
+	w.callAPI("NotificationService/Update", `{"key":"hook","url":"`+receiverURL+`/second"}`)
 	require.Equal(t, map[string]string{"hoist_environment.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update", "hoist_segment.x": "update",
 		"hoist_template.x": "update", "hoist_notification_target.x": "update"}, w.apply().changes)
-	require.Contains(t, w.flag("theme"), before)
+	require.Contains(t, w.flagJSON("theme"), before)
 	require.Empty(t, w.plan().changes)
 
-	oldSecret := w.attribute("hoist_token.x", "secret")
-	w.hoist("token", "revoke", w.attribute("hoist_token.x", "id"))
-	w.hoist("token", "revoke", w.attribute("hoist_trigger.x", "id"))
-	w.call("NotificationService/Delete", `{"key":"hook"}`)
-	w.call("EnvironmentService/Delete", `{"key":"qa"}`)
-	w.call("EnvironmentService/Delete", `{"key":"dev"}`)
-	w.call("TenantService/Delete", `{"key":"`+w.tenant+`-other"}`)
-	w.hoist("env", "create", "dev")
-	w.edit("-other", "-another") // the key of a deleted tenant stays taken
+	oldSecret := w.stateAttribute("hoist_token.x", "secret")
+	w.runCLI("token", "revoke", w.stateAttribute("hoist_token.x", "id"))
+	w.runCLI("token", "revoke", w.stateAttribute("hoist_trigger.x", "id"))
+	w.callAPI("NotificationService/Delete", `{"key":"hook"}`)
+	w.callAPI("EnvironmentService/Delete", `{"key":"qa"}`)
+	w.callAPI("EnvironmentService/Delete", `{"key":"dev"}`)
+	w.callAPI("TenantService/Delete", `{"key":"`+w.tenant+`-other"}`)
+	w.runCLI("env", "create", "dev")
+	w.replaceInConfig("-other", "-another") // the key of a deleted tenant stays taken
 	recreated := w.apply().changes
 	require.Len(t, recreated, 9)
 	for address, action := range recreated {
 		require.Equal(t, "create", action, address)
 	}
-	require.NotEqual(t, oldSecret, w.attribute("hoist_token.x", "secret"))
+	require.NotEqual(t, oldSecret, w.stateAttribute("hoist_token.x", "secret"))
 }
 
 func TestResources_UpdateAndReplace(t *testing.T) {
-	w := applyEverything(t)
-	oldToken := w.attribute("hoist_token.x", "id")
-	w.hoist("flag", "enable", "plain")
+	w := applyAllResources(t)
+	oldToken := w.stateAttribute("hoist_token.x", "id")
+	w.runCLI("flag", "enable", "plain")
 	w.writeFile("late.tf", `resource "terraform_data" "late" { input = "known at apply" }`)
-	w.edit(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`, `approver_scopes`, `#`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
+	w.replaceInConfig(`"90d"`, `"30d"`, `approvers          = ["b", "a"]`, `protected = true`, `approver_scopes`, `#`, `"90s"`, `"2m"`, `"adam"`, `terraform_data.late.output`,
 		`format = "json"`, `format = "slack"`, `secret = "0123456789abcdef"`, ``, `"87.5%", dark = "12.5%"`, `"50%", dark = "50%"`,
 		`"terraform" }`, `terraform_data.late.output }`, `jsonencode("off")`, "jsonencode(\"on\")\n lifecycle { ignore_changes = [enabled] }")
 	require.Equal(t, map[string]string{"terraform_data.late": "create", "hoist_token.x": "replace", "hoist_environment.x": "update", "hoist_template.x": "update",
 		"hoist_segment.x": "update", "hoist_notification_target.x": "update", "hoist_flag.x": "update", "hoist_flag.plain": "update"}, w.apply().changes)
-	require.Contains(t, w.call("TokenService/Get", `{"id":"`+oldToken+`"}`), "revokedAt")
-	require.Contains(t, w.flag("theme"), `"weight":50000`)
-	require.Contains(t, w.flag("plain"), `"enabled":true`)
-	require.NotContains(t, w.call("NotificationService/Get", `{"key":"hook"}`), "secretRevision")
-	require.NotContains(t, w.call("EnvironmentService/List", `{}`), "approver")
+	require.Contains(t, w.callAPI("TokenService/Get", `{"id":"`+oldToken+`"}`), "revokedAt")
+	require.Contains(t, w.flagJSON("theme"), `"weight":50000`)
+	require.Contains(t, w.flagJSON("plain"), `"enabled":true`)
+	require.NotContains(t, w.callAPI("NotificationService/Get", `{"key":"hook"}`), "secretRevision")
+	require.NotContains(t, w.callAPI("EnvironmentService/List", `{}`), "approver")
 
-	w.edit(`"30d"`, `"720h"`, `["z", "y"]`, `["y", "z"]`, `"2m"`, `"120s"`, `jsonencode("on")`, `jsonencode({ variant = "on" })`)
+	w.replaceInConfig(`"30d"`, `"720h"`, `["z", "y"]`, `["y", "z"]`, `"2m"`, `"120s"`, `jsonencode("on")`, `jsonencode({ variant = "on" })`)
 	require.Empty(t, w.plan().changes, "another notation is not a change")
 
-	w.edit(`"Quality"`, "\"Renamed\"\ntenant = \""+w.tenant+`"`)
+	w.replaceInConfig(`"Quality"`, "\"Renamed\"\ntenant = \""+w.tenant+`"`)
 	w.env = []string{"HOIST_TENANT=default"}
-	errors := w.tofu(false, "plan").errors
+	errors := w.runTofu(false, "plan").errors
 	require.Contains(t, errors["hoist_environment.x"], "Cannot change name")
 	require.Contains(t, errors["hoist_segment.x"], "The provider's tenant has changed")
 }
 
 func TestApply_KeepsEditsMadeAfterThePlan(t *testing.T) {
-	w := applyEverything(t)
-	w.edit(`12.3`, `20`, `"90s"`, `"2m"`, `"adam"`, `"bob"`, `"flag.killed"`, `"flag.*"`, `key         = "plain"`, `key = "renamed"`)
+	w := applyAllResources(t)
+	w.replaceInConfig(`12.3`, `20`, `"90s"`, `"2m"`, `"adam"`, `"bob"`, `"flag.killed"`, `"flag.*"`, `key         = "plain"`, `key = "renamed"`)
 	w.plan("-out=saved")
-	w.hoist("env", "policy", "qa", "--protected")
-	w.hoist("flag", "enable", "plain")
-	w.hoist("segment", "add", "beta", "eve")
-	w.hoist("template", "put", "slow", "--default")
-	w.call("NotificationService/Update", `{"key":"hook","url":"`+receiverURL+`/second"}`)
+	w.runCLI("env", "policy", "qa", "--protected")
+	w.runCLI("flag", "enable", "plain")
+	w.runCLI("segment", "add", "beta", "eve")
+	w.runCLI("template", "put", "slow", "--default")
+	w.callAPI("NotificationService/Update", `{"key":"hook","url":"`+receiverURL+`/second"}`)
 
-	errors := w.failToApply("saved").errors
+	errors := w.requireApplyFails("saved").errors
 	require.Regexp(t, "^protected of .* changed after the plan was made", errors["hoist_environment.x"])
 	require.Regexp(t, "^include of .* changed after the plan was made", errors["hoist_segment.x"])
 	require.Regexp(t, "^default of .* changed after the plan was made", errors["hoist_template.x"])
 	require.Regexp(t, "^url of .* changed after the plan was made", errors["hoist_notification_target.x"])
 	require.Regexp(t, "enabled of flag .*plain changed after the plan was made", errors[""]) // a deletion has no address
-	require.Contains(t, w.flag("plain"), `"enabled":true`)
-	require.Contains(t, w.hoist("segment", "get", "beta", "-o", "json"), "eve")
+	require.Contains(t, w.flagJSON("plain"), `"enabled":true`)
+	require.Contains(t, w.runCLI("segment", "get", "beta", "-o", "json"), "eve")
 }
 
 func TestDestroy_KeepsUnmanagedContent(t *testing.T) {
 	w := newWorkspace(t)
 	other := w.tenant + "-other"
-	w.configure(`
+	w.writeConfig(`
 resource "hoist_tenant" "x" {
   key = "` + other + `"
   # force
@@ -232,15 +232,15 @@ resource "hoist_environment" "x" {
   # force
 }`)
 	w.apply()
-	w.hoist("flag", "create", "manual", "-e", "qa")
-	w.hoist("flag", "create", "manual", "--tenant", other)
-	errors := w.failToApply("-destroy").errors[""]
+	w.runCLI("flag", "create", "manual", "-e", "qa")
+	w.runCLI("flag", "create", "manual", "--tenant", other)
+	errors := w.requireApplyFails("-destroy").errors[""]
 	require.Contains(t, errors, "Environment qa is not empty")
 	require.Contains(t, errors, "Tenant "+other+" is not empty")
 
-	w.edit("# force", "force_destroy = true")
+	w.replaceInConfig("# force", "force_destroy = true")
 	w.apply()
 	w.apply("-destroy")
-	require.NotContains(t, w.hoist("env", "list"), "qa")
-	require.NotContains(t, w.hoist("tenant", "list"), other)
+	require.NotContains(t, w.runCLI("env", "list"), "qa")
+	require.NotContains(t, w.runCLI("tenant", "list"), other)
 }

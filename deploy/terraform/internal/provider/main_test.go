@@ -26,12 +26,12 @@ var (
 	hoistBinary, cliConfig    string
 	serverAddress, adminToken string
 	receiverURL               string // accepts notifications and metric queries
-	tenants                   atomic.Int32
+	tenantCounter             atomic.Int32
 )
 
 func TestMain(m *testing.M) {
 	if os.Getenv("TF_PLUGIN_MAGIC_COOKIE") != "" { // OpenTofu has started this binary as the provider
-		check(provider.Serve("test"))
+		panicOnError(provider.Serve("test"))
 		return
 	}
 	hoistBinary = os.Getenv("HOIST_BINARY")
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func check(err error) {
+func panicOnError(err error) {
 	if err != nil {
 		panic(err)
 	}
@@ -53,12 +53,12 @@ func check(err error) {
 
 func setUp() (tearDown func()) {
 	dir, err := os.MkdirTemp("", "hoist-terraform")
-	check(err)
+	panicOnError(err)
 	self, err := os.Executable()
-	check(err)
-	check(os.Symlink(self, filepath.Join(dir, "terraform-provider-hoist")))
+	panicOnError(err)
+	panicOnError(os.Symlink(self, filepath.Join(dir, "terraform-provider-hoist")))
 	cliConfig = filepath.Join(dir, "tofurc")
-	check(os.WriteFile(cliConfig, fmt.Appendf(nil, "provider_installation {\n dev_overrides {\n \"hoistflags/hoist\" = %q\n }\n}\n", dir), 0o600))
+	panicOnError(os.WriteFile(cliConfig, fmt.Appendf(nil, "provider_installation {\n dev_overrides {\n \"hoistflags/hoist\" = %q\n }\n}\n", dir), 0o600))
 
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"errorRate": 0}`) }))
 	receiverURL = receiver.URL
@@ -67,10 +67,10 @@ func setUp() (tearDown func()) {
 	var stderr bytes.Buffer
 	server.Env, server.Stderr = []string{"HOME=" + dir, "TMPDIR=" + dir}, &stderr
 	stdin, err := server.StdinPipe()
-	check(err)
+	panicOnError(err)
 	stdout, err := server.StdoutPipe()
-	check(err)
-	check(server.Start())
+	panicOnError(err)
+	panicOnError(server.Start())
 	for lines := bufio.NewScanner(stdout); adminToken == "" && lines.Scan(); {
 		if serverAddress == "" {
 			serverAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(lines.Text())
@@ -102,8 +102,8 @@ func newWorkspace(t *testing.T) *workspace {
 	}
 	t.Parallel()
 	w := &workspace{t: t, dir: t.TempDir(), tenant: "default"}
-	tenant := fmt.Sprint("t", tenants.Add(1))
-	w.hoist("tenant", "create", tenant)
+	tenant := fmt.Sprint("t", tenantCounter.Add(1))
+	w.runCLI("tenant", "create", tenant)
 	w.tenant = tenant
 	return w
 }
@@ -112,14 +112,14 @@ func (w *workspace) writeFile(name, content string) {
 	require.NoError(w.t, os.WriteFile(filepath.Join(w.dir, name), []byte(content), 0o600))
 }
 
-// configure replaces the configuration. RECEIVER in it stands for receiverURL.
-func (w *workspace) configure(resources string) {
+// writeConfig replaces the configuration. RECEIVER in it stands for receiverURL.
+func (w *workspace) writeConfig(resources string) {
 	w.writeFile("main.tf", "terraform {\n required_providers {\n hoist = { source = \"hoistflags/hoist\" }\n }\n}\n"+
 		strings.ReplaceAll(resources, "RECEIVER", receiverURL))
 }
 
-// edit replaces pairs of old and new strings in the configuration.
-func (w *workspace) edit(pairs ...string) {
+// replaceInConfig replaces pairs of old and new strings in the configuration.
+func (w *workspace) replaceInConfig(pairs ...string) {
 	w.t.Helper()
 	data, err := os.ReadFile(filepath.Join(w.dir, "main.tf"))
 	require.NoError(w.t, err)
@@ -137,8 +137,8 @@ func (w *workspace) command(program string, args ...string) *exec.Cmd {
 	return c
 }
 
-// hoist runs the CLI, as an operator outside Terraform would, and returns its standard output.
-func (w *workspace) hoist(args ...string) string {
+// runCLI runs the CLI, as an operator outside Terraform would, and returns its standard output.
+func (w *workspace) runCLI(args ...string) string {
 	w.t.Helper()
 	c, stderr := w.command(hoistBinary, args...), &bytes.Buffer{}
 	c.Stderr = stderr
@@ -147,8 +147,8 @@ func (w *workspace) hoist(args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// call sends a Connect request as JSON, and returns the response.
-func (w *workspace) call(procedure, body string) string {
+// callAPI sends a Connect request as JSON, and returns the response.
+func (w *workspace) callAPI(procedure, body string) string {
 	w.t.Helper()
 	r, err := http.NewRequest(http.MethodPost, "http://"+serverAddress+"/hoist.v1."+procedure, strings.NewReader(body))
 	require.NoError(w.t, err)
@@ -163,24 +163,24 @@ func (w *workspace) call(procedure, body string) string {
 	return string(compact)
 }
 
-// flag returns a flag of dev with its overrides, as compact JSON.
-func (w *workspace) flag(key string) string {
-	return w.call("FlagService/Get", `{"environment":"dev","key":"`+key+`"}`)
+// flagJSON returns a flag of dev with its overrides, as compact JSON.
+func (w *workspace) flagJSON(key string) string {
+	return w.callAPI("FlagService/Get", `{"environment":"dev","key":"`+key+`"}`)
 }
 
-// outcome is the result of one tofu command.
-type outcome struct {
+// tofuResult is the result of one tofu command.
+type tofuResult struct {
 	changes          map[string]string // planned action by resource address
 	errors, warnings map[string]string // by resource address; each line is "summary: detail @ source line"
 	output           string
 }
 
-func (w *workspace) tofu(succeeds bool, command string, args ...string) outcome {
+func (w *workspace) runTofu(succeeds bool, command string, args ...string) tofuResult {
 	w.t.Helper()
 	c := w.command("tofu", append([]string{command, "-json", "-consolidate-warnings=false"}, args...)...)
 	c.Env = append(c.Env, w.env...)
 	out, err := c.CombinedOutput()
-	o := outcome{map[string]string{}, map[string]string{}, map[string]string{}, string(out)}
+	o := tofuResult{map[string]string{}, map[string]string{}, map[string]string{}, string(out)}
 	for line := range bytes.Lines(out) {
 		var message struct {
 			Type   string
@@ -209,20 +209,23 @@ func (w *workspace) tofu(succeeds bool, command string, args ...string) outcome 
 	return o
 }
 
-func (w *workspace) plan(args ...string) outcome { w.t.Helper(); return w.tofu(true, "plan", args...) }
-
-func (w *workspace) apply(args ...string) outcome {
+func (w *workspace) plan(args ...string) tofuResult {
 	w.t.Helper()
-	return w.tofu(true, "apply", append([]string{"-auto-approve"}, args...)...)
+	return w.runTofu(true, "plan", args...)
 }
 
-func (w *workspace) failToApply(args ...string) outcome {
+func (w *workspace) apply(args ...string) tofuResult {
 	w.t.Helper()
-	return w.tofu(false, "apply", append([]string{"-auto-approve"}, args...)...)
+	return w.runTofu(true, "apply", append([]string{"-auto-approve"}, args...)...)
 }
 
-// attribute returns a string from the state.
-func (w *workspace) attribute(address, name string) string {
+func (w *workspace) requireApplyFails(args ...string) tofuResult {
+	w.t.Helper()
+	return w.runTofu(false, "apply", append([]string{"-auto-approve"}, args...)...)
+}
+
+// stateAttribute returns a string from the state.
+func (w *workspace) stateAttribute(address, name string) string {
 	w.t.Helper()
 	data, err := os.ReadFile(filepath.Join(w.dir, "terraform.tfstate"))
 	require.NoError(w.t, err)

@@ -13,7 +13,7 @@ import (
 
 func TestShowProgress_PrintsUntilStopped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var stderr hoisttest.Buffer
+		var stderr hoisttest.SyncBuffer
 		stop := showProgress(&command.App{Stderr: &stderr}, "waiting")
 		time.Sleep(5 * time.Second)
 		stop()

@@ -12,7 +12,7 @@ import dev.openfeature.sdk.Value;
 import java.util.Map;
 import java.util.Scanner;
 
-/** Answers questions with the OpenFeature SDK and its OFREP provider: java Ask.java BASE_URL TOKEN. See programs_test.go. */
+/** Answers questions with the OpenFeature SDK and its OFREP provider: java Ask.java BASE_URL TOKEN. See ofrep_providers_test.go. */
 public class Ask {
     private static final ObjectMapper JSON = new ObjectMapper();
 

@@ -1,4 +1,4 @@
-// Answers questions with the OpenFeature SDK and its OFREP provider: node ask.mjs BASE_URL TOKEN. See programs_test.go.
+// Answers questions with the OpenFeature SDK and its OFREP provider: node ask.mjs BASE_URL TOKEN. See ofrep_providers_test.go.
 import { createInterface } from 'node:readline';
 import { OpenFeature } from '@openfeature/server-sdk';
 import { OFREPProvider } from '@openfeature/ofrep-provider';

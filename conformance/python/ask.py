@@ -1,4 +1,4 @@
-"""Answers questions with the OpenFeature SDK and its OFREP provider: ask.py BASE_URL TOKEN. See programs_test.go."""
+"""Answers questions with the OpenFeature SDK and its OFREP provider: ask.py BASE_URL TOKEN. See ofrep_providers_test.go."""
 
 import json
 import sys

@@ -80,7 +80,7 @@ type parsedObject struct {
 	file string
 	kind model.ObjectKind
 	key  string
-	node *yaml.Node // nil if the fast path in plain.go read it
+	node *yaml.Node // nil if the fast path in fast_path.go read it
 
 	sources shortform.SourceMap // of a flag in the short form
 }

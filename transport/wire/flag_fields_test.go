@@ -49,7 +49,7 @@ func TestClauseEqual_ComparesEveryField(t *testing.T) {
 	for _, field := range fieldPathsOf(reflect.TypeFor[evaluator.Clause](), nil) {
 		var c evaluator.Clause
 		setNonZeroField(t, reflect.ValueOf(&c).Elem(), field.path)
-		assert.False(t, c.Equal(evaluator.Clause{}), "%s: compare it in Clause.Equal (evaluator/group.go), or diffs omit it", field.name)
+		assert.False(t, c.Equal(evaluator.Clause{}), "%s: compare it in Clause.Equal (evaluator/nested_clause.go), or diffs omit it", field.name)
 	}
 }
 
